@@ -351,6 +351,15 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     expect(decision).toMatchObject({ plan: { mayMissStores } });
   });
 
+  test('dumps of three generations, and no store → the plan says that stores were not read', () => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
+    nodes.forEach((one, at) =>
+      Object.assign(one.view!, DUMP, at > 0 && { admission: 'foreign', cluster: `c.${at + 1}` }),
+    );
+    const decision = decideRecovery({ nodes, stores: [], oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
+    expect(decision).toMatchObject({ plan: { mayMissStores: true, doubts: [{ kind: 'unread' }] } });
+  });
+
   test.each([
     ['r1 r2 r3', []],
     ['r1 r2 r3 r4 r5', [expect.stringMatching(/^a store also knows r4, r5 among the members/)]],

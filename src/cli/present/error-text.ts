@@ -9,7 +9,7 @@ import { orExplain } from '../../core/base/steps.js';
 export function renderError(error: SeqError, colour: boolean, wrap: Wrap = whole, aim: Aim = {}): string {
   const changed =
     error.changed === 'some'
-      ? `some nodes: ${error.changedNodes.join(', ') || 'see the output'}`
+      ? `some nodes${error.changedNodes.length === 0 ? '' : `: ${error.changedNodes.join(', ')}`}`
       : error.changed === 'unknown'
         ? 'unknown: it may or may not have taken effect'
         : 'nothing';

@@ -1,4 +1,5 @@
 // Remedies that errors, the client and `seq explain` share, because a shorter wording would do harm.
+import { advice, type NextStep } from './steps.js';
 
 /** The limit is an agreed setting: a sequencer that is started with another value ends with SETTINGS_DIFFER. */
 export const RAISE_BLOCK_LIMIT =
@@ -13,3 +14,9 @@ export const SUBMIT_MISSING_LINES =
 /** Comes before a recovery with `--store`, where dumps name members of which too few answer. */
 export const IF_MEMBERS_CHANGED =
   'if the members have changed since the nodes last saved their data, a store knows that';
+
+/** Where too few members answer for a recovery. */
+export function startMembers(members: readonly { id: string; url: string }[]): NextStep {
+  const places = members.map(({ id, url }) => `${id} (${url})`).join(', ');
+  return advice(`start ${places}; in place of a server that is gone for good, start an empty one at its address`);
+}

@@ -3,7 +3,7 @@
 import { withFlags } from '../../../core/base/given-step.js';
 import { seq, type GivenStep } from '../../../core/base/steps.js';
 import { type Added, type AddLanesDone } from '../../../core/change/members/add-lanes.js';
-import { namesText } from '../../../core/base/names-text.js';
+import { countText, namesText } from '../../../core/base/names-text.js';
 import type { RemoveLanesDone, RemovePlan } from '../../../core/change/members/remove-lanes.js';
 import type { Result } from '../result.js';
 
@@ -70,8 +70,8 @@ export function removedResult({ plan, removed, warnings }: RemoveLanesDone, arou
     warnings,
     facts: [
       removed === null
-        ? ['would remove', `${lanes.length} lanes (digest ${digest.slice(0, 8)})`]
-        : ['removed', `${removed.length} lanes`],
+        ? ['would remove', `${countText(lanes.length, 'lane')} (digest ${digest.slice(0, 8)})`]
+        : ['removed', countText(removed.length, 'lane')],
     ],
     tables: [
       {

@@ -1,5 +1,5 @@
 // A recovery as text and data: what is proven, what each node will do, and the doubts.
-import { namesText } from '../../../core/base/names-text.js';
+import { countText, namesText } from '../../../core/base/names-text.js';
 import { seq, type NextStep } from '../../../core/base/steps.js';
 import { laneNamesText } from '../../../core/change/members/every-lane.js';
 import { unreadIn } from '../../../core/change/recovery/next-steps.js';
@@ -40,7 +40,7 @@ export function recoveryResult(
   const result = dryRun ? 'planned' : 'recovered';
   const own =
     home.outcome === 'plan'
-      ? recoverResult({ ...home.plan, digest }, result, next, warnings)
+      ? recoverResult({ ...home.plan, digest }, result, next, recovery)
       : notNeededResult(home, dryRun ? [] : home.rejoin.map(({ id }) => id), view!, next);
   const data = {
     ...(own.data as object),
@@ -55,8 +55,24 @@ export function recoveryResult(
     facts: [
       [dryRun ? 'would recover' : 'recovered', laneNamesText(recovers)],
       ['plan', digest],
+      ...storesRead(recovery),
     ],
   };
+}
+
+/** The operator is to check that no store is missing, and the table has only those of the home lane. */
+function storesRead({ lanes, recovers }: Recovery): [string, string][] {
+  if (lanes.length === 1) return [];
+  const ids = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.storesRead : []));
+  return [['stores read', [...new Set(ids)].sort().join(', ') || 'none']];
+}
+
+function evidenceOfAll(home: RecoveryPlan, recovery: Recovery): string {
+  const { doubts, recovers } = recovery;
+  if (doubts.length === 0) return evidenceText({ ...home, unreadSequencers: unreadIn(recovery) });
+  const count = countText(doubts.length, 'doubt');
+  if (doubts.length === home.doubts.length) return count;
+  return `${count}, in ${laneNamesText(recovers.filter((one) => one.doubts?.length))}`;
 }
 
 function chainText({ chain, top }: RecoveryPlan): string {
@@ -96,8 +112,9 @@ function recoverResult(
   plan: RecoveryPlan,
   done: 'planned' | 'recovered',
   next: NextStep[],
-  warnings: string[],
+  recovery: Recovery,
 ): Result {
+  const { warnings } = recovery;
   const { chain, top, cluster, epoch, nodes, stores, digest } = plan;
   const doubts = plan.doubts.map(({ text }) => text);
   return {
@@ -119,10 +136,8 @@ function recoverResult(
       [done === 'planned' ? 'would become' : 'recovered', `cluster ${cluster}, above epoch ${epoch}`],
       ['chain', chainText(plan)],
       ['plan', digest],
-      [
-        'evidence',
-        doubts.length === 0 ? evidenceText(plan) : `${doubts.length} ${doubts.length === 1 ? 'doubt' : 'doubts'}`,
-      ],
+      ['evidence', evidenceOfAll(plan, recovery)],
+      ...storesRead(recovery),
     ],
     tables: [
       {

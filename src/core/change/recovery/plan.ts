@@ -76,6 +76,8 @@ export interface RecoveryPlan {
   source: Chosen['source'];
   nodes: NodePlan[];
   stores: { id: string; url: string; finding: string }[];
+  /** Those of them that showed a chain. */
+  storesRead: string[];
   /** Why this may lose blocks, unlike a restart. Empty: one confirmation is enough. */
   doubts: Doubt[];
   /** The first configuration of the new generation, in which no incarnation is named yet. */
@@ -335,6 +337,7 @@ function planOf(
     source,
     nodes: nodes.map((one) => one.plan),
     stores: stores.map((one) => one.found),
+    storesRead: scene.stores.flatMap(({ id, chain: held }) => (held === null ? [] : id)),
     // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
     configuration,

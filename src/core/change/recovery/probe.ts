@@ -2,7 +2,7 @@
 // A lane that cannot be recovered is an error that says what is missing.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { asDryRun, withFlags } from '../../base/given-step.js';
-import { IF_MEMBERS_CHANGED } from '../../base/remedies.js';
+import { IF_MEMBERS_CHANGED, startMembers } from '../../base/remedies.js';
 import { stepLine } from '../../base/step-lines.js';
 import { advice, blank, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
@@ -188,9 +188,5 @@ function byLaterMembers({ nodes, stores }: Gathered, command: GivenStep): NextSt
 /** `seq status` may not know these nodes: dumps that are older than a resize name others than the stores do. */
 function bringBack(silent: Gathered['nodes']): NextStep[] {
   if (silent.length === 0) return [];
-  const where = silent.map(({ id, url }) => `${id} (${url})`).join(', ');
-  return [
-    advice(`start ${where}; in place of a server that is gone for good, start an empty one at its address`),
-    ...silent.map(({ url, why }) => reachCommand(url, why)),
-  ];
+  return [startMembers(silent), ...silent.map(({ url, why }) => reachCommand(url, why))];
 }

@@ -51,8 +51,9 @@ export function hasOnlyDumps(scene: Scene): boolean {
   return roster.isEveryMemberAway === true || (hasNoChain && roster.others.some(({ isRunning }) => !isRunning));
 }
 
+/** Where the dumps are of several generations, the nodes of all but one are foreign. */
 function isFromDump({ view }: AnsweringNode): boolean {
-  return view.admission === 'restarted' && view.info?.['aof_enabled'] === '0';
+  return (view.admission === 'restarted' || view.admission === 'foreign') && view.info?.['aof_enabled'] === '0';
 }
 
 /** A recovery marks the nodes with the head of its chain, and empties them before it fills them. */
