@@ -15,8 +15,8 @@ import {
   type Document,
   type Nodes,
 } from '../support/fleet-operator.js';
-import { newHome } from '../support/spawn-seq.js';
-import { client, endAllAfterEach, until } from '../support/live-sequencers.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
+import { client, endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
 
 endAllAfterEach();
 
@@ -377,10 +377,43 @@ test(
     const words = ['cluster', 'recover', '--store', fleet.store, '--accept-possible-loss'];
     const plan = await done(nodes, ...words, '--dry-run');
     expect(JSON.stringify(plan)).toContain('only dumps were read of late:');
+    const whole = await runSeq(newHome(), [...words, '--store', late.store, '-n', '-o', 'plain', ...flagsOf(nodes)]);
+    expect(whole.stdout).toContain(`stores read\t${[fleet.store, late.store].sort().join(', ')}\n`);
+    expect(whole.stdout).toMatch(/^evidence\t\d+ doubts?, in late/m);
     await done(nodes, ...words, '--confirm', plan.data!.digest);
+    for (const scope of [
+      ['--lane', 'late'],
+      ['--lanes', 'l*'],
+    ]) {
+      const told = (await seq(nodes, 'status', ...scope)).data as unknown as { next: string[]; advice: string[] };
+      expect(told.next.filter((line) => line.startsWith('seq run'))).toEqual([]);
+      expect(told.advice[0]).toMatch(/^seq run --id ID --store DIR/);
+    }
     const back = await run(nodes, ['--lane', 'late'], late.store);
     expect(await back.submit('late', 'k2')).toBeGreaterThan(height);
     expect(await back.submit('late', 'k1')).toBe(height);
+  },
+  LONG_MS,
+);
+
+test(
+  'holds begin and end while automatic recovery is off → it brings back only those that stand',
+  async () => {
+    const nodes = await cluster(['ended', 'begun'], ['--auto-recover']);
+    const fleet = await run(nodes, ALL);
+    for (const lane of ['ended', 'begun']) await fleet.submit(lane, 'k1');
+    const hold = (lane: string) => done(nodes, 'hold', '--lane', lane, '--for', '1h', '--reason', 'work');
+    await done(nodes, 'wait', '--for', 'leader', '--timeout', '1m');
+    await hold('ended');
+    await done(nodes, 'cluster', 'set', '--auto-recover', 'off', '--yes');
+    await done(nodes, 'resume', '--lane', 'ended');
+    await hold('begun');
+    await done(nodes, 'cluster', 'set', '--auto-recover', 'on', '--yes');
+    await fleet.kill();
+    await wipe(nodes);
+    const back = await run(nodes, ALL, fleet.store, [], {}, fleet.id);
+    await back.submit('ended', 'k2');
+    expect((await seq(nodes, 'status', '--lane', 'begun')).data).toMatchObject({ hold: { reason: 'work' } });
   },
   LONG_MS,
 );

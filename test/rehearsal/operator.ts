@@ -169,6 +169,7 @@ export class Operator {
     const { site } = this;
     const { services } = site;
     const named = (id: string | undefined) => services.filter((service) => service.id === id);
+    if (text.startsWith('seq run --id NEW')) return this.command(text.replace('NEW', 'seq-new'));
     const [, started] = /^(?:start(?! a sequencer)|seq run --id) (\S+)/.exec(text) ?? [];
     // It knows which of its disks are lost.
     if (text.includes('or run this command there') && !named(started).some((one) => this.hasStore(one)))

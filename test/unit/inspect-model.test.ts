@@ -405,6 +405,13 @@ test.each([
   expect([`${view.verdict} ${view.reasonCode}`, view.reason]).toEqual([expected, reason]);
 });
 
+test.each([
+  ['x9@3r x9@3r x9@3r ?', /^seq cluster recover/],
+  ['x9@3r x9@3r ? ?', /^redis-cli .* ping$/],
+])('inspect: %s → a recovery comes first only where enough nodes answer for it', (words, first) => {
+  expect(stepTexts(show(words).view.next)[0]).toMatch(first);
+});
+
 describe('inspect: one look at the nodes → verdict, code, leader, committed, margin', () => {
   test.each([
     ['x9@3 x9@3 x9@3', 'OK OK leader=seq-a@3/3 committed=x9 margin=1'],

@@ -243,7 +243,10 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   const bringBack = silent.map((n) => letIn(n, options));
   // A plan would have nothing to go on with.
   const hasNoSource = facts.sequencers.length === 0 && admitted.length === 0 && out.every((n) => n.state === 'EMPTY');
-  const sources = hasNoSource ? [...bringBack, seq('cluster recover', { store: blank('DIR'), 'dry-run': true })] : [];
+  const sources = [
+    ...(hasNoSource || nodes.length - silent.length < quorum ? bringBack : []),
+    ...(hasNoSource ? [seq('cluster recover', { store: blank('DIR'), 'dry-run': true })] : []),
+  ];
   if (!enoughWithSilent && admitted.length + undone.length >= quorum)
     return crit(
       'NO_QUORUM',

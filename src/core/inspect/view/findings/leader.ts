@@ -1,6 +1,7 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
+import { generationOf } from '../../../format/generation.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import { beforeStart, canLead, helpUnready, holdsOtherChain, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
@@ -140,7 +141,20 @@ function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] 
 function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): NextStep[] {
   if (facts.committed?.height !== 0) return restartSteps(facts, blank('ID'));
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
-  return [runStep(facts, { id }), ...(facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [])];
+  const otherLanes = facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [];
+  if (!wasRecovered(facts)) return [runStep(facts, { id }), ...otherLanes];
+  // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
+  return [
+    ...restartSteps(facts, blank('ID')),
+    advice('the lane was recovered without blocks: a new sequencer is right only if no store has any'),
+    runStep(facts, { id: blank('NEW') }),
+    ...otherLanes,
+  ];
+}
+
+/** Of a lane without blocks. One that was added after a recovery has its generation, too, but no epoch yet. */
+function wasRecovered(facts: Facts): boolean {
+  return generationOf(facts.cluster) > 1 && members(facts).some(({ epoch }) => (epoch ?? 0) > 0);
 }
 
 /** The steps after which the sequencers that are known, but `except`, could lead. None of them can now. */

@@ -1,5 +1,6 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { startMembers } from '../../../base/remedies.js';
 import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
@@ -102,12 +103,6 @@ function membersMissed({ roster }: Posts, { nodes }: Facts): { later: Member[]; 
 
 function placesOf(some: readonly Member[]): string {
   return list(some.map(({ id, url }) => `${id} (${url})`));
-}
-
-function startMembers(some: readonly Member[]): NextStep {
-  return advice(
-    `start ${placesOf(some)}; in place of a server that is gone for good, start an empty one at its address`,
-  );
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
