@@ -244,6 +244,9 @@ test(
   () =>
     withLab({ ...AUTO, lanes: 2 }, async (lab) => {
       await allOnRoster(lab);
+      // A store joins the roster before its process is ready in any lane.
+      const refusal = async () => (await seq(lab, 'lane', 'drain', 'seq-b', '--dry-run')).error;
+      await expect.poll(refusal, { timeout: 60_000 }).toBeNull();
       expect((await seq(lab, 'lane', 'drain', 'seq-b', '--yes')).error).toBeNull();
       await lab.waitForLog('seq-b', /has left the roster/, { timeoutMs: 120_000 });
       // Until seq-a runs the default lane, the drained store may have the only copy of its blocks.
