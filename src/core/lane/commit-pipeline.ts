@@ -52,6 +52,17 @@ export class CommitPipeline {
     synced.catch(() => {}); // the chain above handles it, in order
   }
 
+  /** The store shows this block as its head before it has finished, so the next ones may be taken meanwhile. */
+  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
+    const begun = this.last.then(async () => {
+      await this.options.store.begin(block, keysWholeAt);
+      await this.options.deliver(block);
+      this.reached(block);
+    });
+    this.last = begun.catch(() => {}); // the caller handles it
+    return begun;
+  }
+
   /** This height may be reported. `deliver` may call it before its own work is done. */
   reached({ height, hash }: { height: Height; hash: Hash }): void {
     this.height = height;

@@ -67,11 +67,9 @@ export class Commits {
   }
 
   /** The store begins anew with this proven block. Resolves when the next one may follow. */
-  async begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
-    await this.pipeline.drained();
-    await this.options.store.begin(block, keysWholeAt);
+  begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
     this.parts.clusterState.reached(block.height);
-    await this.deliver(block);
+    return this.pipeline.begin(block, keysWholeAt);
   }
 
   /** Resolves when everything committed is on disk, or when the disk hangs: the nodes have the blocks anyway. */
