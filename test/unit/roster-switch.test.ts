@@ -1,6 +1,6 @@
 // `seq cluster set --auto-recover` must leave no store behind that could recover without another one that leads.
 import { expect, test } from 'vitest';
-import { notJoined, requireOffInStore } from '../../src/core/change/auto-recover.js';
+import { holdingAsOn, notJoined, requireOffInStore } from '../../src/core/change/auto-recover.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 test.each([
@@ -23,4 +23,20 @@ test.each([
   const check = () => requireOffInStore({ posts, roster: { ...EMPTY_ROSTER, switched: 2 } } as never);
   if (isRefused) expect(check).toThrow(/no store of the roster has synced/);
   else expect(check).not.toThrow();
+});
+
+test.each([
+  // A node shows the hold (h), shows none (-), or is silent (?).
+  ['hh?', 1500],
+  ['h--', 0],
+  ['--?', 0],
+  ['h-?', undefined],
+  ['-??', undefined],
+])('the roster has a hold, and the nodes are %s → its end becomes %s', (nodes, untilMs) => {
+  const members = [...nodes].map((is) => ({
+    reply: { outcome: is === '?' ? 'unknown' : 'accepted', value: { hold: is === 'h' ? { pttlMs: 500 } : null } },
+  }));
+  const change = holdingAsOn([{ lane: 'x', members }] as never, { clock: { wall: () => 1000 } } as never);
+  const holds = new Map([['x', { by: 'a', reason: 'work', untilMs: 9000, turn: 1 }]]);
+  expect(change({ ...EMPTY_ROSTER, holds }).holds?.get('x')?.untilMs).toBe(untilMs);
 });

@@ -46,10 +46,14 @@ export async function syncStores(cluster: OpenCluster): Promise<string[]> {
   return ['no sequencer runs: until one does, only the nodes know of this change, and a power cut may undo it'];
 }
 
-function holdingAsOn(lanes: readonly FoundLane[], { clock }: RosterAt): RosterChange {
-  const shown = lanes.map((found) => {
-    const holds = memberViews(found).flatMap(({ hold }) => hold ?? []);
-    const { by = '', reason = '', pttlMs = 0 } = (holds.length >= quorumOf(found.members.length) && holds[0]) || {};
+export function holdingAsOn(lanes: readonly FoundLane[], { clock }: Pick<RosterAt, 'clock'>): RosterChange {
+  const shown = lanes.flatMap((found) => {
+    const views = memberViews(found);
+    const holds = views.flatMap(({ hold }) => hold ?? []);
+    const quorum = quorumOf(found.members.length);
+    // With the silent nodes it may stand, so the roster keeps what it has.
+    if (holds.length < quorum && holds.length + found.members.length - views.length >= quorum) return [];
+    const { by = '', reason = '', pttlMs = 0 } = (holds.length >= quorum && holds[0]) || {};
     return { lane: found.lane, by, reason, untilMs: pttlMs > 0 ? Math.round(clock.wall() + pttlMs) : 0 };
   });
   return holding(shown);
