@@ -32,7 +32,7 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
 /** The same failure with advice for a program. Anything else is passed on as it is. */
 export function withClientAdvice(error: unknown): unknown {
   if (!(error instanceof SeqError)) return error;
-  const next = NEXT[error.code]?.map(advice);
+  const next = NEXT[error.code]?.map((text) => advice(text));
   if (next === undefined) return error;
   const { code, exit, message, why, changed, changedNodes, retryable } = error;
   const reworded = new SeqError({

@@ -146,7 +146,7 @@ describe('doctor: what was read → findings', () => {
       [checked('r1'), checked('r2', { view: { admission: 'foreign' } })],
       'seq config show',
     ],
-    ['is empty, and so are all', [checked('r2', { view: { admission: 'pristine' } })], 'seq cluster init'],
+    ['is empty, and so are all', [checked('r2', { view: { admission: 'pristine' } })], 'only if the cluster is new: seq cluster init'],
     [
       'wants a password',
       [{ ...checked('r2'), view: { outcome: 'refused', reason: 'NOAUTH', detail: {} } }],

@@ -50,7 +50,7 @@ test(
       advice: [
         expect.stringMatching(/^if the cluster had a chain/),
         expect.stringMatching(/^seq cluster recover --store DIR --dry-run/),
-        'only if the cluster is new: seq cluster init',
+        expect.stringMatching(/^only if the cluster is new: seq cluster init --node /),
       ],
     });
     await done(nodes, 'cluster', 'init');

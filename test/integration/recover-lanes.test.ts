@@ -417,3 +417,27 @@ test(
   },
   LONG_MS,
 );
+
+test(
+  'the dumps are older than a lane, whose lone sequencer is late → its own recovery lists it, and a fleet runs it',
+  async () => {
+    const nodes = await cluster(['t-1']);
+    const first = await run(nodes, ['--lane', 't-1']);
+    await first.submit('t-1', 'k1');
+    await Promise.all(Object.values(nodes).map((server) => client(server).save()));
+    await done(nodes, 'lane', 'add', 'late');
+    const late = await run(nodes, ['--lane', 'late']);
+    const height = await late.submit('late', 'k1');
+    await Promise.all([first.kill(), late.kill()]);
+    await Promise.all(Object.values(nodes).map((server) => server.restart()));
+    for (const scope of [
+      ['--store', first.store],
+      ['--store', late.store, '--lane', 'late', ...GONE],
+    ]) {
+      const words = ['cluster', 'recover', ...scope, '--accept-possible-loss'];
+      await done(nodes, ...words, '--confirm', (await done(nodes, ...words, '--dry-run')).data!.digest);
+    }
+    expect(await (await run(nodes, ALL)).submit('late', 'k1')).toBe(height);
+  },
+  LONG_MS,
+);

@@ -57,7 +57,10 @@ describe('status: real servers', () => {
         'CRIT',
         'NOT_INITIALISED',
       ]);
-      expect(empty.document.data.next[0]).toMatch(/^seq cluster init --node /);
+      expect(empty.document.data).toMatchObject({
+        next: ['seq explain NOT_INITIALISED'],
+        advice: [expect.any(String), expect.stringMatching(/^only if the cluster is new: seq cluster init --node /)],
+      });
       await writer.bootstrap();
       expect((await probe()).reasonCode).toBe('NO_LEADER');
       await writer.lead();

@@ -8,6 +8,8 @@ export interface Change {
   after?(isDone: boolean): void;
   /** Its documentation says to run it again when it was interrupted. */
   isFinishedByRepeating?: boolean;
+  /** The sequencer that is started afterwards. */
+  starts?: { lane: string };
 }
 
 /** Undefined: the deployment has nothing that this change is about. */
@@ -33,9 +35,11 @@ export async function changeOf(
       return { words: ['cluster', 'set', '--auto-recover', autoRecover ? 'off' : 'on', '--yes'] };
     case 'add lane': {
       const name = `n${unique}`;
-      if (fleet.length === 0) return undefined;
+      const { hasLoneLanes } = site.deployment;
+      if (fleet.length === 0 && !hasLoneLanes) return undefined;
+      const own = hasLoneLanes && { starts: { lane: name } };
       const after = () => void (site.lanes = [...new Set([...site.lanes, name])]);
-      return { words: ['lane', 'add', name], after, isFinishedByRepeating: true };
+      return { words: ['lane', 'add', name], after, isFinishedByRepeating: true, ...own };
     }
     case 'remove lane': {
       const name = pick(added.slice(1), at);

@@ -22,7 +22,7 @@ export const FAULTS = {
     ['change/recovery/choose-chain.ts', '.filter((one) => !isAbandoned(one, all))', ''],
   ],
   'store-behind-stalls': [UNLINKED],
-  'nodes-overfilled': [['change/recovery/plan.ts', 'retained(whole, scene.ours, scene.retention)', 'whole']],
+  'nodes-overfilled': [['change/recovery/plan.ts', 'retained(whole, share ?? room, scene.retention)', 'whole']],
   'refused-start-joins': [
     ['host/recovery/roster-keeper.ts', 'private isAccepted = false;', 'private isAccepted = true;'],
   ],

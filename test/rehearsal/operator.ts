@@ -105,14 +105,10 @@ export class Operator {
   }
 
   private choose({ steps, code, says }: Answer, isStuck: boolean, mayRepeat: boolean): Act | undefined {
-    const isOld =
-      steps.some(({ text }) => text.startsWith('if the cluster had a chain')) &&
-      this.site.services.some((service) => this.hasStore(service));
-    const open = steps.filter(({ text }) => !(isOld && text.startsWith('seq cluster init')));
     // Haste does not skip a sequencer that it can start at once: to the command, that store is as good as away.
     const canStart = ({ text }: Step) => text.includes('or run this command there') && this.advice(text, false);
-    const isHasty = this.haste-- > 0 && !open.some(canStart);
-    const ordered = isHasty ? [...open.filter(({ label }) => label === 'next'), ...open] : open;
+    const isHasty = this.haste-- > 0 && !steps.some(canStart);
+    const ordered = isHasty ? [...steps.filter(({ label }) => label === 'next'), ...steps] : steps;
     const keyOf = ({ text }: Step) => `${code} ${says.replace(/[\d.]+ ?(ms|s|min)\b/g, '')} ${text}`;
     const untried = ordered.filter((step) => !this.taken.has(keyOf(step)));
     const rounds: [Step[], boolean][] = [[untried, this.manner.isPatient]];
@@ -209,18 +205,16 @@ export class Operator {
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
     }
-    const [, anew] = /^only if no store and no backup has its chain: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
+    const [, anew] = /^only if no store and no backup .*?: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
     if (anew !== undefined) {
       const lanes = anew.split(' ').slice(3, -1);
       const holders = services.filter((service) => lanes.some((lane) => site.headOf(service, lane)));
       // It is not willing to give up a chain that a host has, so it has that host repaired.
       return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
     }
-    const [, asFleet] = /^only if the other lanes are of seq lane add, .*?: (seq .*)/.exec(text) ?? [];
-    const isOfOwnLane = (one: Service) =>
-      asFleet?.includes(one.dir) && site.deployment.ownLanes.some((lane) => site.runs(one, lane));
-    const isFleet = site.deployment.lanes.length > 0 && !services.some(isOfOwnLane);
-    if (asFleet !== undefined && isFleet && !services.some((one) => site.headOf(one, ''))) return this.command(asFleet);
+    const [, added = '', asFleet] = /^only if lane (\S+) is of seq lane add, .*?: (seq .*)/.exec(text) ?? [];
+    const isAdded = !site.deployment.ownLanes.includes(added);
+    if (asFleet !== undefined && isAdded && !services.some((one) => site.headOf(one, ''))) return this.command(asFleet);
     const [, unread] = /^only to give up what the stores that were not read hold: (seq .*)/.exec(text) ?? [];
     // It has read the advice above this one, and does without a host that is down if the roster names it.
     const isLeftOut = ({ state }: Service) => state === 'away' && this.changes.autoRecover === true;

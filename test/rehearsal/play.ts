@@ -199,6 +199,10 @@ export class Play {
       if (answer.exit !== 0) throw new EndsEarly();
     }
     change.after?.(answer.exit === 0);
+    if (change.starts !== undefined) {
+      site.start(await site.add(change.starts));
+      await this.items(change.starts.lane, 3);
+    }
     // With no sequencer running, the answer warns that no store has the change.
     const isUnkept = !site.services.some(({ running }) => running) && /"warnings": \[\n/.test(answer.text);
     this.needsPerson ||= event.what === 'hold' || answer.exit !== 0 || isUnkept;
@@ -396,6 +400,7 @@ export class Play {
     for (const lane of site.servedLanes())
       if (!(await ledger.repeat(lane, FAILOVER_MS)))
         throw new Failure(3, 'after an OK a repeated key gets no receipt', nameOf(lane));
+    await this.requireListed();
     for (const { dir } of site.services.filter(({ running }) => running)) {
       ledger.givenUp.delete(dir);
       ledger.rivals.delete(dir);
@@ -403,6 +408,17 @@ export class Play {
     this.changes.isUnsettled = false;
     this.needsPerson = false;
     this.hasLostStore = false;
+  }
+
+  /** A fleet ignores a lane that is not listed. */
+  private async requireListed(): Promise<void> {
+    const { site } = this;
+    const added = site.servedLanes().filter((lane) => lane !== '' && !site.deployment.ownLanes.includes(lane));
+    if (added.length === 0) return;
+    const { data, says } = await site.ask(['lane', 'add', ...added, '--dry-run', '-o', 'json']);
+    const lanes = data?.['lanes'] as { name: string; how: string }[] | undefined;
+    const unlisted = lanes?.filter(({ how }) => how !== 'listed').map(({ name }) => name) ?? [says];
+    if (unlisted.length > 0) throw new Failure(3, 'after an OK a lane is not listed', unlisted.join());
   }
 
   private async work(manner: Manner, lane: string): Promise<string> {

@@ -73,6 +73,10 @@ const MENDED = [
   ['the dumps know an earlier move of a node that has been replaced since', 1512],
   ['the nodes that answer are empty, and the others come back one by one', 19437],
   ['a fleet leaves the default lane to a sequencer that is dead', 2452],
+  ['the default lane has lost its store, beside an added lane and one of cluster init --lane', 512],
+  ['the dumps are older than a lane and than a resize', 1364],
+  ['the dumps have all of the default lane, and are older than another one', 1580],
+  ['several lanes are filled under one maxmemory, and no sequencer names a retention', 4568],
 ] as const;
 
 describe('rehearsal', () => {

@@ -16,6 +16,8 @@ export interface Deployment {
   /** Lanes of `seq cluster init --lane`. */
   ownLanes: string[];
   sequencers: Duty[];
+  /** No process runs with `--lanes`, so no store has a copy of the list of lanes. */
+  hasLoneLanes?: boolean;
   /** Flags of `seq cluster init`, and of every sequencer. */
   initFlags: string[];
   runFlags: string[];
@@ -161,16 +163,28 @@ export function drawStory(seed: number, isShort = false): Story {
     isDiskLost ||= event.is === 'lost' || (event.is === 'power cut' && event.casualty?.is === 'lost');
     if (event.is === 'power cut') event.manner.isCareful = pace.chance(isDiskLost ? 0.6 : 0.05);
   }
+  if (seed % 12 === 8) drawLoneLanes(new Prng(seed, 'lone lanes'), deployment, events);
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
   return { seed, deployment, events: [...events, ...(isShort ? [] : drawHardware(seed, deployment))] };
 }
 
+/** Each lane gets sequencers of its own, and so does one that is added later. */
+function drawLoneLanes(random: Prng, deployment: Deployment, events: Event[]): void {
+  const lanes = ['', ...deployment.lanes, ...deployment.ownLanes];
+  deployment.hasLoneLanes = true;
+  deployment.autoRecover = random.chance(0.5);
+  deployment.sequencers = lanes.flatMap((lane) => Array<Duty>(random.pick([1, 1, 2])).fill({ lane }));
+  if (deployment.maxmemory === undefined && random.chance(0.5))
+    events.unshift({ is: 'change', what: 'add lane', at: 0 });
+}
+
 /** Servers come and go, and some do not survive a power cut. */
 function drawHardware(seed: number, deployment: Deployment): Event[] {
   const random = new Prng(seed, 'hardware');
-  if (!random.chance(deployment.persistence === 'dumps' ? 0.15 : 0.05)) return [];
+  const withDumps = deployment.hasLoneLanes ? 0.5 : 0.15;
+  if (!random.chance(deployment.persistence === 'dumps' ? withDumps : 0.05)) return [];
   const changes = Array.from({ length: random.int(0, 2) }, (): Event => {
     const what = random.pick(['add node', 'add node', 'remove node', 'replace node'] as const);
     return { is: 'change', what, at: random.int(0, 59) };

@@ -512,7 +512,8 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     const aim = { cluster: { c: 'lab' } };
     expect(stepTexts(show('. . .').view.next, aim)).toEqual([
       expect.stringMatching(/^if the cluster had a chain.*seq cluster recover/),
-      'seq cluster init -c lab',
+      'only if the cluster is new: seq cluster init -c lab',
+      'seq explain NOT_INITIALISED',
     ]);
     const unattended = said([]);
     expect(stepTexts(shown('-x9@3 -x9@3 -x9@3', unattended).next, aim)[0]).toBe('seq run --id ID --store DIR -c lab');

@@ -231,6 +231,7 @@ export const DATA = {
     todo: [
       'start a sequencer with its store, or name one: --peer URL',
       'give the store of a sequencer that does not run: --store DIR',
+      'only if no store and no backup has the chain of a lane: seq lane add NAME --anew',
     ],
   },
   CLUSTER_RECOVERED: {

@@ -106,7 +106,7 @@ export default class ClusterRecover extends ChangeCommand {
     };
     const plan = await planRecovery(request);
     if (flags.lanes !== undefined) requireFit(plan.knownLanes.names, flags.lanes);
-    else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(oneByOne(plan.lanes, command), command);
+    else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(oneByOne(plan.lanes, request), command);
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);

@@ -55,7 +55,7 @@ export function stepLine(step: NextStep, aim: Aim = {}): StepLine {
 function written(step: NextStep, aim: Aim): StepLine {
   switch (step.kind) {
     case 'advice':
-      return { label: 'advice', text: step.text };
+      return { label: 'advice', text: step.command ? `${step.text}: ${written(step.command, aim).text}` : step.text };
     case 'shell':
       return { label: 'next', text: step.line };
     case 'given':

@@ -49,7 +49,7 @@ export type NextStep =
   | RedisStep
   | { kind: 'program'; words: readonly Word[] }
   | { kind: 'shell'; line: string }
-  | { kind: 'advice'; text: string };
+  | { kind: 'advice'; text: string; command?: SeqStep };
 
 /** A command of seq on the same cluster and lane: `seq('node admit', { on: id })`, `seq('explain', code)`. */
 export function seq(command: string, ...parts: (Word | StepFlags)[]): SeqStep {
@@ -82,9 +82,9 @@ export function shellLine(line: string): NextStep {
   return { kind: 'shell', line };
 }
 
-/** A sentence: what to do where no command does it. */
-export function advice(text: string): NextStep {
-  return { kind: 'advice', text };
+/** A sentence: what to do where no command does it, or the condition under which `command` is right. */
+export function advice(text: string, command?: SeqStep): NextStep {
+  return { kind: 'advice', text, ...(command && { command }) };
 }
 
 export function blank(name: string): Blank {
@@ -93,7 +93,11 @@ export function blank(name: string): Blank {
 
 /** The same steps, for an answer that covers several lanes. A step that already has its lane keeps it. */
 export function inLane(lane: string, steps: readonly NextStep[]): NextStep[] {
-  return steps.map((step) => (isSeq(step) && step.lane === undefined ? { ...step, lane } : step));
+  const aimed = (step: SeqStep): SeqStep => (step.lane === undefined ? { ...step, lane } : step);
+  return steps.map((step) => {
+    if (step.kind === 'advice' && step.command) return advice(step.text, aimed(step.command));
+    return isSeq(step) ? aimed(step) : step;
+  });
 }
 
 /** Is it a command of seq, or this very one? */

@@ -1,11 +1,15 @@
 // What to do about a lane that no node knows. A lane of `cluster init --lane` is listed nowhere, so nodes that have
 // lost it look the same. Adding it would begin a second chain of its name, and is therefore no command.
-import { advice, seq, type NextStep } from '../base/steps.js';
+import { advice, blank, seq, type NextStep } from '../base/steps.js';
+
+/** Nodes that have lost all their data look like new ones, and the stores that show it may start later. */
+export const INIT_IF_NEW: NextStep = advice('only if the cluster is new', seq('cluster init'));
+
+export function addIfNew(lane: string): NextStep {
+  return advice('only if the lane is new', seq('lane add', lane));
+}
 
 export function unknownLaneSteps(lane: string): NextStep[] {
-  return [
-    seq('lane ls'),
-    advice(`if the lane had a chain, the nodes have lost it: seq cluster recover --lane ${lane} --store DIR --dry-run`),
-    advice(`only if the lane is new: seq lane add ${lane}`),
-  ];
+  const recover = seq('cluster recover', { lane, store: blank('DIR'), 'dry-run': true });
+  return [seq('lane ls'), advice('if the lane had a chain, the nodes have lost it', recover), addIfNew(lane)];
 }

@@ -143,7 +143,7 @@ export class Querier {
 function refusal({ code, message, why, facts: { next } }: SequencerError): Fault {
   const exit = EXITS.get(code) ?? EXIT.data;
   const steps = Array.isArray(next) ? next.filter((step) => typeof step === 'string').slice(0, 4) : [];
-  return { code: isErrorCode(code) ? code : 'REFUSED', exit, message, why, next: steps.map(advice) };
+  return { code: isErrorCode(code) ? code : 'REFUSED', exit, message, why, next: steps.map((text) => advice(text)) };
 }
 
 function noStateMachine(why: string): Fault {

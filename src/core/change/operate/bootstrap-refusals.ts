@@ -214,7 +214,7 @@ export function laneLost(name: string): SeqError {
     changed: 'nothing',
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
-      advice(`only if no store and no backup has its chain: seq lane add ${name} --anew begins a new one`),
+      advice('only if no store and no backup has its chain, begin a new one', seq('lane add', name, { anew: true })),
     ],
   });
 }

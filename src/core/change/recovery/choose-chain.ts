@@ -122,9 +122,8 @@ export function outdoing(all: readonly Candidate[], chosen: Chosen | null): Stor
 }
 
 /** The newest blocks of the chain that fit the retention and the memory of every node: at least the head. */
-export function retained(chain: Chain, nodes: readonly AnsweringNode[], retention: Retention | undefined): Chain {
+export function retained(chain: Chain, room: number, retention: Retention | undefined): Chain {
   const { retainBlocks = Infinity, retainBytes = DEFAULT_LIMITS.retainBytes } = retention ?? {};
-  const room = Math.min(...nodes.map(({ view }) => roomOn(view.info)));
   let count = 0;
   let bytes = 0;
   for (const link of chain.links.toReversed()) {

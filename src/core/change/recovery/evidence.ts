@@ -104,6 +104,10 @@ export interface Evidence {
   unreadProcesses?: readonly string[] | undefined;
   /** What the nodes may be given. Absent: no sequencer has said. */
   retention?: Retention | undefined;
+  /** So many lanes may be filled on the same nodes. */
+  laneCount?: number | undefined;
+  /** The `share` of the confirmed plan. The free memory shrinks while other lanes are filled. */
+  share?: number | undefined;
   /** The operator says that fences up to this one may have been given out. */
   fenceAbove?: bigint | undefined;
   /** By the clock of the process that plans. */

@@ -27,7 +27,7 @@ const EVERY_STORE = advice(
 );
 const RELISTS = advice('the nodes may have forgotten the list of lanes, which this command gives back');
 /** Whoever asks for a recovery has had a chain, which new nodes would never take again. */
-const ONLY_IF_NEW = 'only if the cluster is new, or every store and backup is lost: seq cluster init';
+const ONLY_IF_NEW = 'only if the cluster is new, or every store and backup is lost';
 
 interface Planned {
   lanes: readonly LaneOutcome[];
@@ -67,7 +67,9 @@ export function stepsToApply(plan: Planned, asked: Asked): NextStep[] {
     confirm: recovers.length > 0 && digest.slice(0, 8),
   });
   const has = (kind: Doubt['kind']): boolean => doubts.some((one) => one.kind === kind);
-  const members = doubts.findLast((one) => one.members)?.members;
+  // The nodes' own configuration outranks the list, so a line that names these members already can do no more.
+  const isNamed = ({ id, url }: NodeAt): boolean => command.words.includes(`${id}=${url}`);
+  const members = doubts.findLast((one) => one.members?.every(isNamed) === false)?.members;
   const store = doubts.length > 0 ? idleHere : [];
   const widened = members === undefined ? command : withMembers(command, members);
   const wider = members !== undefined || store.length > 0 ? [asDryRun(withFlags(widened, { store }))] : [];
@@ -132,16 +134,26 @@ function withMembers(command: GivenStep, members: readonly NodeAt[]): GivenStep 
 }
 
 /** Nothing shows the default lane, and the other lanes may be clusters of their own: each is recovered by its name. */
-export function oneByOne<Result>(lanes: readonly LaneOutcome<Result>[], command: GivenStep): LaneOutcome<Result>[] {
+export function oneByOne<Result>(
+  lanes: readonly LaneOutcome<Result>[],
+  { command, stores }: Pick<ProbeOptions, 'command' | 'stores'>,
+): LaneOutcome<Result>[] {
   const home = lanes.at(-1)!;
   const planned = lanes.filter(({ state }) => state === 'planned').slice(0, MOST_REMEDIES);
-  const hasOthers = lanes.some(({ state }) => state === 'planned' || state === 'not-needed');
-  if (home.error?.code !== 'NOT_INITIALISED' || !hasOthers) return [...lanes];
-  const asFleet = stepLine(asDryRun(withFlags(command, { lanes: '*' }))).text;
-  const next = [
-    advice(`only if the other lanes are of seq lane add, and no store has the default lane: ${asFleet}`),
-    ...planned.map(({ lane }) => asDryRun(withFlags(command, { lane }))),
-  ];
+  const others = lanes.filter(({ state }) => state === 'planned' || state === 'not-needed');
+  if (home.error?.code !== 'NOT_INITIALISED' || others.length === 0) return [...lanes];
+  // Several lanes are of several clusters here, and only the operator knows which of them has the default lane.
+  const withDefault = others.slice(0, MOST_REMEDIES).map(({ lane }) => {
+    const scope = others.length > 1 ? { lanes: lane, 'leave-lanes': true } : { lanes: '*' };
+    const line = stepLine(asDryRun(withFlags(command, scope))).text;
+    return advice(`only if lane ${lane} is of seq lane add, and no store has the default lane: ${line}`);
+  });
+  // With --lane, the store of another lane is refused.
+  const alone = (lane: string): GivenStep => {
+    const store = stores.flatMap((one) => one.chainOf(lane)?.id ?? []);
+    return withFlags(withoutFlags(command, ['store']), { store, lane });
+  };
+  const next = [...withDefault, ...planned.map(({ lane }) => asDryRun(alone(lane)))];
   return [...lanes.slice(0, -1), { ...home, error: amended(home.error, { next: [...next, ...home.error.steps] }) }];
 }
 
@@ -154,7 +166,7 @@ export function insteadOfRecovery(
   if (why === 'NO_QUORUM' || why === 'NODE_MOVED') return [seq('status')];
   const give = withFlags(command, { store: blank('DIR') });
   if (why === 'NOT_INITIALISED')
-    return [START_SEQUENCERS, give, advice(lane === DEFAULT_LANE ? ONLY_IF_NEW : `${ONLY_IF_NEW} --lane ${lane}`)];
+    return [START_SEQUENCERS, give, advice(ONLY_IF_NEW, { ...seq('cluster init'), lane })];
   if (lane === DEFAULT_LANE) return [give, seq('status')];
   return [give, seq('lane add', lane, { anew: true, 'dry-run': true })];
 }
@@ -178,7 +190,7 @@ export function lostTogether<Result>(
   const anew = { ...seq('lane add', ...names, { anew: true }), lane: DEFAULT_LANE };
   const mayHaveStore = isStoreAway(roster) || !isOfRoster;
   const givingUp = mayHaveStore
-    ? [advice(`only if no store and no backup has its chain: ${stepLine(anew).text} begins a new one`)]
+    ? [advice('only if no store and no backup has its chain, begin a new one', anew)]
     : [
         advice('only if no store and no backup has this lane, it begins a new chain'),
         { ...anew, flags: { anew: true, 'dry-run': true } },

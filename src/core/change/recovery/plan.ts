@@ -94,6 +94,8 @@ export interface RecoveryPlan {
   emptyChain?: Evidence['emptyChain'];
   /** The empty chain of the evidence. Its settings also count for a store's chain that has none. */
   assumed?: Evidence['emptyChain'];
+  /** Where no retention is known: this lane's part of the nodes' free memory, in bytes. */
+  share?: number | undefined;
   digest: string;
 }
 
@@ -310,7 +312,9 @@ function planOf(
   const { height, hash } = topOf(whole);
   const top = { height, hash };
   const yardstick = yardstickOf(scene, whole, candidates);
-  const chain = retained(whole, scene.ours, scene.retention);
+  const room = Math.min(...scene.ours.map(({ view }) => roomOn(view.info)));
+  const share = scene.retention ? undefined : (scene.share ?? room / (scene.laneCount ?? 1));
+  const chain = retained(whole, share ?? room, scene.retention);
   const nodes = planNodes(scene, chain, { yardstick, candidates });
   const stores = findStores(scene, yardstick, candidates);
   const next = { cluster: nextGeneration(scene), epoch: nextEpoch(scene), top };
@@ -348,6 +352,7 @@ function planOf(
     isBeyondStores: whole.floor > 0 && !scene.stores.some((one) => one.chain && topOf(one.chain).height >= whole.floor),
     emptyChain,
     assumed: scene.emptyChain,
+    share,
   };
   return { ...plan, digest: digestOf(plan) };
 }

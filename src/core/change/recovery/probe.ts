@@ -37,7 +37,7 @@ export interface ProbeOptions extends Omit<LaneSearch, 'peers'>, Pick<Evidence, 
 /** One lane, and where to look for it. */
 export interface LaneToProbe
   extends
-    Pick<Evidence, 'emptyChain' | 'announcedOn' | 'homeRunsOn' | 'roster' | 'unreadProcesses'>,
+    Pick<Evidence, 'emptyChain' | 'announcedOn' | 'homeRunsOn' | 'roster' | 'unreadProcesses' | 'laneCount' | 'share'>,
     Pick<GatherOptions, 'reported'> {
   lane: string;
   /** As the nodes or the operator name it; '' when nobody does. */
@@ -67,7 +67,8 @@ export async function withProbe<T>(
 ): Promise<T> {
   const { access, oldGone, fenceAbove, stores, known, readHere, http, signal } = options;
   const { limitMs, clock } = access;
-  const { lane, peers, emptyChain, announcedOn, homeRunsOn, roster, reported, unreadProcesses } = sought;
+  const { lane, peers, emptyChain, announcedOn, roster, reported } = sought;
+  const { homeRunsOn, unreadProcesses, laneCount, share } = sought;
   const opened: NodePort[] = [];
   const openOne = async (cluster: string, node: NodeAt): Promise<NodePort> => {
     const port = await access.openLaneNode({ cluster, lane }, node);
@@ -104,7 +105,8 @@ export async function withProbe<T>(
     const restoredAtMs = Math.max(0, ...stores.map((store) => store.restoredAtMs ?? 0));
     const fleetStoresWithout = lane === DEFAULT_LANE ? withOnlyFleetLanes(options, evidence) : [];
     const told = { oldGone, fenceAbove, emptyChain, announcedOn, roster, restoredAtMs, remembered, fleetStoresWithout };
-    const decision = decideRecovery({ ...evidence, ...told, homeRunsOn, unreadProcesses, nowMs: clock.wall() }, now);
+    const ofOtherLanes = { homeRunsOn, unreadProcesses, laneCount, share };
+    const decision = decideRecovery({ ...evidence, ...told, ...ofOtherLanes, nowMs: clock.wall() }, now);
     if (decision.outcome === 'impossible') throw impossible(decision, sought, options, evidence);
     return await use({ now, decision, evidence, open });
   } finally {

@@ -9,7 +9,6 @@ import { asDryRun } from '../../base/given-step.js';
 import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { genesisHash } from '../../format/block.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { runsManyLanes } from '../../format/presence.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { whatLaneShows } from '../members/lane-nodes.js';
 import {
@@ -23,20 +22,21 @@ import {
   type LanePlan,
   type LaneScope,
 } from '../members/every-lane.js';
-import { memberViews, type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
+import { type FoundLane, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
 import { hasEnded } from '../../fleet/entries.js';
 import { isRemoved } from '../../fleet/lanes-held.js';
 import { askToReread, type RegistryNodes } from '../../fleet/registry.js';
-import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
+import { clusterIdOf, familyOf } from '../../format/generation.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
-import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
+import { settingsText } from '../../protocol/configuration.js';
 import { rosterAfterRecovery } from '../edit-roster.js';
+import { chosenIn, clusterAfter, emptyChainOf } from './empty-chain.js';
 import type { Evidence } from './evidence.js';
 import { lostTogether, oneByOne } from './next-steps.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
-import { isRegistryForgotten, relistLanes } from './relist.js';
+import { isRegistryForgotten, relistLanes, relistLateLane } from './relist.js';
 import { evidenceOf, type KnownRoster } from './roster-evidence.js';
 import { findKnownLanes, findStoredHeads, unreadProcesses, withStoredHeads, type KnownLanes } from './known-lanes.js';
 
@@ -74,6 +74,8 @@ export interface Recovery extends EveryLaneDone<LaneDecision> {
   /** The nodes have forgotten the lane registry, and get it back. */
   relists: boolean;
   knownLanes: KnownLanes;
+  /** The members of the default lane, where its dumps name earlier ones. A lane that no node has gets them too. */
+  laterMembers?: readonly NodeAt[] | undefined;
 }
 
 /** Of use only before the plan is carried out. */
@@ -92,7 +94,9 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
       ? await findKnownLanes(await seeking(request), cluster, request)
       : await findStoredHeads(await seeking(request), request);
   const options = await laneOptions(request, knownLanes);
-  const lanes = await planLanes(options);
+  const first = await planLanes(options);
+  const laterMembers = request.vouched ? undefined : laterMembersIn(first, options.access.nodes);
+  const lanes = laterMembers ? await planLanes(await laneOptions(request, knownLanes, laterMembers)) : first;
   // Old servers that may still run concern every lane: no lane goes ahead before that is settled.
   const forks = lanes.filter(({ state, error }) => state === 'refused' && error?.exit === EXIT.safety);
   if (forks.length > 0) requireFinished(lanes, options.again, forks);
@@ -102,13 +106,14 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     home === DEFAULT_LANE && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
   if (planned.length === 0 && !relists)
-    requireRecovered(request.isFleet ? lanes : oneByOne(lanes, request.command), request, knownLanes);
+    requireRecovered(request.isFleet ? lanes : oneByOne(lanes, request), request, knownLanes);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   return {
     lanes,
     recovers,
     relists,
     knownLanes,
+    laterMembers,
     digest: recovers.length === 1 ? recovers[0]!.digest! : digestOf(recovers),
     doubts: recovers.flatMap(({ lane, doubts = [] }) =>
       doubts.map((doubt) => (lane === home ? doubt : `lane ${lane}: ${doubt}`)),
@@ -119,11 +124,12 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
 
 /** Throws PLAN_STALE for a lane whose evidence has changed, and PARTIAL when only some lanes are recovered. */
 export async function applyRecovery(plan: Recovery, request: RecoveryRequest): Promise<Recovery> {
-  const options = await laneOptions(request, plan.knownLanes);
+  const options = await laneOptions(request, plan.knownLanes, plan.laterMembers);
   const { lanes, warnings } = await applyLanes(plan.lanes, options);
   const home = lanes.at(-1)!;
-  if (request.home === DEFAULT_LANE && (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched)))
-    warnings.push(...(await relistLanes(options.access, lanes, { ...request, knownLanes: plan.knownLanes })));
+  const relist = request.home === DEFAULT_LANE ? relistLanes : relistLateLane;
+  if (home.state === 'changed' || (home.state === 'not-needed' && !request.vouched))
+    warnings.push(...(await relist(options.access, lanes, { ...request, knownLanes: plan.knownLanes })));
   if (!request.vouched && plan.knownLanes.processes.size + plan.knownLanes.announcedOn.length > 0)
     await askToReread(
       request.access.nodes,
@@ -202,11 +208,24 @@ async function seeking({ access, listed, oldGone }: RecoveryRequest): Promise<La
   return { ...access, nodes: await Promise.all(nodes) };
 }
 
-async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Promise<EveryLaneOptions<LaneDecision>> {
+function laterMembersIn(lanes: readonly LaneOutcome<LaneDecision>[], sought: readonly NodeAt[]): NodeAt[] | undefined {
+  const { result } = lanes.at(-1)!;
+  if (lanes.length === 1 || result?.outcome !== 'plan') return undefined;
+  const members = result.plan.nodes.map(({ id, url }) => ({ id, url }));
+  const isSought = ({ id, url }: NodeAt): boolean => sought.some((one) => one.id === id && one.url === url);
+  return members.length === sought.length && members.every(isSought) ? undefined : members;
+}
+
+async function laneOptions(
+  request: RecoveryRequest,
+  knownLanes: KnownLanes,
+  laterMembers?: readonly NodeAt[],
+): Promise<EveryLaneOptions<LaneDecision>> {
   const access = await seeking(request);
   const probing = { ...request, known: withStoredHeads(request.known, knownLanes, request.home) };
   const sought = (found: FoundLane, emptyChain: Evidence['emptyChain']): LaneToProbe => {
-    const { lane, members, cluster } = found;
+    const { lane, cluster } = found;
+    const members = (cluster === '' && laterMembers) || found.members;
     const isKnown = knownLanes.names.includes(lane) || knownLanes.registry(cluster).size > 0;
     const existed =
       isKnown || (lane === DEFAULT_LANE && (request.roster?.stores.size ?? 0) + knownLanes.announcedOn.length > 0);
@@ -214,6 +233,7 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
     const peers = [...request.peers, ...running.map(([url]) => `${url}/lanes/${lane || HELD_LANE}`)];
     const { vouched } = request;
     const known = {
+      laneCount: knownLanes.names.length + 1,
       reported: vouched?.reported(lane),
       unreadProcesses: unreadProcesses(lane, knownLanes, request),
       roster:
@@ -234,7 +254,7 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
         announcedOn: knownLanes.announcedOn,
       };
     }
-    const listed = access.nodes.filter(({ id, url }) => members.some((one) => one.id === id && one.url !== url));
+    const listed = access.nodes.filter(({ id, url }) => found.members.some((one) => one.id === id && one.url !== url));
     const isHomeNode = ({ id, url }: NodeAt): boolean => access.nodes.some((one) => one.id === id && one.url === url);
     const isShared = (id: string): boolean => members.some((one) => one.id === id && isHomeNode(one));
     const heard = {
@@ -255,8 +275,9 @@ async function laneOptions(request: RecoveryRequest, knownLanes: KnownLanes): Pr
           ? null
           : withProbe(sought(found, emptyChainOf(found, others, request, knownLanes)), probing, planOf),
       make: (found, planned) => {
-        const emptyChain = planned.result?.outcome === 'plan' ? planned.result.plan.assumed : undefined;
-        return withProbe(sought(found, emptyChain), probing, (probe) => recoverLane(probe, planned, request));
+        const plan = planned.result?.outcome === 'plan' ? planned.result.plan : undefined;
+        const asPlanned = { ...sought(found, plan?.assumed), share: plan?.share };
+        return withProbe(asPlanned, probing, (probe) => recoverLane(probe, planned, request));
       },
       // The registry names a lane that could not be recovered, so the default lane need not wait for it.
       holdsHome: ({ state }) => state === 'left',
@@ -272,89 +293,6 @@ function wasRemoved(found: FoundLane, knownLanes: KnownLanes, { cluster }: Recov
   if (isRemoved(found)) return true;
   if (!hasEnded(knownLanes.registry(cluster).get(found.lane))) return false;
   return knownLanes.ended.has(found.lane) || whatLaneShows(found, found.cluster) !== 'made';
-}
-
-/**
- * A fleet needs its default lane, and may never have put a block into it. It then begins empty, in the cluster that the
- * other lanes belong to. It never does while a sequencer runs that serves the default lane: its store is needed.
- */
-function emptyChainOf(
-  found: FoundLane,
-  others: readonly LaneOutcome<LaneDecision>[],
-  request: RecoveryRequest,
-  knownLanes: KnownLanes,
-): Evidence['emptyChain'] {
-  const { cluster: named, vouched, roster } = request;
-  if (vouched) return neverWritten(found, named, vouched.birth, roster?.home.config ?? '');
-  const sequencers = memberViews(found).flatMap((view) => view.sequencers);
-  if (sequencers.some((record) => record.height > 0 && !runsManyLanes(record))) return undefined;
-  const clusters = clustersOfFleet(others, request, knownLanes);
-  const [id, ...more] = new Set(clusters.map(clusterIdOf));
-  if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;
-  const generation = clusters.reduce((most, cluster) => Math.max(most, generationOf(cluster)), 2);
-  const settings = parseConfiguration(roster?.home.config ?? '')?.settings ?? commonSettings(others);
-  return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings };
-}
-
-/**
- * The clusters of those lanes that are known to have a default lane. One that `cluster init --lane` made has a cluster
- * of its own. A default lane that began in that cluster would make the stores of the true one foreign.
- */
-function clustersOfFleet(
-  others: readonly LaneOutcome<LaneDecision>[],
-  { stores, cluster: named, isFleet }: RecoveryRequest,
-  knownLanes: KnownLanes,
-): string[] {
-  const lanes = others.flatMap(({ lane, result }) => (result ? { lane, result, cluster: clusterAfter(result) } : []));
-  const listed = lanes.filter(({ lane }) => knownLanes.registry(named).has(lane));
-  const ids = lanes.map(({ cluster }) => clusterIdOf(cluster));
-  const isOfFleet = ({ lane, result }: (typeof lanes)[number], at: number): boolean =>
-    ids.indexOf(ids[at]!) !== ids.lastIndexOf(ids[at]!) ||
-    (result.outcome === 'plan' && result.plan.configuration.settings.autoRecover === true) ||
-    stores.some((one) => one.lanes.includes(lane) && (isFleet || one.lanes.length > 1)) ||
-    [...knownLanes.processes.values(), ...knownLanes.stored.values()].some((names) => names.has(lane));
-  return (listed.length > 0 ? listed : lanes.filter(isOfFleet)).map(({ cluster }) => cluster);
-}
-
-/**
- * No store of the roster has a block of this lane, so it has acknowledged none. If no node knows its id either, it gets
- * a new one: it may have been made anew, in the place of an older chain of its name.
- */
-function neverWritten(
-  { lane, cluster }: FoundLane,
-  home: string,
-  birth: string,
-  config: string,
-): Evidence['emptyChain'] {
-  const name = cluster || (lane === DEFAULT_LANE ? home : madeAnew(home, birth));
-  const settings = parseConfiguration(config)?.settings;
-  const genesis = genesisHash(familyOf(name), lane);
-  return {
-    cluster: name,
-    genesis,
-    settings: settings && { ...settings, producer: lane === DEFAULT_LANE ? settings.producer : '' },
-  };
-}
-
-/** Every lane began with the settings of the default lane, so those that most lanes have are the best guess of them. */
-function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSettings | undefined {
-  const counts = new Map<string, number>();
-  for (const { result } of lanes) {
-    if (result?.outcome !== 'plan') continue;
-    const text = settingsText({ ...chosenIn(result.plan.configuration.settings), producer: '' });
-    counts.set(text, (counts.get(text) ?? 0) + 1);
-  }
-  const [most] = [...counts].sort((a, b) => b[1] - a[1]);
-  return parseSettings(most?.[0] ?? '') ?? undefined;
-}
-
-/** Without what a recovery notes there of one lane. */
-function chosenIn({ fence: _base, began: _beginning, ...settings }: AgreedSettings): AgreedSettings {
-  return settings;
-}
-
-function clusterAfter(decision: LaneDecision): string {
-  return decision.outcome === 'plan' ? decision.plan.cluster : decision.cluster;
 }
 
 function planOf({ decision }: LaneProbe): LanePlan<LaneDecision> {

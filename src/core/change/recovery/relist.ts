@@ -16,6 +16,7 @@ import type { RecoveryDecision } from './plan.js';
 import type { KnownLanes } from './known-lanes.js';
 
 type Outcome = LaneOutcome<Exclude<RecoveryDecision, { outcome: 'impossible' }>>;
+type Stamp = Pick<LaneEntry, 'writer' | 'by' | 'atMs'>;
 
 interface RelistOptions {
   knownLanes: KnownLanes;
@@ -30,30 +31,63 @@ export function isRegistryForgotten(access: LaneAccess): Promise<boolean> {
 /** `lanes`: the default lane is the last, and has a quorum again. Returns warnings. */
 export function relistLanes(access: LaneAccess, lanes: readonly Outcome[], options: RelistOptions): Promise<string[]> {
   return withRegistry(access, async (at, registry, cluster) => {
-    const { operator, random, knownLanes } = options;
-    const stamp = { writer: random.hex(8), by: operator.by, atMs: Math.floor(access.clock.wall()) };
-    const known = knownLanes.registry(cluster);
-    // Version 0 loses against any real entry that a running process writes back.
-    const guessed = lanes
-      .filter((one) => one.lane !== DEFAULT_LANE && !known.has(one.lane) && belongsTo(cluster, one, knownLanes))
-      .map((one): LaneEntry => ({ name: one.lane, version: 0, state: wasRemoved(one) ? 'removed' : 'open', ...stamp }));
-    const entries = [...known.values(), ...guessed];
+    const stamp = stampOf(access, options);
+    const entries = entriesFor(lanes, cluster, options.knownLanes, stamp);
     if (isForgotten(registry)) {
-      // Only nodes that are shown to have kept all their data still have every entry.
-      const home = lanes.at(-1)!;
-      const isWhole = home.digest !== undefined && home.doubts?.length === 0;
-      await adoptRegistry(at, isWhole ? entries : [...entries, lostListEntry(stamp)]);
-    } else if (registry.lanes.has(LIST_WAS_LOST)) {
-      // A store that was missing in an earlier recovery brings its lanes now.
-      const missing = entries.filter(({ name }) => !registry.highest.has(name));
-      if (missing.length > 0) await changeLanes(at, registry, missing, []);
-    }
+      await adoptRegistry(at, isListWhole(lanes, entries) ? entries : [...entries, lostListEntry(stamp)]);
+    } else await addToLostList(at, registry, entries);
     return [];
   }).catch((error: unknown) => {
     // A cluster without lanes has no use for the registry.
     if (!(error instanceof SeqError) || lanes.length > 1) throw error;
     return [`the list of lanes was not restored: ${error.message}`];
   });
+}
+
+/**
+ * After the recovery of one named lane, which no fleet runs while it is not listed. Where the default lane has no
+ * quorum, its own recovery will find this lane on the nodes. Returns warnings.
+ */
+export function relistLateLane(
+  access: LaneAccess,
+  lanes: readonly Outcome[],
+  options: RelistOptions,
+): Promise<string[]> {
+  return withRegistry(access, async (at, registry, cluster) => {
+    if (cluster === '' || isForgotten(registry)) return [];
+    await addToLostList(at, registry, entriesFor(lanes, cluster, options.knownLanes, stampOf(access, options)));
+    return [];
+  }).catch((error: unknown) => {
+    if (!(error instanceof SeqError)) throw error;
+    return [`the lane may be missing in the list of lanes, so run this command again: ${error.message}`];
+  });
+}
+
+/** Only nodes that have kept all their data have every entry. Dumps may have all of a default lane that rests. */
+function isListWhole(lanes: readonly Outcome[], entries: readonly LaneEntry[]): boolean {
+  const { result, doubts } = lanes.at(-1)!;
+  const isUnlisted = ({ lane, state }: Outcome): boolean =>
+    state === 'refused' && !entries.some(({ name }) => name === lane);
+  return result?.outcome === 'plan' && doubts?.length === 0 && !result.plan.mayMissStores && !lanes.some(isUnlisted);
+}
+
+function stampOf({ clock }: LaneAccess, { operator, random }: RelistOptions): Stamp {
+  return { writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) };
+}
+
+function entriesFor(lanes: readonly Outcome[], cluster: string, knownLanes: KnownLanes, stamp: Stamp): LaneEntry[] {
+  const known = knownLanes.registry(cluster);
+  // Version 0 loses against any real entry that a running process writes back.
+  const guessed = lanes
+    .filter((one) => one.lane !== DEFAULT_LANE && !known.has(one.lane) && belongsTo(cluster, one, knownLanes))
+    .map((one): LaneEntry => ({ name: one.lane, version: 0, state: wasRemoved(one) ? 'removed' : 'open', ...stamp }));
+  return [...known.values(), ...guessed];
+}
+
+/** A store that was missing in an earlier recovery brings its lanes now. */
+async function addToLostList(at: RegistryNodes, registry: Registry, entries: readonly LaneEntry[]): Promise<void> {
+  const missing = entries.filter(({ name }) => !registry.highest.has(name));
+  if (registry.lanes.has(LIST_WAS_LOST) && missing.length > 0) await changeLanes(at, registry, missing, []);
 }
 
 async function withRegistry<T>(

@@ -3,7 +3,7 @@
 // become true; throws for the others.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { stepLine } from '../../base/step-lines.js';
-import { advice, seq } from '../../base/steps.js';
+import { advice, blank, seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { familyOf, generationOf, isRetired } from '../../format/generation.js';
 import { haveAllRestarted, sinceGeneration } from '../../nodes/membership.js';
@@ -29,7 +29,7 @@ import { firstBootstrap } from './first-start.js';
 import { leaveTrace, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
-import { unknownLaneSteps } from '../../nodes/unknown-lane.js';
+import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
 
 const RETRY_MS = 1000;
@@ -277,9 +277,10 @@ function silenceOf(reply: NodeReply<NodeView>): string {
 }
 
 const BOOTSTRAP = advice('or seq run --bootstrap, when all of this is new');
-/** No command: the stores that show a former chain may start a moment after this one. */
-const INITIALISE = advice('only if the cluster is new: seq cluster init');
-const RECOVER = advice('if the cluster had a chain, do not initialise it: seq cluster recover --store DIR --dry-run');
+const RECOVER = advice(
+  'if the cluster had a chain, do not initialise it',
+  seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
+);
 
 /** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
 function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
@@ -303,7 +304,7 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
         : `the nodes hold nothing of lane ${lane}: its name is wrong, it was never added, or they have lost it`,
     why,
     next:
-      lane === DEFAULT_LANE ? [RECOVER, INITIALISE, BOOTSTRAP, seq('status')] : [...unknownLaneSteps(lane), BOOTSTRAP],
+      lane === DEFAULT_LANE ? [RECOVER, INIT_IF_NEW, BOOTSTRAP, seq('status')] : [...unknownLaneSteps(lane), BOOTSTRAP],
   });
 }
 

@@ -1,6 +1,7 @@
 // Finds present and foreseeable problems of one server. Pure: its readings in, findings out. Each function answers one
 // question. The findings are in the order of the questions.
 import { advice, redisAdmin, seq, type NextStep } from '../../base/steps.js';
+import { INIT_IF_NEW } from '../../nodes/unknown-lane.js';
 import type { NodeCheckup } from '../../base/ports.js';
 import { factOf } from '../../format/presence.js';
 import { describeReply } from '../../protocol/describe.js';
@@ -35,7 +36,7 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
     const why = admissionWhy === '' ? '' : ` (${admissionWhy})`;
     // No leader takes over another cluster's data. Before there is a cluster, no leader admits any node.
     const fix =
-      admission === 'foreign' ? seq('config show') : noCluster ? seq('cluster init') : seq('node admit', { on: id });
+      admission === 'foreign' ? seq('config show') : noCluster ? INIT_IF_NEW : seq('node admit', { on: id });
     return [remark('WARN', 'admission', `not admitted: ${admission}${why}`, fix)];
   }
   if (view.outcome === 'refused') {

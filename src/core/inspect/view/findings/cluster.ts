@@ -6,7 +6,7 @@ import { familyOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
-import { unknownLaneSteps } from '../../../nodes/unknown-lane.js';
+import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-lane.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
@@ -185,8 +185,7 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
     idsOf([...empty, ...bootstrap]),
     lane === DEFAULT_LANE || bootstrap.length > 0
       ? [
-          ...(bootstrap.length === 0 ? [HAD_A_CHAIN] : []),
-          seq('cluster init'),
+          ...(bootstrap.length === 0 ? [HAD_A_CHAIN, INIT_IF_NEW] : [seq('cluster init')]),
           ...(configured === 1 ? [ONE_OF_MANY] : []),
         ]
       : unknownLaneSteps(lane),
@@ -204,12 +203,11 @@ function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): 
 function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Finding {
   const ids = list(absent.map(({ id }) => id));
   const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} came to them with a chain`;
-  const anew = lane === DEFAULT_LANE ? 'the cluster is new: seq cluster init' : `the lane is new: seq lane add ${lane}`;
   return crit('NOT_INITIALISED', reason, idsOf(empty), [
     ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
     // Only a store that is given can be read: no sequencer runs.
     seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
-    advice(`only if ${anew}`),
+    lane === DEFAULT_LANE ? INIT_IF_NEW : addIfNew(lane),
   ]);
 }
 
@@ -269,7 +267,7 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
 function byLaterMembers({ nodes }: Facts): NextStep[] {
   if (!nodes.some((n) => n.state === 'STRANGER')) return [];
   if (nodes.some((n) => n.admitted) || !nodes.some((n) => n.admission === 'restarted')) return [];
-  return [advice(`${IF_MEMBERS_CHANGED}: seq cluster recover --store DIR --dry-run`)];
+  return [advice(IF_MEMBERS_CHANGED, seq('cluster recover', { store: blank('DIR'), 'dry-run': true }))];
 }
 
 /** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
