@@ -430,14 +430,15 @@ test(
     const height = await late.submit('late', 'k1');
     await Promise.all([first.kill(), late.kill()]);
     await Promise.all(Object.values(nodes).map((server) => server.restart()));
-    for (const scope of [
-      ['--store', first.store],
-      ['--store', late.store, '--lane', 'late', ...GONE],
-    ]) {
+    const confirmed = async (...scope: string[]) => {
       const words = ['cluster', 'recover', ...scope, '--accept-possible-loss'];
       await done(nodes, ...words, '--confirm', (await done(nodes, ...words, '--dry-run')).data!.digest);
-    }
-    expect(await (await run(nodes, ALL)).submit('late', 'k1')).toBe(height);
+    };
+    await confirmed('--store', first.store);
+    const fleet = await run(nodes, ALL);
+    await done(nodes, 'wait', '--for', 'leader', '--timeout', '1m');
+    await confirmed('--store', late.store, '--lane', 'late');
+    expect(await fleet.submit('late', 'k1')).toBe(height);
   },
   LONG_MS,
 );

@@ -240,7 +240,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // A stepdown needs a successor.
     ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'seq-a leads and cannot produce: no child', 'seq run --id seq-c --store DIR'],
     // A lane is not the cluster: other lanes may stand on the same servers.
-    ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers, or give their --store to seq cluster recover'],
+    ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse, give their --store to seq cluster recover'],
     ['. . .', said([], { lane: 'tile-9' }), 'all of 3 nodes hold nothing of lane tile-9: its name is wrong, it was never added, or they have lost it', 'seq lane ls'],
     ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b came to them with a chain', 'seq cluster recover --store DIR --dry-run'],
     ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; seq-b can give the chain back', 'seq cluster recover --dry-run'],

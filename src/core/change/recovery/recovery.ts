@@ -252,6 +252,7 @@ async function laneOptions(
         members: request.access.nodes,
         emptyChain,
         announcedOn: knownLanes.announcedOn,
+        homeRunsOn: lane === DEFAULT_LANE ? [] : knownLanes.homeRunsOn,
       };
     }
     const listed = access.nodes.filter(({ id, url }) => found.members.some((one) => one.id === id && one.url !== url));

@@ -17,9 +17,11 @@ export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow)
   return `${id} is not ready (${withLastWords(why || 'it does not say why', lastingFailure(child))})`;
 }
 
-export function lastSeen({ id, seenMs, lastWord }: AbsentSequencer): string {
+export function lastSeen({ id, seenMs, lastWord, lanes }: AbsentSequencer): string {
   const ago = `${inWords(seenMs)} ago`;
-  return lastWord === undefined ? `${id} was last seen ${ago}` : `${id} ended ${ago} with ${lastWord}`;
+  // A fleet's process goes on in its other lanes.
+  const ended = lanes === undefined ? 'ended' : 'left this lane';
+  return lastWord === undefined ? `${id} was last seen ${ago}` : `${id} ${ended} ${ago} with ${lastWord}`;
 }
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */

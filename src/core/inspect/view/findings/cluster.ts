@@ -155,7 +155,7 @@ const ONE_OF_MANY: NextStep = advice(
 /** Nodes that have all lost their data look exactly like new ones. */
 const HAD_A_CHAIN: NextStep = advice(
   'if the cluster had a chain, do not initialise it: ' +
-    'start its sequencers, or give their --store to seq cluster recover',
+    'start its sequencers; if they refuse, give their --store to seq cluster recover',
 );
 
 function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
