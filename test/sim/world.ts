@@ -274,13 +274,13 @@ export function missing(
   if (leaders.length !== 1)
     return (
       `${leaders.length} sequencers lead: ` +
-      `${processes.map((one) => `${one.id} ` + `${one.up ? `${one.sequencer!.status().role} (${one.sequencer!.status().why})` : 'down'}`).join(', ')}`
+      `${processes.map((one) => `${one.id} ` + `${one.sequencer ? `${one.sequencer.status().role} (${one.sequencer.status().why})` : 'down'}`).join(', ')}`
     );
   const { height, hash } = leaders[0]!.store.head();
   for (const one of processes)
-    if (!one.up || one.sequencer!.status().height + 2 < height)
+    if (!one.up || !one.sequencer || one.sequencer.status().height + 2 < height)
       return (
-        `${one.id} is at ${one.up ? one.sequencer!.status().height : 'nowhere'}, the leader at ` +
+        `${one.id} is at ${one.sequencer?.status().height ?? 'nowhere'}, the leader at ` +
         `${height}: ${one.sequencer?.status().why ?? 'down'}`
       );
   for (const client of clients) if (!client.idle) return `${client.id} still waits`;
@@ -337,7 +337,7 @@ export async function catchUp(
     const blocks = [];
     let { height, hash } = options.head();
     for (; height < options.to.height; height++) {
-      const block = peer.sequencer!.block(height + 1);
+      const block = peer.sequencer?.block(height + 1);
       if (!block || block.parent !== hash) break;
       invariant(blockHash(block) === block.hash, `I6: ${peer.id} serves a damaged block ${block.height}`);
       blocks.push(block);
