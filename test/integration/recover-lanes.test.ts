@@ -442,3 +442,29 @@ test(
   },
   LONG_MS,
 );
+
+test(
+  'the stores at hand are of two clusters, and none has the default lane → one recovery covers them, and begins none',
+  async () => {
+    const nodes = await cluster(['added']);
+    await done(nodes, 'cluster', 'init', '--lane', 'own');
+    const before = [];
+    for (const lane of ['added', 'own']) {
+      const one = await run(nodes, ['--lane', lane]);
+      before.push({ lane, store: one.store, height: await one.submit(lane, 'k1') });
+      await one.kill();
+    }
+    await wipe(nodes);
+    const stores = before.flatMap(({ store }) => ['--store', store]);
+    const plan = await recover(nodes, ...stores);
+    expect(states(plan)).toMatchObject({ added: 'planned', own: 'planned' });
+    // The document of a command with --lanes has no steps.
+    const confirmed = ['--lanes', '*', '--accept-possible-loss', '--confirm', plan.data!.digest];
+    const last = await seq(nodes, 'cluster', 'recover', ...stores, ...GONE, ...confirmed);
+    expect(last.error).toMatchObject({ code: 'PARTIAL', message: expect.stringMatching(/^2 of 3 lanes are done/) });
+    expect((await seq(nodes, 'status')).data).toMatchObject({ reasonCode: 'NOT_INITIALISED' });
+    for (const { lane, store, height } of before)
+      expect(await (await run(nodes, ['--lane', lane], store)).submit(lane, 'k1')).toBe(height);
+  },
+  LONG_MS,
+);

@@ -77,6 +77,7 @@ const MENDED = [
   ['the dumps are older than a lane and than a resize', 1364],
   ['the dumps have all of the default lane, and are older than another one', 1580],
   ['several lanes are filled under one maxmemory, and no sequencer names a retention', 4568],
+  ['the store of the default lane is away, and those at hand are of two clusters', 10615],
 ] as const;
 
 describe('rehearsal', () => {

@@ -7,6 +7,7 @@ import { namesText } from '../../base/names-text.js';
 import { stepLine } from '../../base/step-lines.js';
 import { asDryRun, withFlags, withoutFlags } from '../../base/given-step.js';
 import { advice, blank, distinct, inLane, isSeq, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import { clusterIdOf } from '../../format/generation.js';
 import type { NodeAt } from '../../nodes/find-lane.js';
 import { isOn } from '../../protocol/roster.js';
 import type { LaneOutcome } from '../members/every-lane.js';
@@ -133,7 +134,7 @@ function withMembers(command: GivenStep, members: readonly NodeAt[]): GivenStep 
   return withFlags(withoutFlags(command, ['node', 'old-server-is-gone']), { node });
 }
 
-/** Nothing shows the default lane, and the other lanes may be clusters of their own: each is recovered by its name. */
+/** Nothing shows the default lane, and the other lanes may be clusters of their own: they are recovered without it. */
 export function oneByOne<Result>(
   lanes: readonly LaneOutcome<Result>[],
   { command, stores }: Pick<ProbeOptions, 'command' | 'stores'>,
@@ -153,7 +154,13 @@ export function oneByOne<Result>(
     const store = stores.flatMap((one) => one.chainOf(lane)?.id ?? []);
     return withFlags(withoutFlags(command, ['store']), { store, lane });
   };
-  const next = [...withDefault, ...planned.map(({ lane }) => asDryRun(alone(lane)))];
+  // Stores of several clusters begin no default lane, so one command can recover them all without it.
+  const clusters = planned.flatMap(({ lane }) => stores.flatMap((one) => one.chainOf(lane)?.cluster ?? []));
+  const without =
+    new Set(clusters.map(clusterIdOf)).size > 1
+      ? [withFlags(command, { lanes: '*' })]
+      : planned.map(({ lane }) => alone(lane));
+  const next = [...withDefault, ...without.map((step) => asDryRun(step))];
   return [...lanes.slice(0, -1), { ...home, error: amended(home.error, { next: [...next, ...home.error.steps] }) }];
 }
 
