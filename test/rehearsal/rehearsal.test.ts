@@ -78,6 +78,7 @@ const MENDED = [
   ['the dumps have all of the default lane, and are older than another one', 1580],
   ['several lanes are filled under one maxmemory, and no sequencer names a retention', 4568],
   ['the store of the default lane is away, and those at hand are of two clusters', 10615],
+  ['the default lane begins anew after the other lanes were recovered, and keeps their format level', 17924],
 ] as const;
 
 describe('rehearsal', () => {

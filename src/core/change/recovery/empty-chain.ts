@@ -38,7 +38,8 @@ export function emptyChainOf(
   const [id, ...more] = new Set(clusters.map(clusterIdOf));
   if (id === undefined || more.length > 0 || (named !== '' && familyOf(named) !== id)) return undefined;
   const generation = clusters.reduce((most, cluster) => Math.max(most, generationOf(cluster)), 2);
-  const settings = parseConfiguration(roster?.home.config ?? '')?.settings ?? commonSettings(others);
+  const kin = others.filter(({ result }) => result && clusterIdOf(clusterAfter(result)) === id);
+  const settings = parseConfiguration(roster?.home.config ?? '')?.settings ?? commonSettings(kin);
   return { cluster: `${id}.${generation - 1}`, genesis: genesisHash(id, ''), settings };
 }
 
@@ -86,8 +87,9 @@ function neverWritten(
 function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSettings | undefined {
   const counts = new Map<string, number>();
   for (const { result } of lanes) {
-    if (result?.outcome !== 'plan') continue;
-    const text = settingsText({ ...chosenIn(result.plan.configuration.settings), producer: '' });
+    const settings = result?.outcome === 'plan' ? result.plan.configuration.settings : result?.settings;
+    if (settings === undefined) continue;
+    const text = settingsText({ ...chosenIn(settings), producer: '' });
     counts.set(text, (counts.get(text) ?? 0) + 1);
   }
   const [most] = [...counts].sort((a, b) => b[1] - a[1]);

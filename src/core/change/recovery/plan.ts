@@ -105,6 +105,7 @@ export type RecoveryDecision =
       outcome: 'not-needed';
       cluster: string;
       admitted: string[];
+      settings?: Configuration['settings'] | undefined;
       rejoin: { id: string; url: string; expect: string; epoch: Epoch }[];
     }
   | {
@@ -245,6 +246,7 @@ function notNeeded({ cluster, newest, ours, quorum, roster, configuration }: Sce
     outcome: 'not-needed',
     cluster: current,
     admitted: admitted.map((node) => node.id),
+    settings: configuration?.settings,
     rejoin: behind.map(({ id, url, view }) => ({ id, url, expect: recoveryExpectation(view), epoch: view.epoch })),
   };
 }
