@@ -8,8 +8,9 @@ import { root } from './paths.mjs';
 export const FIRST = '6f991fa';
 export const SECOND = '39b4285';
 export const THIRD = 'c399fe75';
+export const FOURTH = 'a1badc78';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
-export const RELEASES = [FIRST, SECOND, THIRD];
+export const RELEASES = [FIRST, SECOND, THIRD, FOURTH];
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.
