@@ -1,30 +1,35 @@
-// The import rules of src/, made of the tables in scripts/rooms.mjs. `npm run rooms` checks them.
-import { ARROWS, DOORS, GROUND, OUT_OF_REACH, PACKAGES, wordsOf } from './scripts/rooms.mjs';
+// The import rules of src/, built from the tables in scripts/modules.mjs. `npm run modules` checks them.
+import { DEPENDENCIES, PUBLIC_FILES, BASE_MODULES, UNREACHABLE, PACKAGES, wordsOf } from './scripts/modules.mjs';
 
-const ROOMS = Object.keys(ARROWS);
+const MODULES = Object.keys(DEPENDENCIES);
 const anyOf = (names) => `(${names.join('|').replaceAll('.', '[.]')})`;
 
-/** The files of a room, without those of the rooms inside it. */
-export function filesOf(room) {
-  const inner = ROOMS.filter((other) => other.startsWith(`${room}/`));
-  return `^src/${inner.length === 0 ? '' : `(?!${anyOf(inner)}(/|$))`}${anyOf([room])}(/|$)`;
+/** The files of a module, without those of the modules inside it. */
+export function filesOf(module) {
+  const inner = MODULES.filter((other) => other.startsWith(`${module}/`));
+  return `^src/${inner.length === 0 ? '' : `(?!${anyOf(inner)}(/|$))`}${anyOf([module])}(/|$)`;
 }
 
 function forbid(name, comment, from, to) {
   return { name, comment, severity: 'error', from, to };
 }
 
-const arrows = Object.entries(ARROWS).map(([room, others]) => {
-  const allowed = [room, ...wordsOf(others), ...(GROUND.includes(room) ? [] : GROUND)];
-  const comment = `${room} has no arrow to that room in ARROWS of scripts/rooms.mjs`;
-  return forbid(`arrow:${room}`, comment, { path: filesOf(room) }, { path: '^src/', pathNot: allowed.map(filesOf) });
+const dependencies = Object.entries(DEPENDENCIES).map(([module, others]) => {
+  const allowed = [module, ...wordsOf(others), ...(BASE_MODULES.includes(module) ? [] : BASE_MODULES)];
+  const comment = `${module} does not declare that dependency in DEPENDENCIES of scripts/modules.mjs`;
+  return forbid(
+    `dependency:${module}`,
+    comment,
+    { path: filesOf(module) },
+    { path: '^src/', pathNot: allowed.map(filesOf) },
+  );
 });
 
-const doors = Object.entries(DOORS).map(([folder, files]) => {
+const interfaces = Object.entries(PUBLIC_FILES).map(([folder, files]) => {
   const inside = `^src/${folder}/`;
-  const comment = `that file is no door of ${folder} in DOORS of scripts/rooms.mjs`;
-  const door = `${inside}${anyOf(wordsOf(files))}[.]tsx?$`;
-  return forbid(`door:${folder}`, comment, { pathNot: inside }, { path: inside, pathNot: door });
+  const comment = `that file is not in the public interface of ${folder}, see PUBLIC_FILES of scripts/modules.mjs`;
+  const publicFiles = `${inside}${anyOf(wordsOf(files))}[.]tsx?$`;
+  return forbid(`public:${folder}`, comment, { pathNot: inside }, { path: inside, pathNot: publicFiles });
 });
 
 const packages = Object.entries(PACKAGES).map(([name, folders]) =>
@@ -36,17 +41,22 @@ const packages = Object.entries(PACKAGES).map(([name, folders]) =>
   ),
 );
 
-const outOfReach = OUT_OF_REACH.map(([from, to, why]) =>
+const unreachable = UNREACHABLE.map(([from, to, why]) =>
   forbid(`reach:${why}`, why, { path: `^src/${from}` }, { path: `^src/${to}`, reachable: true }),
 );
 
 export default {
   forbidden: [
-    ...arrows,
-    ...doors,
+    ...dependencies,
+    ...interfaces,
     ...packages,
-    ...outOfReach,
-    forbid('room', 'every file belongs to a room of ARROWS', { path: '^src/', pathNot: ROOMS.map(filesOf) }, {}),
+    ...unreachable,
+    forbid(
+      'module',
+      'every file belongs to a module of DEPENDENCIES',
+      { path: '^src/', pathNot: MODULES.map(filesOf) },
+      {},
+    ),
     forbid('cycle', 'no file imports itself by way of others', {}, { circular: true }),
     forbid(
       'pure',

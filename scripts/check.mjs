@@ -1,5 +1,5 @@
 // `npm run check`, before a commit: format, types, lint, unused exports, manifest, and the suites that need no server
-// (unit with the import arrows, property, model, sim).
+// (unit with the import rules, property, model, sim).
 // `npm run check -- --fast`, while you work: checks only what differs from the last commit, or from the commit where
 // the branch left SEQ_CHECK_BASE. Types come from a cache, lint runs without the rules that need types, and only unit
 // tests that the changed files can reach are run.

@@ -10,7 +10,7 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vi
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { s3Settings } from '../../src/core/adapters/backup/s3-settings.js';
 import { openS3Target } from '../../src/core/adapters/backup/s3-target.js';
-import { holdsAny, type BackupTarget } from '../../src/core/adapters/backup/target.js';
+import { holdsAny, type BackupTarget } from '../../src/core/backup/target.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { watcher } from '../support/backups.js';
 

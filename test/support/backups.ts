@@ -1,11 +1,11 @@
 // A target and a source of backups in memory, for tests that need many lanes, many rounds or chosen interleavings.
-import { requireCatalog } from '../../src/core/adapters/backup/catalog.js';
-import { firstOf, headOf } from '../../src/core/adapters/backup/holdings.js';
-import { planPrune, pruneBackup } from '../../src/core/adapters/backup/prune.js';
-import { readChains } from '../../src/core/adapters/backup/read.js';
-import type { BackupSource, SourceChain } from '../../src/core/adapters/backup/source.js';
-import type { BackupTarget } from '../../src/core/adapters/backup/target.js';
-import { verifyBackup } from '../../src/core/adapters/backup/verify.js';
+import { requireCatalog } from '../../src/core/backup/catalog.js';
+import { firstOf, headOf } from '../../src/core/backup/holdings.js';
+import { planPrune, pruneBackup } from '../../src/core/backup/prune.js';
+import { readChains } from '../../src/core/backup/read.js';
+import type { BackupSource, SourceChain } from '../../src/core/backup/source.js';
+import type { BackupTarget } from '../../src/core/backup/target.js';
+import { verifyBackup } from '../../src/core/backup/verify.js';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
 import { DEFAULT_AGREED, configurationText } from '../../src/core/protocol/configuration.js';

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
-import { BackedSnapshots } from '../../src/core/adapters/backup/snapshots.js';
+import { BackedSnapshots } from '../../src/core/backup/snapshots.js';
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
 import type { SnapshotSource, SnapshotManifest } from '../../src/core/base/snapshots.js';
 import { encodeManifest } from '../../src/core/format/snapshot.js';

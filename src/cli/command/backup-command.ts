@@ -1,7 +1,7 @@
 // What the backup commands share: a target as their argument, no cluster, and no time limit unless one is given.
 import { setFlagsFromString } from 'node:v8';
 import { Args } from '@oclif/core';
-import type { BackupTarget, Watcher } from '../../core/adapters/backup/target.js';
+import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
 

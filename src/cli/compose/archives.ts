@@ -1,6 +1,6 @@
 // Where can blocks below the nodes' floor come from? From a named store or backup, else from named peers, else from the
 // announced feeds.
-import { backupForeign } from '../../core/adapters/backup/errors.js';
+import { backupForeign } from '../../core/backup/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { laneAddresses } from '../../core/nodes/sequencer-client.js';

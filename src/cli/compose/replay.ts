@@ -23,7 +23,7 @@ async function namedLanes({ store, backup = '', signal, onClose }: Place): Promi
     await folder.close();
     return folder.lanes.filter((lane) => lane !== DEFAULT_LANE);
   }
-  const { requireCatalog } = await import('../../core/adapters/backup/catalog.js');
+  const { requireCatalog } = await import('../../core/backup/catalog.js');
   const { chains } = await requireCatalog(await (await import('./backups.js')).openTarget(backup, signal, onClose));
   return [...new Set(chains.map(({ lane }) => lane))].filter((lane) => lane !== DEFAULT_LANE);
 }

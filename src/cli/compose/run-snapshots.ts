@@ -1,7 +1,7 @@
 // Where the lanes of `seq run` keep their children's snapshots, and where they can fetch one.
-import { chainFolder } from '../../core/adapters/backup/files.js';
-import { BackedSnapshots } from '../../core/adapters/backup/snapshots.js';
-import type { BackupTarget } from '../../core/adapters/backup/target.js';
+import { chainFolder } from '../../core/backup/files.js';
+import { BackedSnapshots } from '../../core/backup/snapshots.js';
+import type { BackupTarget } from '../../core/backup/target.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { peerSnapshots } from '../../core/adapters/snapshot/peer.js';
 import { familyOf } from '../../core/format/generation.js';

@@ -1,8 +1,8 @@
 // What `seq backup prune` asks and answers. The names in `data` are a contract (schemas/backup.prune.json).
-import { describeDamage, describeDamages, laneName } from '../../core/adapters/backup/errors.js';
-import type { KeptFor } from '../../core/adapters/backup/expire.js';
-import type { PrunePlan, Pruned } from '../../core/adapters/backup/prune.js';
-import { lanesLeftBehind } from '../../core/adapters/backup/recoveries.js';
+import { describeDamage, describeDamages, laneName } from '../../core/backup/errors.js';
+import type { KeptFor } from '../../core/backup/expire.js';
+import type { PrunePlan, Pruned } from '../../core/backup/prune.js';
+import { lanesLeftBehind } from '../../core/backup/recoveries.js';
 import { namesText } from '../../core/base/names-text.js';
 import { seq, type NextStep } from '../../core/base/steps.js';
 import { formatSize } from '../../core/base/units.js';

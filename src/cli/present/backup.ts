@@ -1,7 +1,7 @@
 // What the backup commands answer.
-import type { Catalog } from '../../core/adapters/backup/catalog.js';
-import { describeDamage, describeDamages, describeShortOfKeys, laneName } from '../../core/adapters/backup/errors.js';
-import type { Damage } from '../../core/adapters/backup/errors.js';
+import type { Catalog } from '../../core/backup/catalog.js';
+import { describeDamage, describeDamages, describeShortOfKeys, laneName } from '../../core/backup/errors.js';
+import type { Damage } from '../../core/backup/errors.js';
 import {
   absencesOf,
   childUnserved,
@@ -12,11 +12,11 @@ import {
   missingOf,
   trimmedGaps,
   type BackedChain,
-} from '../../core/adapters/backup/holdings.js';
-import { sizeOf } from '../../core/adapters/backup/ranges.js';
-import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/adapters/backup/restore-plan.js';
-import type { SavedRound } from '../../core/adapters/backup/save.js';
-import { surplusOf } from '../../core/adapters/backup/surplus.js';
+} from '../../core/backup/holdings.js';
+import { sizeOf } from '../../core/backup/ranges.js';
+import { doubtsOf, lacksKeys, type PlannedLane } from '../../core/backup/restore-plan.js';
+import type { SavedRound } from '../../core/backup/save.js';
+import { surplusOf } from '../../core/backup/surplus.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import { formatSize } from '../../core/base/units.js';

@@ -8,12 +8,12 @@ import type { SeqLog } from '../../core/adapters/log/log.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { SELF } from '../../lab/plan.js';
-import { BackupReader } from '../../core/adapters/backup/backed-blocks.js';
-import { laneName } from '../../core/adapters/backup/errors.js';
+import { BackupReader } from '../../core/backup/backed-blocks.js';
+import { laneName } from '../../core/backup/errors.js';
 import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { BackedBlocks } from '../../core/base/trimmed.js';
-import type { BackupTarget } from '../../core/adapters/backup/target.js';
-import { PruneSchedule } from '../../core/adapters/backup/prune-schedule.js';
+import type { BackupTarget } from '../../core/backup/target.js';
+import { PruneSchedule } from '../../core/backup/prune-schedule.js';
 import type { BackupSettings } from './settings.js';
 
 const NICENESS = 10;

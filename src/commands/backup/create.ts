@@ -7,8 +7,8 @@ import { presentSaved } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
-import { nothingToSave, outerTarget } from '../../core/adapters/backup/errors.js';
-import { BackupWriter } from '../../core/adapters/backup/save.js';
+import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
+import { BackupWriter } from '../../core/backup/save.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
 export default class BackupCreate extends BackupCommand {

@@ -1,7 +1,7 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { presentCatalog } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
-import { requireCatalog } from '../../core/adapters/backup/catalog.js';
+import { requireCatalog } from '../../core/backup/catalog.js';
 
 export default class BackupLs extends BackupCommand {
   static override summary = 'Show the lanes, heights and snapshots that a backup holds';

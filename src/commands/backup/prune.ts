@@ -6,8 +6,8 @@ import type { Result } from '../../cli/present/result.js';
 import { confirmChange, givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
-import { requireCatalog } from '../../core/adapters/backup/catalog.js';
-import { estimatePrune, planPrune, pruneBackup } from '../../core/adapters/backup/prune.js';
+import { requireCatalog } from '../../core/backup/catalog.js';
+import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { withFlags } from '../../core/base/given-step.js';
 

@@ -1,9 +1,9 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { presentVerified } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
-import { requireCatalog } from '../../core/adapters/backup/catalog.js';
-import { mustHaveBegun } from '../../core/adapters/backup/restore-plan.js';
-import { verifyBackup } from '../../core/adapters/backup/verify.js';
+import { requireCatalog } from '../../core/backup/catalog.js';
+import { mustHaveBegun } from '../../core/backup/restore-plan.js';
+import { verifyBackup } from '../../core/backup/verify.js';
 
 export default class BackupVerify extends BackupCommand {
   static override summary = 'Check every hash and link of a backup';

@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { lchown, mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { ROOT_PREFIX, formatOf } from './files.js';
-import { targetFailed, type BackupTarget, type Doing, type ListedFile } from './target.js';
+import { ROOT_PREFIX, formatOf } from '../../backup/files.js';
+import { targetFailed, type BackupTarget, type Doing, type ListedFile } from '../../backup/target.js';
 
 const NAMES_AT_ONCE = 40_000;
 /** The buffer of a folder is freed only by a garbage collection, and each snapshot has a folder. */

@@ -9,7 +9,7 @@ import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js
 import { HELD_LANE } from '../../format/process-lane.js';
 import { peerArchive } from '../../read/tail-peer.js';
 import { peerSnapshots } from '../snapshot/peer.js';
-import type { BackupSource, SourceChain } from './source.js';
+import type { BackupSource, SourceChain } from '../../backup/source.js';
 
 const LIMIT_MS = 10_000;
 const MOST_LIST_BYTES = 16 * 1024 ** 2;

@@ -16,7 +16,7 @@ import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
 import { sleep } from '../../nodes/pause.js';
 import { CONNECTIONS, s3Settings } from './s3-settings.js';
-import { fileArchived, targetFailed, type BackupTarget, type Doing } from './target.js';
+import { fileArchived, targetFailed, type BackupTarget, type Doing } from '../../backup/target.js';
 
 /** The SDK gives up after three attempts within a second. These pauses follow, about a minute together. */
 const PAUSES_MS = [250, 500, 1000, 2000, 4000, 8000, 15_000, 15_000, 15_000];

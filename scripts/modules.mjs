@@ -1,0 +1,177 @@
+// The modules of src/, their dependencies and their public interfaces (docs/ARCHITECTURE.md). Type imports count.
+// .dependency-cruiser.mjs builds its rules from these tables, and `npm run modules` checks them.
+// test/unit/modules.test.ts also fails on an entry that nothing uses, so the tables describe the real structure.
+
+/** Every other module may import these without declaring the dependency. */
+export const BASE_MODULES = ['core/protocol', 'core/base', 'core/format'];
+
+/**
+ * Module → the modules that it may import, besides the base modules. A file belongs to the longest name here that its
+ * path begins with. A single file may have a row of its own.
+ */
+export const DEPENDENCIES = {
+  // protocol < base < format: the base modules.
+  'core/protocol': '',
+  'core/base': 'core/protocol',
+  'core/format': 'core/base core/protocol',
+
+  // nodes < view < read < report: ask nodes, judge one cluster, read its stream, report on it.
+  'core/nodes': '',
+  'core/fleet': 'core/nodes',
+  'core/inspect/view': 'core/fleet core/nodes',
+  'core/read': 'core/inspect/view core/nodes',
+  'core/inspect': 'core/fleet core/inspect/view core/nodes core/read',
+
+  // lead < follow < lane < host: a leader knows nothing of followers, and a lane nothing of its neighbours.
+  'core/lane/lead': 'core/nodes',
+  'core/lane/follow': 'core/lane/lead core/nodes',
+  'core/lane': 'core/lane/follow core/lane/lead core/nodes core/read',
+  'core/host': 'core/change core/fleet core/inspect/view core/lane core/lane/follow core/lane/lead core/nodes',
+
+  // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
+  'core/change': 'core/fleet core/inspect/view core/lane/lead core/nodes core/read',
+  'core/bench': 'core/change core/nodes',
+  'core/lock': 'core/change core/fleet core/nodes',
+  'core/submit': 'core/nodes',
+  'core/backup': 'core/fleet',
+  'core/fuel': 'core/inspect/view core/nodes',
+
+  // The outside: each of these knows one package or one format (see PACKAGES).
+  'core/adapters/redis': 'core/fuel',
+  'core/adapters/store': '',
+  'core/adapters/produce': 'core/adapters/snapshot core/fleet',
+  'core/adapters/snapshot': '',
+  'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes',
+  'core/adapters/service': '',
+  'core/adapters/log': '',
+  'core/adapters/lock': '',
+  'core/adapters/bundle': 'core/inspect/view core/nodes core/read',
+  'core/adapters/backup': 'core/adapters/snapshot core/backup core/nodes core/read',
+
+  // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
+  'cli/codes': 'core/fuel core/inspect/view',
+  'cli/deploy': 'cli/cluster cli/codes cli/support core/inspect/view',
+  'cli/support': 'cli/present core/nodes',
+  'cli/config': 'cli/support',
+  'cli/present': `
+    core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/view
+    core/read core/submit lab`,
+  'cli/stream': 'cli/present cli/support',
+  'cli/submit': 'cli/present cli/support core/nodes core/submit',
+  'cli/cluster': 'cli/config cli/support',
+  'cli/run': `
+    cli/cluster cli/config cli/support core/adapters/log core/adapters/serve core/backup core/fleet core/host
+    core/nodes lab`,
+  'cli/compose': `
+    cli/cluster cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/present cli/run cli/support
+    core/adapters/backup core/adapters/bundle core/adapters/lock core/adapters/log core/adapters/produce
+    core/adapters/serve core/adapters/service core/adapters/snapshot core/adapters/store core/backup core/change
+    core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/read lab`,
+  'cli/compose/open-cluster.ts': `
+    cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
+  'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
+  'cli/command': `
+    cli/cluster cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/present cli/stream
+    cli/support core/backup core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes`,
+  'cli/start': `
+    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support`,
+
+  // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
+  lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/submit',
+  tui: 'core/fleet core/inspect core/inspect/view core/nodes',
+  commands: `
+    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
+    cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
+    core/adapters/produce core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect
+    core/inspect/view core/lock core/nodes core/read core/submit lab tui`,
+  client: 'core/nodes core/submit',
+  'index.ts': 'client',
+  app: '',
+};
+
+/**
+ * Module → its public interface: the only files that other modules may import. A barrel file would load them all.
+ * core/base, core/format, core/nodes and core/fleet are shared utilities, and all of their files are public.
+ */
+export const PUBLIC_FILES = {
+  'core/protocol': `
+    backoff configuration copies describe divergence election fence leading ledger lock members no-answer
+    node-progress open-settings producers provenance quorum reconfigure refusals roster term term-codes term-state
+    types`,
+  'core/read': `
+    chunks divergence matrix matrix-diff offline orphans peer-archives strays tail tail-archive tail-peer
+    tail-recovered verify`,
+  'core/inspect': `
+    report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
+    report/history report/trace report/wait survey/fleet survey/overview survey/reader survey/scope survey/survey
+    survey/whole view/check-answer view/cluster-view view/epochs view/findings/facts view/inspect view/lease
+    view/model view/no-answer view/power-cut view/presence view/reach-command view/restart-safety view/standstill
+    view/why-unable`,
+  'core/lane': `
+    fatal-error follow/bring-up follow/catch-up lead/inbox lead/repair-order lead/term-driver lone-schedule
+    older-blocks options own-presence require-on-chain sequencer`,
+  'core/host': 'directory host ports start/agreed-settings start/ports start/preflight',
+  'core/change': `
+    auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
+    members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
+    operate/bootstrap operate/change-members operate/epoch operate/free-locks operate/hold operate/readmit-damaged
+    operate/replace-node operate/stepdown operate/stepdown-plan operate/unfit-nodes
+    recovery/known-stores recovery/next-steps
+    recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
+    repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
+  'core/bench': 'bench leftovers',
+  'core/lock': 'await-lease errors lease lock-nodes readmit',
+  'core/submit': `
+    batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
+    turns`,
+  'core/fuel': 'check describe diff matrix probe types verify view',
+  client: 'client items types',
+  lab: `
+    act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes self state
+    status up`,
+  tui: 'components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
+  'core/adapters/redis': 'bench-lane fuel/fuel-node keys node rights shared/lines',
+  'core/adapters/store': `
+    chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
+  'core/adapters/produce': 'apply batch child-host exec replay-lanes shown-command',
+  'core/adapters/snapshot': 'folder peer',
+  'core/adapters/serve': `
+    advertised-url http-files listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,
+  'core/adapters/service': 'service-manager',
+  'core/adapters/log': 'log',
+  'core/adapters/lock': 'job job-processes',
+  'core/adapters/bundle': 'export file format node writer',
+  'core/adapters/backup': 'folder-target peer-source s3-target',
+  'core/backup': `
+    ahead backed-blocks catalog chain-state current errors expire files holdings listed-lanes lost-notes
+    prove-snapshots prune prune-schedule ranges read read-history recoveries restore-plan restore-refusal save segments
+    snapshots source surplus target verify`,
+};
+
+/** Package → modules that may import it. */
+export const PACKAGES = {
+  ioredis: 'core/adapters/redis',
+  lmdb: 'core/adapters/store',
+  '@aws-sdk/client-s3': 'core/adapters/backup',
+  '@smithy/core': 'core/adapters/backup',
+  fastify: 'core/adapters/serve',
+  ink: 'tui commands',
+  react: 'tui commands',
+  '@oclif/core': 'cli commands',
+};
+
+/** Where one starts, what must not be reached from there by any chain of imports, and why. */
+export const UNREACHABLE = [
+  ['core/lane/', 'core/change/repair/', 'a leader carries out orders; planning and evidence are an operator’s'],
+  ['core/(?!adapters/redis/)', 'core/adapters/redis/', 'the engine runs on ports'],
+  ['core/(?!adapters/store/)', 'core/adapters/store/', 'the engine runs on ports'],
+  ['core/host/', 'core/adapters/', 'the host runs on ports'],
+  ['core/backup/', 'core/adapters/', 'backups are planned and compacted on ports'],
+  ['core/inspect/', 'core/change/', 'looking changes nothing'],
+  ['cli/present/[^/]+$', 'cli/present/(cluster|stream)/', 'the form of a result knows no single answer'],
+  ['cli/present/cluster/', 'cli/present/stream/', 'the answers on a stream use those on its cluster'],
+  ['index[.]ts$', '(cli|commands|lab|tui|core/(adapters|lane|host))/', 'a client is small'],
+];
+
+/** @param {string} text */
+export const wordsOf = (text) => text.split(/\s+/).filter((word) => word !== '');

@@ -1,0 +1,205 @@
+// The errors of backups. A backup that is refused is not changed.
+import { DEFAULT_LANE } from '../base/default-lane.js';
+import { advice, blank, seq, type NextStep } from '../base/steps.js';
+import { SeqError } from '../base/errors.js';
+import type { Height } from '../protocol/types.js';
+
+export const laneName = (lane: string): string => (lane === DEFAULT_LANE ? 'the default lane' : `lane ${lane}`);
+
+/** A file that is wrong, or heights that no sound file holds. */
+export interface Damage {
+  lane: string;
+  /** What is damaged, where it is none of a lane's blocks, notes or snapshots. A round belongs to all lanes. */
+  of?: 'history' | 'round' | 'lane';
+  /** null for a note, a round or a snapshot. */
+  range: { from: Height; to: Height } | null;
+  /** The height of a snapshot. */
+  snapshot?: Height;
+  /** null where a file is missing. */
+  file: string | null;
+  why: string;
+}
+
+function placeOf({ lane, of, range, snapshot }: Damage): string {
+  if (of === 'round') return 'the record of a round';
+  if (of === 'lane') return `the blocks of ${laneName(lane)}`;
+  if (snapshot !== undefined) return `the snapshot at height ${snapshot} of ${laneName(lane)}`;
+  if (range === null) return `a note of ${laneName(lane)}`;
+  return `${of === 'history' ? 'the history of ' : ''}blocks ${range.from} to ${range.to} of ${laneName(lane)}`;
+}
+
+export function describeDamage(damage: Damage): string {
+  return `${placeOf(damage)}${damage.file === null ? '' : ` (${damage.file})`}: ${damage.why}`;
+}
+
+/** The first few, and how many more there are. */
+export function describeDamages(damages: readonly Damage[], most = 3): string {
+  const more = damages.length > most ? [`and ${damages.length - most} more`] : [];
+  return [...damages.slice(0, most).map(describeDamage), ...more].join('; ');
+}
+
+/** `next`: what can be done all the same. */
+export function backupDamaged(
+  target: string,
+  damage: Damage | Damage[],
+  next: NextStep[] = [],
+  { offersVerify = true } = {},
+): SeqError {
+  return new SeqError({
+    code: 'BACKUP_DAMAGED',
+    message: `the backup in ${target} is damaged`,
+    why: describeDamages([damage].flat()),
+    changed: 'nothing',
+    next: offersVerify ? [seq('backup verify', target), ...next] : next,
+  });
+}
+
+export function backupForeign(target: string, why: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_FOREIGN',
+    message: `the backup in ${target} belongs to another chain`,
+    why,
+    changed: 'nothing',
+    next: [seq('backup ls', target), advice('keep that backup as it is, and name another target for this chain')],
+  });
+}
+
+export function twoClusters(target: string, ids: readonly string[], folders: readonly string[]): SeqError {
+  return new SeqError({
+    code: 'BACKUP_FOREIGN',
+    message: `the backup in ${target} holds ${ids.length} clusters: ${ids.join(', ')}`,
+    why: 'they were given the same target, and nothing says which one is meant',
+    changed: 'nothing',
+    next: [
+      seq('backup ls', target),
+      advice(
+        `move the folders of one cluster into a target of their own; those of ${ids.at(-1)} are ${folders.join(', ')}`,
+      ),
+    ],
+  });
+}
+
+/** The target that holds this one, if this one names a backup's own folder. */
+export function outerTarget(target: string): string | undefined {
+  const [, outer] = /^(?:(.*)\/)?seq-backup-[1-9]\d?(?:\/.*)?$/.exec(target) ?? [];
+  return outer ?? (/^seq-backup-[1-9]\d?(\/|$)/.test(target) ? '.' : undefined);
+}
+
+export function backupVanished(target: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_UNREACHABLE',
+    message: `the backup in ${target} is gone`,
+    why: 'nothing is left of what was saved there: mount its disk again, or begin anew with seq backup create',
+    changed: 'nothing',
+    retryable: true,
+    next: [
+      advice('bring the target back, and the next round goes on; or begin a new backup there with the next command'),
+      seq('backup create', target, { store: blank('DIR') }),
+    ],
+  });
+}
+
+export function sourceEnded(lane: string, height: Height): SeqError {
+  return new SeqError({
+    code: 'STORE_DAMAGED',
+    message: `the source did not give block ${height} of ${laneName(lane)}`,
+    why: 'it names a higher block as its head',
+    changed: 'unknown',
+    retryable: true,
+    next: [advice('run the same command against another sequencer: it adds only what the backup lacks')],
+  });
+}
+
+/** A restored range whose de-duplication window may reach below its first block. */
+export interface ShortOfKeys {
+  lane: string;
+  first: Height;
+  height: Height;
+  keysWholeAt: Height;
+}
+
+export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): string {
+  return (
+    `the keys that ${laneName(lane)} remembers at block ${height} may lie in blocks below ${first}, which the ` +
+    'backup lacks: an item of such a block that is sent again would be sequenced twice'
+  );
+}
+
+/** `next`: what can be restored with all its keys. */
+export function keysMissing(target: string, [short, ...others]: readonly ShortOfKeys[], next: NextStep[]): SeqError {
+  const { keysWholeAt } = short!;
+  const known = Number.isFinite(keysWholeAt)
+    ? `is known to hold every remembered key only from block ${keysWholeAt} on`
+    : 'may lack remembered keys';
+  const more = others.length === 1 ? laneName(others[0]!.lane) : `${others.length} other lanes`;
+  return new SeqError({
+    code: 'KEYS_MISSING',
+    message: `the backup in ${target} ${known}`,
+    why: describeShortOfKeys(short!) + (others.length === 0 ? '' : `; the same holds for ${more}`),
+    changed: 'nothing',
+    next: [...next, advice('or add --accept-missing-keys, if no item of those blocks will be sent again')],
+  });
+}
+
+/** `lacks`: the part that was asked for. Without it there is no backup at all. `more`: what it has instead. */
+export function backupNotFound(target: string, lacks?: string, more: NextStep[] = []): SeqError {
+  const outer = outerTarget(target);
+  if (lacks === undefined && outer !== undefined)
+    return new SeqError({
+      code: 'BACKUP_NOT_FOUND',
+      message: `there is no backup in ${target}`,
+      why: `that is a folder inside a backup: its target is ${outer}`,
+      changed: 'nothing',
+      next: [seq('backup ls', outer)],
+    });
+  return new SeqError({
+    code: 'BACKUP_NOT_FOUND',
+    message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
+    why: lacks === undefined ? 'no backup has been written there' : 'it was never saved there, or it was pruned',
+    changed: 'nothing',
+    next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target), ...more],
+  });
+}
+
+/** A printed command would keep the --lane, and be refused in the same way. */
+export function laneNotFound(target: string, lane: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_NOT_FOUND',
+    message: `the backup in ${target} lacks ${laneName(lane)}`,
+    why: 'no file there names that lane',
+    changed: 'nothing',
+    next: [advice('without --lane, seq backup ls shows the lanes that it has')],
+  });
+}
+
+export function snapshotNotRestored(store: string, lane: string, cause: Error): SeqError {
+  return new SeqError({
+    code: 'STORE_WRITE_FAILED',
+    message: `the snapshot of ${laneName(lane)} could not be written into ${store}`,
+    why: cause.message,
+    changed: 'unknown',
+    cause,
+    next: [advice(`make room on the disk of ${store} and check its health, then run the same command again`)],
+  });
+}
+
+export function notBegun(target: string, lane: string): SeqError {
+  return new SeqError({
+    code: 'BACKUP_NOT_FOUND',
+    message: `the backup in ${target} holds no block of ${laneName(lane)}`,
+    why: 'its source had blocks, and no writer has saved one yet: the first backup was interrupted, or has just begun',
+    changed: 'nothing',
+    next: [seq('backup create', target, { store: blank('DIR') })],
+  });
+}
+
+export function nothingToSave(source: string, lane: string | undefined): SeqError {
+  return new SeqError({
+    code: 'STORE_NOT_FOUND',
+    message: `${source} holds no chain${lane === undefined ? '' : ` of ${laneName(lane)}`}`,
+    why: 'its sequencer has not begun to run such a lane',
+    changed: 'nothing',
+    retryable: true,
+    next: [advice('name the store or the address of a sequencer that runs the lane')],
+  });
+}

@@ -1,0 +1,30 @@
+// The port from which a backup is written: the chains of a store, or of a sequencer that is asked over HTTP.
+import type { SeqError } from '../base/errors.js';
+import type { CommittedBlock, RegistryCopy } from '../base/ports.js';
+import type { SnapshotSource } from '../base/snapshots.js';
+import type { HistoryReader } from '../base/state-history.js';
+import type { EarlierWindow } from '../base/store-folder.js';
+import type { Height } from '../protocol/types.js';
+import type { ChainNote } from './files.js';
+
+export interface SourceChain {
+  note: ChainNote;
+  first: Height;
+  head: Height;
+  /** A height at which the source has had all its remembered keys in blocks from `first` on. */
+  keysWholeAt(first: Height): Height | Promise<Height>;
+  /** Undefined: the source does not say. */
+  hasChild?: boolean | undefined;
+  earlierWindows?: EarlierWindow[] | undefined;
+  snapshots?: SnapshotSource;
+  history?: HistoryReader;
+  /** Why not even its range can be read. */
+  unreadable?: SeqError;
+  /** Proven blocks, in order and all of them. Throws BLOCK_TRIMMED when the first block has moved above one. */
+  read(from: Height, to: Height): AsyncIterable<CommittedBlock> | Iterable<CommittedBlock>;
+}
+
+export interface BackupSource {
+  chains: SourceChain[];
+  registry: RegistryCopy | undefined;
+}
