@@ -5,6 +5,7 @@
 import type { Presence } from '../protocol/types.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
+import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
 
 /** How one fact is written into a record and read from it. */
@@ -38,6 +39,7 @@ const level: Fact<number> = {
 };
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
+const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
 
 function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
   return { write: (value) => value, read: (value) => words.find((word) => word === value) };
@@ -97,6 +99,8 @@ const SEQUENCER = {
   /** Whether it could lead, and what stands in its way. */
   ready: yesOrNo,
   why: text,
+  /** False when it runs with --no-readmit. */
+  readmit: yesOrNo,
   /** The time between two renewals of the lease while the lane rests. */
   restMs: positive,
   epoch: number,
@@ -114,8 +118,10 @@ const SEQUENCER = {
   child: childReport,
 };
 
-/** What a leader adds about its newest blocks. */
+/** What a leader adds about the nodes and its newest blocks. */
 const LEADER = {
+  /** The nodes that it cannot use. Empty when it has no such node; absent in the records of releases before 0.4.0. */
+  nodeProblems,
   /** The median and the greatest commit latency. */
   commitMs: latency,
   commitMaxMs: latency,

@@ -1,4 +1,5 @@
 // What a sequencer says of itself: its status, for callers in this process, and its presence record, for the nodes.
+import type { NodeProblem } from '../format/node-problems.js';
 import type { Announcement, SequencerFacts } from '../format/presence.js';
 import type { DuplicateIdWatch } from '../nodes/duplicate-id.js';
 import type { SequencerStatus } from '../base/ports.js';
@@ -96,6 +97,8 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       ready,
       // It does not name the holder of the lock: every follower would have to write its record at every hand-over.
       why: ready ? blocked : why,
+      readmit: options.readmit,
+      nodeProblems: nodeProblemsOf(parts),
       restMs: rests === true ? schedule.times.restMs : undefined,
       priority,
       epoch,
@@ -111,6 +114,10 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
   };
 }
 
+function nodeProblemsOf({ role, leadership }: StatusParts): NodeProblem[] | undefined {
+  return role.current === 'leader' ? leadership.driver?.nodeProblems() : undefined;
+}
+
 /** Values that change when the presence record must be written again. */
 export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[] {
   const { role, eligibility } = parts;
@@ -124,6 +131,9 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     parts.child.news,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,
+    nodeProblemsOf(parts)
+      ?.map(({ node, kind, code }) => `${node} ${kind} ${code}`)
+      .join(),
     parts.retention.shortage?.blocks,
     options.store.damaged?.size,
     options.hostFacts?.unreached?.join(),

@@ -22,3 +22,19 @@ export function isHanging(reply: NodeReply<unknown>): boolean {
     reply.outcome === 'unknown' && reply.late !== undefined && (reply.step === 'handshake' || reply.step === 'call')
   );
 }
+
+const FAILED_STEP: Record<Step, string> = {
+  resolve: 'DNS lookup failed',
+  connect: 'connection failed',
+  handshake: 'handshake failed',
+  load: 'script load failed',
+  call: 'request failed',
+  reply: 'invalid reply',
+};
+
+/** For example "no response within 100 ms" or "connection failed: ECONNREFUSED". */
+export function describeUnknown({ step, cause, limitMs, late }: Unknown): string {
+  if (late === undefined || limitMs === undefined) return `${FAILED_STEP[step]}: ${cause}`;
+  const missing = step === 'resolve' ? 'no DNS response' : step === 'connect' ? 'no connection' : 'no response';
+  return `${missing} within ${limitMs} ms${late === 'twice' ? ', twice' : ''}`;
+}

@@ -8,6 +8,8 @@ import { configurationOf } from '../../protocol/members.js';
 import { counts } from '../../protocol/node-progress.js';
 import type { Standing } from '../../protocol/node-progress.js';
 import { LinkRates } from './link-rates.js';
+import { NodeHealth } from './node-health.js';
+import type { NodeProblem } from '../../format/node-problems.js';
 import { mayExtend } from '../../protocol/leading.js';
 import { nextWake, step } from '../../protocol/term.js';
 import {
@@ -19,7 +21,7 @@ import {
   type TermState,
 } from '../../protocol/term-state.js';
 import type { StepdownCode, TermAlarmCode, TermEnd } from '../../protocol/term-codes.js';
-import type { Block, Epoch, Hash, Height, LeaderRequest } from '../../protocol/types.js';
+import type { Block, Epoch, Hash, Height, LeaderRequest, NodeReply, NodeView } from '../../protocol/types.js';
 import { TIMES } from '../../base/times.js';
 
 /** A backfill batch stays below these limits, but has at least one block. */
@@ -63,6 +65,7 @@ export interface TermDriverOptions {
 export class TermDriver {
   readonly state: TermState;
   private readonly queue: TermEvent[] = [];
+  private readonly health = new NodeHealth();
   private draining = false;
   private wakeAt = Infinity;
   private cancelWake: () => void = () => {};
@@ -167,6 +170,11 @@ export class TermDriver {
   /** An operator asked for another set of members, or for other agreed settings. */
   change(change: MembersChange, node: number): void {
     this.feed({ type: 'change', now: this.clock.now(), change, node });
+  }
+
+  /** The members that this term cannot use at the moment. */
+  nodeProblems(): NodeProblem[] {
+    return this.health.problems(this.state);
   }
 
   /** How many ms of the lease may still be relied on. 0 when the lease has ended or this sequencer does not lead. */
@@ -299,6 +307,8 @@ export class TermDriver {
     void node.call(effect.call, limitMs).then((reply) => {
       const now = this.clock.now();
       this.rates.learn(node, effect.bytes, reply, now - sentAt);
+      if (effect.call.script === 'inspect') this.health.probed(effect.node, reply as NodeReply<NodeView>);
+      else this.health.replied(effect.node, reply);
       if (readmits && reply.outcome === 'accepted') this.hooks.readmits?.();
       this.feed({ type: 'reply', now, node: effect.node, id: effect.id, reply });
     });
@@ -340,7 +350,10 @@ export class TermDriver {
     const answered = blocks.length === 0 ? Promise.resolve([]) : node.backfill(batch, limitMs);
     void answered.then((replies) => {
       const last = replies.at(-1);
-      if (last !== undefined) this.rates.learn(node, bytes, last, this.clock.now() - sentAt);
+      if (last !== undefined) {
+        this.rates.learn(node, bytes, last, this.clock.now() - sentAt);
+        this.health.replied(effect.node, last);
+      }
       this.feed({
         type: 'backfilled',
         now: this.clock.now(),
