@@ -9,8 +9,6 @@ import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import type { Result } from '../cli/present/result.js';
-import { asDuration, asSize } from '../cli/config/settings.js';
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../core/base/config.js';
 import { diagnoseLanes, ofLanes } from '../core/inspect/report/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
@@ -58,10 +56,7 @@ export default class Doctor extends SeqCommand {
     const { cluster, listed } = scope;
     this.step('checking every node');
     // A node gets two tries and a checkup, one after the other. One that hangs must leave time for the report.
-    const limitMs = Math.min(
-      Math.max(2000, 10 * cluster.nodeTimeoutMs),
-      0.25 * (await this.setting('timeout', asDuration, 10_000)).value,
-    );
+    const limitMs = Math.min(Math.max(2000, 10 * cluster.nodeTimeoutMs), 0.25 * (await this.setting('timeout')).value);
     const reading = { limitMs, twice: true, expectedCluster: cluster.settings.cluster };
     const { view: judged, probes } = await readLane(scope.options(reading));
     // A bundle describes another time and perhaps another machine.
@@ -76,13 +71,13 @@ export default class Doctor extends SeqCommand {
     const said = others?.finding ?? judged;
     const found = diagnose(checked, {
       nodeTimeoutMs: cluster.settings.nodeTimeoutMs,
-      ttlMs: (await this.setting('ttl', asDuration, DEFAULT_TIMING.ttlMs)).value,
+      ttlMs: (await this.setting('ttl')).value,
       lane: cluster.settings.lane,
       judged: judged.findings,
       // A list that cannot be read is a finding: the findings about the servers tell why.
       ofLanes: listed ? await diagnoseLanes(listed.lanes('with doubt'), factsOf(checked)) : ofLanes(others?.finding),
-      retainBytes: (await this.setting('retain-bytes', asSize, DEFAULT_LIMITS.retainBytes)).value,
-      maxBlockBytes: (await this.setting('max-block-bytes', asSize, DEFAULT_LIMITS.maxBlockBytes)).value,
+      retainBytes: (await this.setting('retain-bytes')).value,
+      maxBlockBytes: (await this.setting('max-block-bytes')).value,
     });
     const aim = await this.aim();
     const findings = found.map((one) => ({ ...one, fix: one.fix === null ? '' : stepLine(one.fix, aim).text }));

@@ -2,7 +2,6 @@ import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
-import { asDuration } from '../cli/config/settings.js';
 import { eventLine, eventsResult } from '../cli/present/cluster/events.js';
 import type { Result } from '../cli/present/result.js';
 import { usageError } from '../cli/support/failure.js';
@@ -38,7 +37,7 @@ export default class Events extends SeqCommand {
     const format = await this.format();
     if (flags.follow && (format === 'json' || format === 'yaml' || format === 'csv'))
       throw usageError(`-o ${format} is one document and never ends with --follow`, [advice('-o ndjson')]);
-    const interval = await this.setting('interval', asDuration, 1000);
+    const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)
       throw usageError(`--interval ${interval.value} ms is outside 250ms to 60s`, [advice('--interval 1s')]);
     const present: ClusterEvent[] = [];

@@ -1,10 +1,8 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { replayPorts } from '../cli/compose/replay.js';
 import { replayLane, replayLanes, type ReplayRequest } from '../core/adapters/produce/replay-lanes.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
-import { asLane } from '../cli/config/settings.js';
 import { presentReplay } from '../cli/present/replay.js';
 import type { Result } from '../cli/present/result.js';
 import { usageError } from '../cli/support/failure.js';
@@ -68,7 +66,7 @@ export default class Replay extends SeqCommand {
     const request: ReplayRequest = {
       store,
       backup,
-      lane: lanes === undefined ? (await this.setting('lane', asLane, DEFAULT_LANE)).value : '',
+      lane: lanes === undefined ? (await this.setting('lane')).value : '',
       fromSnapshot,
       to,
       child: { command, args, log: (line) => this.note(`child: ${printable(line)}`) },

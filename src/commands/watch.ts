@@ -3,7 +3,7 @@ import { advice, seq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags.js';
 import { usageError } from '../cli/support/failure.js';
-import { asDuration, asLane } from '../cli/config/settings.js';
+import { asLane } from '../cli/support/setting-types.js';
 import { Interrupted, noteCtrlCKey } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
 import { watchedLane, type WatchedLane as Lane } from '../cli/compose/watched-lane.js';
@@ -68,7 +68,7 @@ export default class Watch extends SeqCommand {
 
   protected async perform(): Promise<Result | null> {
     const { flags } = await this.parse(Watch);
-    const interval = await this.setting('interval', asDuration, 1000);
+    const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)
       throw usageError(`--interval ${interval.value} ms is outside 250ms to 60s`, [advice('--interval 1s')]);
     const lanes = lanesOf(flags.lane as readonly string[] | undefined);

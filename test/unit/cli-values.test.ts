@@ -6,7 +6,7 @@ import { checkUrl, parseNodeFlag, withoutSecrets } from '../../src/cli/support/n
 import { commonCluster } from '../../src/core/nodes/cluster-name.js';
 import { pickFields } from '../../src/cli/present/fields.js';
 import { envelope, wire } from '../../src/cli/present/envelope.js';
-import { setting, asDuration, type Sources } from '../../src/cli/config/settings.js';
+import { setting, type Sources } from '../../src/cli/config/settings.js';
 import { suggest } from '../../src/cli/support/suggest.js';
 import { SeqError } from '../../src/core/base/errors.js';
 import { nameNodes } from '../../src/core/nodes/identity.js';
@@ -230,18 +230,14 @@ describe('settings', () => {
     [{}, 5, 'default'],
     [{ env: { SEQ_NODE_TIMEOUT: '' } }, 5, 'default'],
   ])('precedence: case %# → %d from %s', (over, value, origin) => {
-    const found = setting(sources(over as Partial<Sources>), 'node-timeout', asDuration, 5);
+    const found = setting(sources(over as Partial<Sources>), 'node-timeout', 5);
     expect([found.value, found.origin]).toEqual([value, origin]);
   });
   test('precedence: a bad value in a file is 78, in the environment 64', () => {
     expect(
-      outcome(() =>
-        setting(sources({ config: { contexts: {}, settings: { nodeTimeout: '3' } } }), 'node-timeout', asDuration, 5),
-      ),
+      outcome(() => setting(sources({ config: { contexts: {}, settings: { nodeTimeout: '3' } } }), 'node-timeout', 5)),
     ).toBe('BAD_CONFIG 78');
-    expect(outcome(() => setting(sources({ env: { SEQ_NODE_TIMEOUT: '3' } }), 'node-timeout', asDuration, 5))).toBe(
-      'BAD_VALUE 64',
-    );
+    expect(outcome(() => setting(sources({ env: { SEQ_NODE_TIMEOUT: '3' } }), 'node-timeout', 5))).toBe('BAD_VALUE 64');
   });
 });
 

@@ -60,7 +60,7 @@ test('help: every flag with a value names it, as CAPITALS or as its choices', ()
 });
 
 test.each([
-  ['status', 'time limit of the whole command (10s)'],
+  ['status', 'timeout of the whole command (default: 10s)'],
   ['run', 'time limit of the whole command (none)'],
   ['backup:restore', 'time limit of the whole command (none)'],
   ['lane:rm', 'how long the command waits (30s)'],

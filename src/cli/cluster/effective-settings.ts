@@ -1,22 +1,9 @@
 // The settings in effect with their origins, as `seq config show` prints them. For a secret only its source is shown,
 // never its value.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
 import { SeqError } from '../../core/base/errors.js';
-import {
-  asCount,
-  asDuration,
-  asLane,
-  asSize,
-  asSwitch,
-  asText,
-  setting,
-  SETTING_READERS,
-  type Sources,
-} from '../config/settings.js';
-import { VARIABLE_FLAGS } from '../config/variables.js';
+import { setting, settingText, type Sources } from '../config/settings.js';
 import { withoutSecrets } from '../support/node-url.js';
-import { formatDuration, formatSize } from '../support/units.js';
+import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/settings-table.js';
 import type { NodeSettings, Surroundings } from './settings.js';
 
 export interface EffectiveSetting {
@@ -36,51 +23,35 @@ export interface EffectiveNode {
   tls: boolean;
 }
 
-const SHOWN_APART = ['context', 'node'];
+const SHOWN_APART: SettingName[] = ['context', 'node'];
 
 export function effectiveSettings(around: Surroundings): { settings: EffectiveSetting[]; nodes: EffectiveNode[] } {
   const { sources } = around;
-  const lane = setting(sources, 'lane', asLane, sources.context?.entry.lane ?? DEFAULT_LANE);
-  const laneOfContext = lane.origin === 'default' && sources.context?.entry.lane !== undefined;
-  const found: [
-    name: string,
-    resolved: { value: unknown; origin: string; from: string },
-    show?: (value: never) => string,
-  ][] = [
-    ['lane', laneOfContext ? { ...lane, origin: 'context', from: `context ${sources.context?.name}` } : lane],
-    ['timeout', setting(sources, 'timeout', asDuration, 10_000), formatDuration],
-    ['node-timeout', setting(sources, 'node-timeout', asDuration, DEFAULT_TIMING.nodeTimeoutMs), formatDuration],
-    ['interval', setting(sources, 'interval', asDuration, 1000), formatDuration],
-    ['output', setting<string>(sources, 'output', asText, 'table on a terminal, plain in a pipe')],
-    ['no-color', setting(sources, 'no-color', asSwitch, false)],
-    ['no-input', setting(sources, 'no-input', asSwitch, false)],
-    ['ttl', setting(sources, 'ttl', asDuration, DEFAULT_TIMING.ttlMs), formatDuration],
-    ['block-time', setting(sources, 'block-time', asDuration, DEFAULT_TIMING.blockTimeMs), formatDuration],
-    ['max-block-bytes', setting(sources, 'max-block-bytes', asSize, DEFAULT_LIMITS.maxBlockBytes), formatSize],
-    ['retain-blocks', setting(sources, 'retain-blocks', asCount, DEFAULT_LIMITS.retainBlocks)],
-    ['retain-bytes', setting(sources, 'retain-bytes', asSize, DEFAULT_LIMITS.retainBytes), formatSize],
-  ];
-  const settings = found.map(([name, { value, origin, from }, show]) => ({
-    name,
-    origin,
-    from,
-    value: typeof value === 'boolean' ? value : show ? show(value as never) : String(value),
-  }));
-  const ofFile = Object.keys(SETTING_READERS).map((key) =>
-    key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`),
-  );
-  const others = [...new Set([...ofFile, ...VARIABLE_FLAGS, 'disable'])]
-    .filter((name) => !SHOWN_APART.includes(name) && !settings.some((shown) => shown.name === name))
-    .flatMap((name) => ifSet(sources, name));
-  return { settings: [...settings, ...others], nodes: nodesOf(around) };
+  const common = SETTINGS.filter((one) => one.common).map((one) => commonSetting(sources, one));
+  const others = SETTINGS.filter((one) => !one.common && !SHOWN_APART.includes(one.name))
+    .map(({ name }) => ({ name, ...settingText(sources, name) }))
+    .filter(({ origin }) => origin !== 'default');
+  const disabled = sources.env['SEQ_DISABLE'];
+  const shortcuts = disabled ? [{ name: 'disable', value: disabled, origin: 'environment', from: 'SEQ_DISABLE' }] : [];
+  return { settings: [...common, ...[...others, ...shortcuts].map(asWritten)], nodes: nodesOf(around) };
+}
+
+function commonSetting(sources: Sources, declared: DeclaredSetting): EffectiveSetting {
+  const { name, type } = declared;
+  // `check` has more output formats than the table lists, so the value of `output` is not parsed here.
+  const { value, origin, from } = name === 'output' ? settingText(sources, name) : setting(sources, name);
+  const { context } = sources;
+  if (origin === 'default' && name === 'lane' && context?.entry.lane !== undefined)
+    return { name, origin: 'context', from: `context ${context.name}`, value: context.entry.lane };
+  if (origin === 'default' && declared.default === undefined)
+    return { name, origin, from, value: defaultText(declared) };
+  return { name, origin, from, value: typeof value === 'boolean' ? value : (type.format?.(value) ?? String(value)) };
 }
 
 /** A setting whose default depends on the command is shown only when it is set, and as it was written. */
-function ifSet(sources: Sources, name: string): EffectiveSetting[] {
-  const { value, origin, from } = setting(sources, name, asText, '');
-  if (origin === 'default') return [];
+function asWritten({ name, value, origin, from }: EffectiveSetting): EffectiveSetting {
   const text = withoutSecrets(String(value));
-  return [{ name, origin, from, value: text === 'true' || text === 'false' ? text === 'true' : text }];
+  return { name, origin, from, value: text === 'true' || text === 'false' ? text === 'true' : text };
 }
 
 function nodesOf(around: Surroundings): EffectiveNode[] {

@@ -1,7 +1,7 @@
 // The settings of `--dialect fuel` (docs/FUEL.md). A command that cannot read that dialect says so.
 import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
-import { asCount, asDialect, asText, setting, type Sources } from '../config/settings.js';
+import { setting, type Sources } from '../config/settings.js';
 import { usageError } from '../support/failure.js';
 import { readOnlyDialect } from './errors.js';
 
@@ -11,14 +11,14 @@ const WRITERS = /^(run|submit|chaos|bench|lab:|cluster:|repair|stepdown|node:(ad
 /** null: the nodes hold this program's own keys. */
 export function fuelSettings(sources: Sources): { leaseKey: string; budget: number } | null {
   const { flags } = sources;
-  const dialect = setting<'seq' | 'fuel'>(sources, 'dialect', asDialect, 'seq').value;
+  const dialect = setting(sources, 'dialect').value;
   if (dialect === 'seq') {
     const alone = ['lease-key', 'quorum-budget'].find((name) => flags[name] !== undefined);
     if (alone !== undefined)
       throw usageError(`--${alone} is for --dialect fuel`, [advice(`add --dialect fuel, or leave --${alone} out`)]);
     return null;
   }
-  const leaseKey = setting(sources, 'lease-key', asText, '').value;
+  const leaseKey = setting(sources, 'lease-key').value;
   if (leaseKey === '')
     throw usageError('--dialect fuel needs the key of the lock', [
       advice('add --lease-key KEY, e.g. --lease-key poa:leader:lock'),
@@ -29,7 +29,7 @@ export function fuelSettings(sources: Sources): { leaseKey: string; budget: numb
     ]);
   if (flags['lane'] !== undefined)
     throw usageError('--lane is for clusters of seq', [advice('name another --lease-key instead')]);
-  const budget = setting(sources, 'quorum-budget', asCount, 0).value;
+  const budget = setting(sources, 'quorum-budget').value;
   return { leaseKey, budget };
 }
 

@@ -2,13 +2,13 @@
 // Secrets stay references (address.ts reads them).
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
-import { DEFAULT_TIMING } from '../../core/base/config.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { Member } from '../../core/protocol/configuration.js';
 import { contextNotFound } from '../config/config-errors.js';
 import type { ConfigFile, ContextEntry, SecretRefs, TlsEntry } from '../config/config-types.js';
 import { configPath, readConfig } from '../config/file.js';
-import { asDuration, asLane, asList, setting, type Sources } from '../config/settings.js';
+import { setting, type Sources } from '../config/settings.js';
+import { asLane } from '../support/setting-types.js';
 import { NODE_VARIABLES } from '../config/variables.js';
 import { checkUrl, parseNodeFlag } from '../support/node-url.js';
 import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
@@ -112,8 +112,8 @@ function clusterSettings(sources: Sources): ClusterSettings {
     nodes,
     unlisted: unlistedOf(nodes, entry !== undefined && nodesFrom.startsWith('context') ? entry : undefined, sources),
     nodesFrom,
-    on: setting<string[] | null>(sources, 'on', asList, null).value,
-    lane: asLane(setting(sources, 'lane', asLane, entry?.lane ?? DEFAULT_LANE).value, '--lane'),
+    on: setting(sources, 'on').value ?? null,
+    lane: asLane(setting(sources, 'lane', entry?.lane ?? DEFAULT_LANE).value, '--lane'),
     cluster: entry?.cluster ?? '',
     nodeTimeoutMs: nodeTimeout(sources),
     sequencers: entry?.sequencers ?? [],
@@ -226,7 +226,7 @@ function tlsOfEnv(env: NodeJS.ProcessEnv): TlsEntry | undefined {
 const MOST_NODE_TIMEOUT_MS = 24 * 86_400_000;
 
 function nodeTimeout(sources: Sources): number {
-  const { value, from } = setting(sources, 'node-timeout', asDuration, DEFAULT_TIMING.nodeTimeoutMs);
+  const { value, from } = setting(sources, 'node-timeout');
   if (value > MOST_NODE_TIMEOUT_MS)
     throw new SeqError({
       code: 'BAD_CONFIG',

@@ -33,7 +33,9 @@ import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import type { Scope } from '../../core/inspect/survey/scope.js';
-import { asChoice, asDuration, asText, setting, type Setting } from '../config/settings.js';
+import { setting, settingAs, type Setting, type Sources } from '../config/settings.js';
+import { asChoice } from '../support/setting-types.js';
+import { declarationOf, type SettingName, type SettingValue } from '../support/settings-table.js';
 import { unknownVariables } from '../config/variables.js';
 import type { Meta, Result } from '../present/result.js';
 import { prose, whole } from '../present/text.js';
@@ -91,6 +93,8 @@ export abstract class SeqCommand extends Command {
   private readonly closers: (() => Promise<void> | void)[] = [];
   private readonly warnings: string[] = [];
   private given: AnyFlags = {};
+  /** Set before `perform` runs. */
+  private sources: Sources | undefined;
   /** What a failing command knows all the same. */
   private known: Result | null = null;
   private wraps: Wraps = { stdout: whole, stderr: whole };
@@ -219,17 +223,15 @@ export abstract class SeqCommand extends Command {
     return progress;
   }
 
-  /**
-   * A setting that is a flag of this command and may also come from SEQ_*, context or config file, e.g. `await
-   * this.setting('block-time', asDuration, 1000)`.
-   */
-  protected async setting<T>(flag: string, parse: (text: string, what: string) => T, fallback: T): Promise<Setting<T>> {
-    return setting((await this.surroundings()).sources, flag, parse, fallback);
+  /** A setting from its flag, SEQ_*, the context or the config file: `await this.setting('block-time')`. */
+  protected async setting<Name extends SettingName>(name: Name): Promise<Setting<SettingValue<Name>>> {
+    return setting((await this.surroundings()).sources, name);
   }
 
   /** The --timeout of a command that has `ownTimeoutMs`. */
-  protected ownTimeout(): Promise<Setting<number>> {
-    return this.setting('timeout', asDuration, this.own.ownTimeoutMs ?? DEFAULT_TIMEOUT_MS);
+  protected async ownTimeout(): Promise<Setting<number>> {
+    const { sources } = await this.surroundings();
+    return setting(sources, 'timeout', this.own.ownTimeoutMs ?? declarationOf('timeout').default);
   }
 
   /** How this command calls sequencers over HTTP. It has the flags of support/caller.ts. Throws SeqError 78. */
@@ -241,7 +243,7 @@ export abstract class SeqCommand extends Command {
   /** The files of that access, for a command that reads them again. */
   protected async callerFiles(): Promise<CallerFiles> {
     const { callerFiles } = await import('../compose/caller.js');
-    return callerFiles(async (flag) => (await this.setting(flag, asText, '')).value);
+    return callerFiles(async (flag) => (await this.setting(flag)).value);
   }
 
   /** Writes part of a streamed answer. Waits while the reader is slow. */
@@ -256,11 +258,11 @@ export abstract class SeqCommand extends Command {
 
   /** True when a question may be asked: a terminal on stdin and stderr, and no --no-input. */
   protected get mayAsk(): boolean {
-    return !this.given['no-input'] && mayAsk(process.env);
+    return this.sources !== undefined && mayAsk(this.sources);
   }
 
   protected get colour(): boolean {
-    return !this.given['no-color'] && mayColour(process.env);
+    return this.sources !== undefined && mayColour(this.sources);
   }
 
   /** The format of the answer. Known after parse(). */
@@ -269,7 +271,8 @@ export abstract class SeqCommand extends Command {
     const fallback: OutputFormat = process.stdout.isTTY ? 'table' : 'plain';
     if (this.given['output']) return this.given['output'] as OutputFormat;
     const own = (this.ctor.flags?.['output'] ?? SeqCommand.baseFlags.output) as { options?: readonly string[] };
-    return (await this.setting('output', asChoice((own.options ?? []) as readonly OutputFormat[]), fallback)).value;
+    const parse = asChoice((own.options ?? []) as readonly OutputFormat[]);
+    return settingAs((await this.surroundings()).sources, 'output', parse, fallback).value;
   }
 
   protected override async parse<
@@ -311,7 +314,7 @@ export abstract class SeqCommand extends Command {
       if (this.given['dialect'] === 'fuel' && !this.own.readsFuel)
         throw (await import('../cluster/fuel-settings.js')).refuseDialect(this.id ?? '', this.ctor.flags ?? {});
       // A missing context or an unreadable setting ends the command before it does anything.
-      await this.surroundings();
+      this.sources = (await this.surroundings()).sources;
       for (const text of unknownVariables(process.env)) this.warning(text);
       await this.format();
       void this.colour;
@@ -401,7 +404,7 @@ export abstract class SeqCommand extends Command {
     const flag = this.given['timeout'] as number | undefined;
     if (flag !== undefined) return flag;
     if (!this.own.deadline || this.watches || this.given['follow']) return null;
-    return (await this.setting('timeout', asDuration, DEFAULT_TIMEOUT_MS)).value;
+    return (await this.setting('timeout')).value;
   }
 
   private async answer(result: Result | null): Promise<void> {
@@ -419,7 +422,7 @@ export abstract class SeqCommand extends Command {
     const screen =
       process.stdout.isTTY && ['table', 'wide'].includes(await this.format()) && process.env['TERM'] !== 'dumb';
     await watchLoop<Result | null>({
-      intervalMs: (await this.setting('interval', asDuration, 1000)).value,
+      intervalMs: (await this.setting('interval')).value,
       count: (this.given['count'] as number | undefined) ?? Infinity,
       signal: this.signal,
       ask: () => this.deadline.bound(this.perform()),

@@ -8,7 +8,7 @@ import type { FuelCluster } from '../compose/fuel-nodes.js';
 import type { Surroundings } from '../cluster/settings.js';
 import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
-import { asList, setting } from '../config/settings.js';
+import { setting } from '../config/settings.js';
 import type { Meta } from '../present/result.js';
 import { usageError } from '../support/failure.js';
 
@@ -139,7 +139,7 @@ export class CommandNodes {
     const [{ openBundle }, around] = await Promise.all([import('../compose/bundle.js'), this.surroundings()]);
     this.command.step(`reading ${path}`);
     const { cluster, context, note } = await openBundle(path, {
-      on: setting<string[] | null>(around.sources, 'on', asList, null).value,
+      on: setting(around.sources, 'on').value ?? null,
       signal: this.command.signal,
     });
     this.contextName = context;

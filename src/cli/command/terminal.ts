@@ -1,21 +1,17 @@
 // What may this process do with the terminal: ask a question, use colour?
-import { asSwitch } from '../config/settings.js';
+import { setting, type Sources } from '../config/settings.js';
 
 /** Questions need a terminal on stdin and stderr. */
-export function mayAsk(env: NodeJS.ProcessEnv): boolean {
-  return Boolean(process.stdin.isTTY && process.stderr.isTTY) && !truthy(env['SEQ_NO_INPUT']);
+export function mayAsk(sources: Sources): boolean {
+  return Boolean(process.stdin.isTTY && process.stderr.isTTY) && !setting(sources, 'no-input').value;
 }
 
 /** Throws when SEQ_NO_COLOR cannot be read. */
-export function mayColour(env: NodeJS.ProcessEnv): boolean {
-  return takesColour(env, process.stdout) && !truthy(env['SEQ_NO_COLOR']);
+export function mayColour(sources: Sources): boolean {
+  return takesColour(sources.env, process.stdout) && !setting(sources, 'no-color').value;
 }
 
 /** For errors: never throws. */
 export function takesColour(env: NodeJS.ProcessEnv, stream: { isTTY?: boolean }): boolean {
   return Boolean(stream.isTTY) && !env['NO_COLOR'] && env['TERM'] !== 'dumb';
-}
-
-function truthy(text: string | undefined): boolean {
-  return text !== undefined && text !== '' && asSwitch(text, 'environment');
 }

@@ -8,7 +8,7 @@ import { chosen } from '../cluster/settings.js';
 import { bundleNote } from '../present/bundle.js';
 import type { Cluster } from './open-cluster.js';
 import { noteAnswers } from '../../core/nodes/discovery.js';
-import { asLane } from '../config/settings.js';
+import { asLane } from '../support/setting-types.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { thisMachine } from './machine.js';
 

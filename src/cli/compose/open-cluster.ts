@@ -12,7 +12,7 @@ import type { NodeReply } from '../../core/protocol/types.js';
 import { addressOf, atAddress, knownUrl, type NodeAddress } from '../cluster/address.js';
 import { readOnlyDialect } from '../cluster/errors.js';
 import { chosen, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
-import { asDialect, setting } from '../config/settings.js';
+import { setting } from '../config/settings.js';
 import { thisMachine, type Machine } from './machine.js';
 
 export interface Cluster extends OpenCluster {
@@ -58,7 +58,7 @@ export interface OpenOptions {
  * `identity: 'as-configured'` never asks: for `cluster init`, where there is nothing to find.
  */
 export async function openCluster(around: Surroundings, options: OpenOptions = {}): Promise<Cluster> {
-  if (setting(around.sources, 'dialect', asDialect, 'seq').value !== 'seq') throw readOnlyDialect('this command');
+  if (setting(around.sources, 'dialect').value !== 'seq') throw readOnlyDialect('this command');
   const settings = around.clusterSettings();
   const { env } = around.sources;
   const { machine = thisMachine } = options;

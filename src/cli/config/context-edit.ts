@@ -2,7 +2,7 @@
 import { advice, blank, seq } from '../../core/base/steps.js';
 import type { ContextEntry, NodeEntry } from './config-types.js';
 import { usageError } from '../support/failure.js';
-import { asLane } from './settings.js';
+import { asLane } from '../support/setting-types.js';
 import { parseNodeFlag } from '../support/node-url.js';
 
 type Flags = Record<string, unknown>;

@@ -7,8 +7,8 @@ import { SeqError } from '../../core/base/errors.js';
 import { formatNewer } from '../../core/format/newer.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
-import { SETTING_READERS } from './settings.js';
 import { checkUrl } from '../support/node-url.js';
+import { SETTINGS } from '../support/settings-table.js';
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 const LANE = /^([a-z0-9-]{1,32})?$/;
@@ -66,13 +66,15 @@ const file = z.strictObject({
   settings: settings.optional(),
 });
 
+const FILE_SETTINGS = new Map(SETTINGS.filter((one) => one.file).map((one) => [one.fileKey, one.type.parse]));
+
 function checkSettings(values: Record<string, unknown> | undefined, where: string, path: string): void {
   for (const [name, value] of Object.entries(values ?? {})) {
-    const reader = SETTING_READERS[name];
+    const reader = FILE_SETTINGS.get(name);
     if (!reader)
       throw badConfig(
         path,
-        `${where}.${name}: there is no such setting (known: ${Object.keys(SETTING_READERS).join(', ')})`,
+        `${where}.${name}: there is no such setting (known: ${[...FILE_SETTINGS.keys()].join(', ')})`,
       );
     try {
       reader(String(value), `${where}.${name}`);

@@ -1,35 +1,15 @@
-// Which settings of the context and the environment would `seq run` use? As text, by flag name, for a unit or manifest
-// that must run with the same ones. Address and id differ for each host, so they are left out.
-import { SETTING_READERS, setting, asText, type Sources } from '../config/settings.js';
+// The settings from the environment and the config file that a printed service must run with, as text by flag name.
+import { settingText, type Sources } from '../config/settings.js';
+import { SETTINGS } from '../support/settings-table.js';
 
-const RUN_FLAGS = [
-  'ttl',
-  'block-time',
-  'eager',
-  'rest',
-  'max-block-bytes',
-  'retain-blocks',
-  'retain-bytes',
-  'node-timeout',
-  'priority',
-  'capacity',
-  'keep',
-  'backup',
-  'backup-every',
-  'backup-keep',
-  'snapshot-every',
-  'log-level',
-  'peer',
-];
-
-/** Throws SeqError 78 for a value that cannot be read. */
+/** Throws for a value that cannot be parsed, because the service would fail with it at every start. */
 export function runFlagsOf(sources: Sources): Record<string, string> {
   return Object.fromEntries(
-    RUN_FLAGS.flatMap((flag) => {
-      const { value, origin, from } = setting(sources, flag, asText, '');
+    SETTINGS.filter(({ service }) => service).flatMap(({ name, type }) => {
+      const { value, origin, from } = settingText(sources, name);
       if (origin === 'default' || origin === 'flag') return [];
-      SETTING_READERS[flag.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase())]?.(value, from);
-      return [[flag, value]];
+      type.parse(value, from);
+      return [[name, value]];
     }),
   );
 }

@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../core/base/error-codes.js';
 import { existsSync, readdirSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { checkTiming, DEFAULT_LIMITS, DEFAULT_TIMING, type Timing } from '../../core/base/config.js';
+import { checkTiming, DEFAULT_TIMING, type Timing } from '../../core/base/config.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { stateHome } from '../../core/base/home.js';
 import type { SnapshotEvery } from '../../core/base/snapshots.js';
@@ -21,23 +21,9 @@ import { agreedGiven } from './agreed-given.js';
 import { checkTarget } from '../support/backup-target.js';
 import { usageError } from '../support/failure.js';
 import { parseBound } from '../support/units.js';
-import {
-  asBound,
-  asAge,
-  asCount,
-  asDuration,
-  asList,
-  asSize,
-  asSnapshotEvery,
-  asSwitch,
-  asText,
-  setting,
-  type Sources,
-} from '../config/settings.js';
+import { setting, type Sources } from '../config/settings.js';
+import type { SettingName, SettingValue } from '../support/settings-table.js';
 import type { ClusterSettings } from '../cluster/settings.js';
-
-const BACKUP_EVERY_MS = 60_000;
-const SNAPSHOT_EVERY: SnapshotEvery = { blocks: 100_000, ms: 3_600_000 };
 
 export interface BackupSettings {
   target: string;
@@ -63,16 +49,6 @@ export interface RunSettings extends StartSettings {
   secrets: string[];
 }
 
-export const SEQUENCER_LOG_LEVELS = [
-  'trace',
-  'debug',
-  'info',
-  'warn',
-  'error',
-  'fatal',
-  'silent',
-] as const satisfies readonly LogLevel[];
-
 export async function runSettings(
   sources: Sources,
   cluster: ClusterSettings,
@@ -80,20 +56,19 @@ export async function runSettings(
   child: string[] | null,
   version: string,
 ): Promise<RunSettings> {
-  const get = <T>(flag: string, parse: (text: string, what: string) => T, fallback: T): T =>
-    setting(sources, flag, parse, fallback).value;
+  const get = <Name extends SettingName>(name: Name): SettingValue<Name> => setting(sources, name).value;
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
       advice("a producer's command goes after --: seq run --producer exec -- CMD …"),
       advice('so does that of a state machine: seq run --apply -- CMD …'),
     ]);
-  const applies = get('apply', asSwitch, false);
+  const applies = get('apply');
   const producer = child && !applies ? 'exec' : 'batch';
-  const exec = execOf(get('producer', asText, producer), applies, child);
+  const exec = execOf(get('producer') ?? producer, applies, child);
   const timing: Timing = {
     ...DEFAULT_TIMING,
-    ttlMs: get('ttl', asDuration, DEFAULT_TIMING.ttlMs),
-    blockTimeMs: get('block-time', asDuration, DEFAULT_TIMING.blockTimeMs),
+    ttlMs: get('ttl'),
+    blockTimeMs: get('block-time'),
     nodeTimeoutMs: cluster.nodeTimeoutMs,
   };
   timing.pollMs = Math.min(DEFAULT_TIMING.pollMs, Math.max(50, timing.ttlMs / 4));
@@ -107,10 +82,10 @@ export async function runSettings(
       'work is the heartbeat of the lease: blocks without a pause would be all the nodes do',
     );
   checkTiming(timing);
-  const agreed = agreedGiven((flag, parse, fallback) => setting(sources, flag, parse, fallback), producer);
+  const agreed = agreedGiven(sources, producer);
   const retention = {
-    retainBlocks: get('retain-blocks', asCount, DEFAULT_LIMITS.retainBlocks),
-    retainBytes: get('retain-bytes', asSize, DEFAULT_LIMITS.retainBytes),
+    retainBlocks: get('retain-blocks'),
+    retainBytes: get('retain-bytes'),
   };
   if (retention.retainBlocks < 2)
     throw bad(
@@ -118,27 +93,27 @@ export async function runSettings(
       '--retain-blocks must be at least 2',
       'the newest block and the one it proves are always kept',
     );
-  const http = get('http', asText, '');
+  const http = get('http');
   const files = new HttpFiles({
-    tokens: get('http-token-file', asText, ''),
-    certificate: get('http-cert', asText, ''),
-    key: get('http-key', asText, ''),
-    authority: get('http-ca', asText, ''),
-    clientAuthority: get('http-client-ca', asText, ''),
+    tokens: get('http-token-file'),
+    certificate: get('http-cert'),
+    key: get('http-key'),
+    authority: get('http-ca'),
+    clientAuthority: get('http-client-ca'),
   });
   const listen = http === '' ? null : parseListen(http);
-  const admin = adminOf(get('admin', asText, ''), listen);
+  const admin = adminOf(get('admin'), listen);
   // Checked again before binding. It is checked here so that a bad address is reported before the nodes are asked.
   const protection = { token: files.tokens !== undefined, tls: files.certificate !== undefined };
   if (listen) checkListen(listen, protection);
   if (admin) checkListen(admin, protection, '--admin');
-  const bootstrap = get('bootstrap', asSwitch, false);
-  const adoptNodes = get('adopt-nodes', asSwitch, false);
-  const lanes = lanesOf(get('lanes', asText, ''), cluster, { bootstrap, adoptNodes });
-  const id = idOf(get('id', asText, hostname()));
-  const store = get('store', asText, '');
-  const keep = get<string | undefined>('keep', asBound, undefined);
-  const peers = get('peer', asList, [] as string[]);
+  const bootstrap = get('bootstrap');
+  const adoptNodes = get('adopt-nodes');
+  const lanes = lanesOf(get('lanes'), cluster, { bootstrap, adoptNodes });
+  const id = idOf(get('id') ?? hostname());
+  const store = get('store');
+  const keep = get('keep');
+  const peers = get('peer');
   for (const peer of peers) {
     const target = targetOf(peer, '/v1/blocks');
     if (typeof target === 'string')
@@ -151,31 +126,27 @@ export async function runSettings(
     retention,
     keep: keep === undefined ? undefined : parseBound(keep, '--keep'),
     exec,
-    backup: backupOf(
-      get('backup', asText, ''),
-      get('backup-every', asDuration, BACKUP_EVERY_MS),
-      get<number | undefined>('backup-keep', asAge, undefined),
-    ),
-    snapshotEvery: get('snapshot-every', asSnapshotEvery, SNAPSHOT_EVERY),
+    backup: backupOf(get('backup'), get('backup-every'), get('backup-keep')),
+    snapshotEvery: get('snapshot-every'),
     trustsState: sources.flags['trust-state'] === true,
     peers,
     version,
     pid: process.pid,
     hostname: hostname(),
-    eager: get('eager', asSwitch, false),
-    rests: get('rest', asSwitch, false) || lanes !== '',
+    eager: get('eager'),
+    rests: get('rest') || lanes !== '',
     producer: agreed.producer.value,
     chosen: chosenSettings(agreed),
-    priority: get('priority', asCount, 0),
-    capacity: capacityOf(get('capacity', asCount, 1)),
-    drainTimeoutMs: get('drain-timeout', asDuration, 10_000),
+    priority: get('priority'),
+    capacity: capacityOf(get('capacity')),
+    drainTimeoutMs: get('drain-timeout'),
     bootstrap,
     adoptNodes,
-    adoptProducer: get('adopt-producer', asSwitch, false),
-    seeksNodes: !get('listed-addresses', asSwitch, false),
-    readmit: !get('no-readmit', asSwitch, false),
+    adoptProducer: get('adopt-producer'),
+    seeksNodes: !get('listed-addresses'),
+    readmit: !get('no-readmit'),
     listen,
-    advertise: checkAdvertised(get('advertise', asText, '')),
+    advertise: checkAdvertised(get('advertise')),
     admin,
     files,
     agreed,
@@ -184,7 +155,7 @@ export async function runSettings(
         ? store
         : join(stateHome(sources.env), 'seq', 'run', lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
     formerStores: () => (store !== '' ? [] : storesBelow(join(stateHome(sources.env), 'seq', 'run'), id)),
-    logLevel: get('log-level', asText, 'info') as LogLevel,
+    logLevel: get('log-level') as LogLevel,
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
 }

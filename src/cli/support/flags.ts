@@ -1,10 +1,11 @@
 // The flags that commands share, in groups: cluster and output flags on every command, READ on commands that only read,
-// ACT on commands that change something. None has an oclif default or `env`. settings.ts resolves flag → SEQ_* →
-// context → config file → default, and keeps the origin.
-import { Flags } from '@oclif/core';
+// ACT on commands that change something. Flags that are settings come from settings-table.ts.
+import { Flags, type Interfaces } from '@oclif/core';
+import { settingFlag, settingFlags } from './setting-flags.js';
+import { asList } from './setting-types.js';
+import { OUTPUT_FORMATS, SHARED_GROUPS } from './settings-table.js';
 import { parseCount, parseDuration, parseSize } from './units.js';
 
-const OUTPUT_FORMATS = ['table', 'wide', 'plain', 'json', 'ndjson', 'yaml', 'csv'] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number] | 'nagios' | 'prometheus';
 
 /** ms. `label` names the flag in the error. */
@@ -37,71 +38,22 @@ export const epochFlag = Flags.custom<number>({
 });
 
 /** `a,b` and repeated flags → a flat list without empties. */
-const listFlag = Flags.custom<string[]>({
-  parse: async (text) =>
-    text
-      .split(',')
-      .map((part) => part.trim())
-      .filter(Boolean),
-});
+const listFlag = Flags.custom<string[]>({ parse: async (text) => asList(text) });
 
 /** `-o` for a command with additional formats (`check`: nagios, prometheus). */
 export function outputFlag(extra: readonly OutputFormat[] = []) {
-  return Flags.string({
-    char: 'o',
-    helpGroup: 'OUTPUT',
-    helpValue: 'FORMAT',
-    options: [...OUTPUT_FORMATS, ...extra],
-    description: `${[...OUTPUT_FORMATS, ...extra].join('|')} (a terminal gets table, a pipe plain)`,
-  });
+  const options = [...OUTPUT_FORMATS, ...extra];
+  return settingFlag('output', { options, description: options.join('|') }) as Interfaces.OptionFlag<
+    string | undefined
+  >;
 }
 
-const DIALECT = {
-  dialect: {
-    helpGroup: 'FUEL DIALECT',
-    helpValue: 'seq|fuel',
-    options: ['seq', 'fuel'],
-    description: 'whose keys are read: fuel is read-only (docs/FUEL.md)',
-  },
-  leaseKey: {
-    helpGroup: 'FUEL DIALECT',
-    helpValue: 'KEY',
-    description: 'with --dialect fuel: the key of its lock, e.g. poa:leader:lock',
-  },
-  quorumBudget: {
-    helpGroup: 'FUEL DIALECT',
-    description: 'with --dialect fuel: nodes asked for beyond a majority (0)',
-  },
-};
+const DIALECT = { dialect: SHARED_GROUPS['FUEL DIALECT'] };
 /** Shown by commands that can read the streams of the other dialect. */
-export const FUEL_FLAGS = {
-  dialect: Flags.string(DIALECT.dialect),
-  'lease-key': Flags.string(DIALECT.leaseKey),
-  'quorum-budget': countFlag(DIALECT.quorumBudget),
-};
+export const FUEL_FLAGS = settingFlags(DIALECT);
 
 export const GLOBAL_FLAGS = {
-  context: Flags.string({
-    char: 'c',
-    helpGroup: 'CLUSTER',
-    helpValue: 'NAME',
-    description: 'context of the config file',
-  }),
-  node: Flags.string({
-    multiple: true,
-    multipleNonGreedy: true,
-    helpGroup: 'CLUSTER',
-    helpValue: '[ID=]URL',
-    description: 'a Redis node of the cluster (repeat)',
-  }),
-  on: listFlag({ helpGroup: 'CLUSTER', helpValue: 'ID[,ID]', description: 'only these nodes' }),
-  lane: Flags.string({
-    helpGroup: 'CLUSTER',
-    helpValue: 'LANE',
-    description: 'which chain of the cluster (a lane is an independent chain on the same servers)',
-  }),
-  'node-timeout': durationFlag({ helpGroup: 'CLUSTER', description: 'time limit of one call to one node (100ms)' }),
-  timeout: durationFlag({ helpGroup: 'CLUSTER', description: 'time limit of the whole command (10s)' }),
+  ...settingFlags({ cluster: SHARED_GROUPS.CLUSTER }),
   output: outputFlag(),
   json: Flags.boolean({ helpGroup: 'OUTPUT', exclusive: ['output'], description: 'same as -o json' }),
   fields: listFlag({ helpGroup: 'OUTPUT', helpValue: 'A,B', description: 'only these fields' }),
@@ -113,12 +65,10 @@ export const GLOBAL_FLAGS = {
   }),
   verbose: Flags.boolean({ char: 'v', helpGroup: 'OUTPUT', description: 'say on stderr what is being done' }),
   trace: Flags.boolean({ helpGroup: 'OUTPUT', description: 'print every step, and stack traces' }),
-  'no-color': Flags.boolean({ helpGroup: 'OUTPUT', description: 'no colour' }),
-  'no-input': Flags.boolean({ helpGroup: 'OUTPUT', description: 'never ask' }),
+  'no-color': settingFlag('no-color'),
+  'no-input': settingFlag('no-input'),
   // Defined on every command, so that one that cannot take them says why instead of reporting an unknown flag.
-  dialect: Flags.string({ ...DIALECT.dialect, hidden: true }),
-  'lease-key': Flags.string({ ...DIALECT.leaseKey, hidden: true }),
-  'quorum-budget': countFlag({ ...DIALECT.quorumBudget, hidden: true }),
+  ...settingFlags(DIALECT, { hidden: true }),
 };
 
 /** A part of the chain: `--from` and `--to`. */
@@ -149,7 +99,7 @@ export const LANES_FLAG = {
 /** Commands that only read: `static override flags = { ...READ_FLAGS, … }`. */
 export const WATCH_FLAGS = {
   watch: Flags.boolean({ helpGroup: 'WATCH', description: 'repeat until stopped' }),
-  interval: durationFlag({ helpGroup: 'WATCH', dependsOn: ['watch'], description: 'pause between two rounds (1s)' }),
+  interval: settingFlag('interval'),
   count: positiveFlag({ helpGroup: 'WATCH', dependsOn: ['watch'], description: 'stop after N rounds' }),
 };
 export const READ_FLAGS = { ...BUNDLE_FLAG, ...WATCH_FLAGS };

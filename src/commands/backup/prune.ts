@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
-import { asAge } from '../../cli/config/settings.js';
+import { asAge } from '../../cli/support/setting-types.js';
 import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js';
 import type { Result } from '../../cli/present/result.js';
 import { confirmChange, givenCommand } from '../../cli/support/confirm.js';

@@ -5,7 +5,6 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../cli/present/cluster/cluster-view.js';
 import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings } from '../../cli/run/agreed-given.js';
-import { setting } from '../../cli/config/settings.js';
 import { givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
@@ -46,7 +45,7 @@ export default class ClusterInit extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterInit);
     const around = await this.surroundings();
-    const agreed = agreedGiven((flag, parse, fallback) => setting(around.sources, flag, parse, fallback));
+    const agreed = agreedGiven(around.sources);
     const found = await this.cluster({ members: 'as-listed' });
     if (flags['auto-recover'] && found.identity.lane !== DEFAULT_LANE)
       throw usageError('--auto-recover is a setting of a whole cluster, and --lane names one lane', [

@@ -5,7 +5,6 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { switchAutoRecover } from '../../core/change/auto-recover.js';
-import { setting } from '../../cli/config/settings.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
@@ -54,7 +53,7 @@ export default class ClusterSet extends ChangeCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterSet);
     const around = await this.surroundings();
-    const given = agreedGiven((flag, parse, fallback) => setting(around.sources, flag, parse, fallback));
+    const given = agreedGiven(around.sources);
     const on = flags['auto-recover'] === undefined ? undefined : flags['auto-recover'] === 'on';
     const settings = {
       ...(on === undefined ? {} : { autoRecover: on }),

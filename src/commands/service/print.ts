@@ -4,7 +4,8 @@ import { Args, Flags, type Interfaces } from '@oclif/core';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { runFlagsOf } from '../../cli/run/flags.js';
-import { asText, setting } from '../../cli/config/settings.js';
+import { setting, settingText } from '../../cli/config/settings.js';
+import type { SettingName } from '../../cli/support/settings-table.js';
 import {
   backupWarnings,
   composeSecretComments,
@@ -92,8 +93,8 @@ export default class ServicePrint extends SeqCommand {
     if (flags.apply && child.length === 0)
       throw usageError('--apply needs a command after --', [seq('service print', { help: true })]);
     const around = await this.surroundings();
-    const get = (flag: string, fallback = '') => setting(around.sources, flag, asText, fallback).value;
-    const listen = parseListen(get('http', '127.0.0.1:7070'));
+    const get = (name: SettingName): string => settingText(around.sources, name).value;
+    const listen = parseListen(setting(around.sources, 'http', '127.0.0.1:7070').value);
     const files = {
       token: get('http-token-file'),
       cert: get('http-cert'),

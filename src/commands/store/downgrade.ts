@@ -1,7 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { downgradeStore } from '../../cli/compose/stores.js';
-import { asLane } from '../../cli/config/settings.js';
 import type { Result } from '../../cli/present/result.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
@@ -36,7 +35,7 @@ export default class StoreDowngrade extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(StoreDowngrade);
-    const lane = (await this.setting('lane', asLane, DEFAULT_LANE)).value;
+    const lane = (await this.setting('lane')).value;
     const progress = this.longReading('moved', 'blocks');
     const { outcome, height } = await downgradeStore(
       flags.store,

@@ -1,8 +1,6 @@
 import { Flags } from '@oclif/core';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
 import type { SeqError } from '../../core/base/errors.js';
-import { asLane } from '../../cli/config/settings.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { BUNDLE_FLAG, heightFlag, positiveFlag } from '../../cli/support/flags.js';
@@ -93,7 +91,7 @@ export default class StreamTail extends SeqCommand {
           if (error.code === 'NO_CLUSTER' && isLocal && !flags.follow) return null;
           throw error;
         });
-    const lane = cluster?.identity.lane ?? (await this.setting('lane', asLane, DEFAULT_LANE)).value;
+    const lane = cluster?.identity.lane ?? (await this.setting('lane')).value;
     const local = { lane, store, backup, signal: this.signal, onClose: this.onClose.bind(this) };
     const writer = new TailWriter({
       write: (text) => this.write(text),

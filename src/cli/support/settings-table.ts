@@ -1,0 +1,206 @@
+// Every setting, declared once. This table yields the flags, the SEQ_* variables, the keys of the config file,
+// `seq config show`, the environment of printed services and docs/SETTINGS.md.
+import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
+import * as types from './setting-types.js';
+import { AGE, BOUND, choice, COUNT, DURATION, SIZE, SWITCH, text, type SettingType } from './setting-types.js';
+
+export interface Declaration<T> {
+  type: SettingType<T>;
+  default: T;
+  /** Describes the default where its value would not, as in `the host name`. '' omits it. */
+  defaultHelp?: string;
+  help: string;
+  /** The short flag. */
+  char?: 'c' | 'o';
+  /** The flag rejects a lower number. */
+  flagMin?: number;
+  /** The flag is only accepted together with this one. */
+  needs?: string;
+  /** The config file accepts it under `settings`. Every setting has a flag and a variable. */
+  file?: true;
+  /** `seq service print` copies it to the service. Settings that differ by host or name a secret are not copied. */
+  service?: true;
+  /** `seq config show` lists it even when it is not set. */
+  common?: true;
+}
+
+type Options<T> = Omit<Declaration<T>, 'type' | 'default' | 'help'>;
+
+function declare<T>(type: SettingType<T>, initial: T, help: string, options: Options<T> = {}): Declaration<T> {
+  return { type, default: initial, help, ...options };
+}
+
+const optional = <T>(type: SettingType<T>): SettingType<T | undefined> => type;
+
+const FILE = { file: true } as const;
+const SERVICE = { file: true, service: true } as const;
+const COMMON = { file: true, common: true } as const;
+const EVERYWHERE = { file: true, service: true, common: true } as const;
+
+export const OUTPUT_FORMATS = ['table', 'wide', 'plain', 'json', 'ndjson', 'yaml', 'csv'] as const;
+const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
+
+/** By the heading under which help lists the flags. These groups belong to many commands. */
+export const SHARED_GROUPS = {
+  CLUSTER: {
+    context: declare(text('NAME'), '', 'context to use from the config file', { char: 'c' }),
+    node: declare(types.repeated('[ID=]URL'), [], 'Redis node of the cluster (repeatable)'),
+    on: declare(optional(types.NODE_IDS), undefined, 'use only these nodes'),
+    lane: declare(types.LANE, DEFAULT_LANE, 'lane to use (an independent chain on the same nodes)', { common: true }),
+    timeout: declare(DURATION, 10_000, 'timeout of the whole command', COMMON),
+    'node-timeout': declare(DURATION, DEFAULT_TIMING.nodeTimeoutMs, 'timeout of one request to a node', EVERYWHERE),
+  },
+  WATCH: {
+    interval: declare(DURATION, 1000, 'time between updates', { ...COMMON, needs: 'watch' }),
+  },
+  OUTPUT: {
+    output: declare(optional(choice(OUTPUT_FORMATS, 'FORMAT')), undefined, OUTPUT_FORMATS.join('|'), {
+      ...COMMON,
+      char: 'o',
+      defaultHelp: 'table on a terminal, plain in a pipe',
+    }),
+    'no-color': declare(SWITCH, false, 'disable colour', COMMON),
+    'no-input': declare(SWITCH, false, 'never prompt for confirmation', COMMON),
+  },
+  'FUEL DIALECT': {
+    dialect: declare(choice(['seq', 'fuel']), 'seq', 'key layout on the nodes; fuel is read-only (docs/FUEL.md)', FILE),
+    'lease-key': declare(text('KEY'), '', 'with --dialect fuel: key of the leader lock, such as poa:leader:lock', FILE),
+    'quorum-budget': declare(COUNT, 0, 'with --dialect fuel: nodes required in addition to a majority', FILE),
+  },
+};
+
+const OF_CLUSTER = { defaultHelp: "the cluster's value", flagMin: 1 } as const;
+
+/** The groups of `seq run`. */
+export const RUN_GROUPS = {
+  SEQUENCER: {
+    id: declare(optional(text('ID')), undefined, 'unique name of this sequencer', {
+      ...FILE,
+      defaultHelp: 'the host name',
+    }),
+    store: declare(text('DIR'), '', 'directory for the local copy of the chain', {
+      ...FILE,
+      defaultHelp: 'under $XDG_STATE_HOME/seq/run',
+    }),
+    ttl: declare(DURATION, DEFAULT_TIMING.ttlMs, 'duration of the leader lease', EVERYWHERE),
+    priority: declare(COUNT, 0, 'election priority; the lowest number takes over first', SERVICE),
+    'log-level': declare({ ...text('LEVEL'), options: LOG_LEVELS }, 'info', LOG_LEVELS.join('|'), SERVICE),
+  },
+  BLOCK: {
+    'block-time': declare(DURATION, DEFAULT_TIMING.blockTimeMs, 'maximum time between blocks', EVERYWHERE),
+    eager: declare(SWITCH, false, 'produce a block as soon as an item arrives', SERVICE),
+    rest: declare(SWITCH, false, 'produce no empty blocks; only renew the lease (implied by --lanes)', SERVICE),
+    'max-block-bytes': declare(SIZE, DEFAULT_LIMITS.maxBlockBytes, 'maximum payload of a block, up to 16MiB', {
+      ...EVERYWHERE,
+      defaultHelp: OF_CLUSTER.defaultHelp,
+    }),
+    'dedup-items': declare(COUNT, DEFAULT_AGREED.dedupItems, 'maximum idempotency keys to remember', OF_CLUSTER),
+    'dedup-window': declare(DURATION, DEFAULT_AGREED.dedupMs, 'how long an idempotency key is remembered', {
+      defaultHelp: OF_CLUSTER.defaultHelp,
+    }),
+  },
+  HTTP: {
+    http: declare(text('HOST:PORT'), '', 'listen address for the HTTP API (port 0 picks a free port)', FILE),
+    admin: declare(text('HOST:PORT'), '', 'separate listen address for health checks and metrics', FILE),
+    advertise: declare(text('URL'), '', 'URL at which other sequencers reach this one', {
+      ...FILE,
+      defaultHelp: 'derived from --http',
+    }),
+    peer: declare(types.repeated('URL'), [], 'sequencer to fetch old blocks from (repeatable)', SERVICE),
+    'http-token-file': declare(text('FILE'), '', 'bearer tokens; required beyond loopback unless TLS is on', FILE),
+    'http-cert': declare(text('FILE'), '', 'TLS certificate (PEM) for HTTPS', { ...FILE, needs: 'http-key' }),
+    'http-key': declare(text('FILE'), '', 'private key (PEM) of --http-cert', { ...FILE, needs: 'http-cert' }),
+    'http-client-ca': declare(text('FILE'), '', 'require client certificates from this CA (PEM), except on --admin', {
+      ...FILE,
+      needs: 'http-cert',
+    }),
+    'http-ca': declare(text('FILE'), '', 'CA (PEM) that verifies the certificates of other sequencers', FILE),
+  },
+  'RETENTION AND BACKUP': {
+    'retain-blocks': declare(COUNT, DEFAULT_LIMITS.retainBlocks, 'maximum blocks to keep on the Redis nodes', {
+      ...EVERYWHERE,
+      flagMin: 1,
+    }),
+    'retain-bytes': declare(SIZE, DEFAULT_LIMITS.retainBytes, 'maximum payload to keep on the Redis nodes', EVERYWHERE),
+    keep: declare(optional(BOUND), undefined, 'limit the local store: 30d, 10GiB in total, or blocks per lane', {
+      ...SERVICE,
+      defaultHelp: 'keep everything',
+    }),
+    backup: declare(text('TARGET'), '', 'back up continuously to a directory or s3://BUCKET[/PREFIX]', SERVICE),
+    'backup-every': declare(DURATION, 60_000, 'time between backup rounds', SERVICE),
+    'backup-keep': declare(optional(AGE), undefined, 'compact the backup and keep this point-in-time restore window', {
+      ...SERVICE,
+      defaultHelp: 'remove nothing',
+    }),
+  },
+  APPLICATION: {
+    apply: declare(SWITCH, false, 'run the command after -- as a state machine that applies the items'),
+    producer: declare(
+      optional(choice(['batch', 'exec'])),
+      undefined,
+      'batch builds blocks from submitted items; exec lets the command after -- build them',
+    ),
+    'snapshot-every': declare(
+      types.SNAPSHOT_INTERVAL,
+      { blocks: 100_000, ms: 3_600_000 },
+      'time or number of blocks between snapshots of the application',
+      { ...SERVICE, defaultHelp: '1h or 100000 blocks, whichever comes first' },
+    ),
+  },
+  LANE: {
+    lanes: declare(text('PATTERN[,PATTERN]'), '', 'run every lane that matches, including lanes added later (* and ?)'),
+    capacity: declare(COUNT, 1, 'with --lanes: share of the lanes, relative to other processes', {
+      ...SERVICE,
+      flagMin: 1,
+    }),
+    'drain-timeout': declare(DURATION, 10_000, 'with --lanes: time allowed to hand lanes over on SIGTERM', FILE),
+  },
+  ADVANCED: {
+    bootstrap: declare(SWITCH, false, 'initialise a new cluster if all nodes are empty (first start only)'),
+    'adopt-nodes': declare(SWITCH, false, 'upgrade from the first release: record the listed nodes as members (once)'),
+    'adopt-producer': declare(SWITCH, false, "switch the lane to this sequencer's producer when it leads (once)"),
+    'listed-addresses': declare(SWITCH, false, 'connect only to the listed node addresses, not to recorded ones'),
+    'no-readmit': declare(SWITCH, false, 'as leader, do not re-admit nodes that have lost their data'),
+  },
+};
+
+type Intersection<U> = (U extends unknown ? (one: U) => void : never) extends (all: infer I) => void ? I : never;
+/** The declarations of all these groups, by name. */
+export type Merged<Groups> = Intersection<Groups[keyof Groups]>;
+type Table = Merged<typeof SHARED_GROUPS & typeof RUN_GROUPS>;
+
+export type SettingName = keyof Table;
+export type SettingValue<Name extends SettingName> = Table[Name] extends Declaration<infer T> ? T : never;
+
+export interface DeclaredSetting<T = unknown> extends Declaration<T> {
+  name: SettingName;
+  group: string;
+  /** `node-timeout` → `SEQ_NODE_TIMEOUT`. */
+  variable: string;
+  /** `node-timeout` → `nodeTimeout`, the spelling in the config file. */
+  fileKey: string;
+}
+
+export const SETTINGS: readonly DeclaredSetting[] = Object.entries({ ...SHARED_GROUPS, ...RUN_GROUPS }).flatMap(
+  ([group, declarations]) =>
+    Object.entries<Declaration<unknown>>(declarations).map(([name, declaration]) => ({
+      ...declaration,
+      name: name as SettingName,
+      group,
+      variable: `SEQ_${name.toUpperCase().replaceAll('-', '_')}`,
+      fileKey: name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase()),
+    })),
+);
+
+export function declarationOf<Name extends SettingName>(name: Name): DeclaredSetting<SettingValue<Name>> {
+  return SETTINGS.find((one) => one.name === name) as DeclaredSetting<SettingValue<Name>>;
+}
+
+/** The default as help and the reference show it. '' if there is nothing to say. */
+export function defaultText({ type, default: value, defaultHelp }: Declaration<unknown>): string {
+  if (defaultHelp !== undefined) return defaultHelp;
+  if (value === undefined || type.flag === 'switch') return '';
+  return type.format?.(value) ?? String(value);
+}

@@ -1,0 +1,37 @@
+// docs/SETTINGS.md, generated from the table of settings. test/unit/settings.test.ts keeps the page current.
+import { defaultText, RUN_GROUPS, SETTINGS, type DeclaredSetting } from '../../src/cli/support/settings-table.js';
+
+const INTRODUCTION = `# Settings
+
+<!-- Generated from src/cli/support/settings-table.ts by: npx vitest run test/unit/settings.test.ts -u -->
+
+A setting takes its value from the first of these that has one: flag, environment variable, context, config file, default.
+\`seq config show --origin\` shows where each value comes from. [OPERATING.md](OPERATING.md#settings-contexts-secrets) describes the config file and secrets.
+
+"Config key" is the name under \`settings\`, at the top level of the config file or in a context. "Service" marks the settings that
+\`seq service print\` copies from the environment and the config file to the service that it prints.
+`;
+
+const cell = (text: string) => text.replaceAll('|', '\\|').replaceAll('*', '\\*');
+const code = (text: string) => `\`${text.replaceAll('|', '\\|')}\``;
+
+function row(one: DeclaredSetting): string {
+  const flag = [`--${one.name}`, one.type.placeholder].filter(Boolean).join(' ');
+  const key = one.file ? code(one.fileKey) : '';
+  const cells = [code(flag), cell(one.help), defaultText(one), code(one.variable), key, one.service ? 'yes' : ''];
+  return `| ${cells.join(' | ')} |`;
+}
+
+function section(group: string): string {
+  const topic = group === 'HTTP' ? group : group[0] + group.slice(1).toLowerCase();
+  return [
+    `## ${topic}${group in RUN_GROUPS ? ' (`seq run`)' : ''}\n`,
+    '| Flag | Meaning | Default | Variable | Config key | Service |',
+    '|---|---|---|---|---|---|',
+    ...SETTINGS.filter((one) => one.group === group).map(row),
+    '',
+  ].join('\n');
+}
+
+export const settingsPage = (): string =>
+  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section)].join('\n');
