@@ -363,13 +363,20 @@ describe('a backup of release 0.2.0', () => {
     return target;
   }
 
-  test.each([
-    ['its segments', /t-2.*gz$/],
-    ['its folder', /t-2/],
-  ])('a lane has lost %s → named, refused, and the others are restored', async (_name, lost) => {
+  test('a listed lane has no file, because the writer never ran it → restored, with a warning that names it', async () => {
+    const target = await earlier(new Lanes(['', 't-1', 't-2'], 2).grow(3));
+    remove(target, /t-2/);
+    expect(await damagesIn(target)).toEqual([]);
+    expect(await restore(target)).toMatchObject({
+      ranges: [' 1-3', 't-1 1-3'],
+      warnings: [expect.stringContaining('t-2')],
+    });
+  });
+
+  test('a lane has lost its segments → named, refused, and the others are restored', async () => {
     const target = await earlier(new Lanes(['', 't-1', 't-2'], 2).grow(3));
     expect(await damagesIn(target)).toEqual([]);
-    remove(target, lost);
+    remove(target, /t-2.*gz$/);
     await prune(target);
     expect(await damagesIn(target)).toMatchObject([{ lane: 't-2', of: 'lane' }]);
     await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining(`'*,!t-2'`)] });

@@ -227,8 +227,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   for (const damage of spares.damaged)
     catalog.damages.push({ lane: DEFAULT_LANE, range: null, of: 'round', ...damage, isHarmless: true });
   catalog.damages.push(...damagesOfRounds(catalog));
-  const namesSaved = log !== undefined || spared.length > 0 || own.some(({ saved }) => saved !== undefined);
-  for (const [lost, why] of lostLanes(catalog, { expectsListed: !namesSaved && survey.isWriter !== true }))
+  for (const [lost, why] of lostLanes(catalog))
     catalog.damages.push({ lane: lost, range: null, of: 'lane', file: null, why, isHarmless: false });
   return catalog;
 }
@@ -264,15 +263,11 @@ function damagesOfRounds({ log, hasMarker }: Catalog): Catalog['damages'] {
 }
 
 /**
- * The lanes that should have blocks and have none, each with the reason. `expectsListed`: release 0.2.0 did not note
- * which lanes it had saved, so a listed one that is missing may have been lost.
+ * The lanes that should have blocks and have none, each with the reason. A listed lane without any file is not among
+ * them, because the writer may never have run that lane. A restore warns about it.
  */
-function lostLanes(catalog: Catalog, { expectsListed }: { expectsListed: boolean }): Map<string, string> {
-  const { log, savedLanes, chains } = catalog;
+function lostLanes({ log, savedLanes, chains }: Catalog): Map<string, string> {
   const lost = new Map<string, string>();
-  // A backup of one lane was made with --lane.
-  for (const lane of expectsListed && chains.length > 1 && catalog.lane === undefined ? unsavedLanes(catalog) : [])
-    lost.set(lane, 'the list of lanes names it, and the backup has no file of it');
   for (const chain of chains) {
     const isKnownEmpty = isUnfinished(chain) || (log !== undefined && chain.firstHead !== undefined);
     // Only a leader changes a configuration, and its term begins with a block.
