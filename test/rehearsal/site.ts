@@ -7,7 +7,7 @@ import { answerOf, type Answer } from './answer.js';
 import type { Running, Stage } from './stage.js';
 import type { Deployment, Duty } from './story.js';
 
-/** As in the unit of `seq service print`. */
+/** As in the unit that release 0.3.0 printed. It leaves the most to the operator, who must restart after exit 76. */
 const NO_RESTART = [64, 76, 78];
 const RESTART_MS = 1000;
 const COMMAND_LIMIT_MS = 180_000;

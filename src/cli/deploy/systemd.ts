@@ -14,8 +14,11 @@ export interface SystemdOptions {
   version: string;
 }
 
-/** What a person must look at first. Starting again changes none of it. */
-const NO_RESTART = '64 76 78';
+/**
+ * Usage and configuration errors, which no restart fixes. Exit code 76 is not among them, because it describes the
+ * cluster. A sequencer exits with it before and after a manual recovery, and must come back afterwards.
+ */
+const NO_RESTART = '64 78';
 
 /** The folder of the unit's credentials. Its own specifier, %d, is unknown to systemd 249 (Ubuntu 22.04). */
 const CREDENTIALS = '%t/credentials/%n';
