@@ -1,8 +1,9 @@
 // How is a result or a failure shown? As text for people, or as one document (JSON, YAML) with its envelope. Text and
 // tables are loaded only when they are needed.
+import { channel } from 'node:diagnostics_channel';
 import { printable, printableDocument, printableLines } from '../../core/base/printable.js';
-import { advice } from '../../core/base/steps.js';
-import type { Aim } from '../../core/base/step-lines.js';
+import { advice, type NextStep } from '../../core/base/steps.js';
+import { stepLine, type Aim } from '../../core/base/step-lines.js';
 import type { SeqError } from '../../core/base/errors.js';
 import { itemWithOldFields, newFieldName } from '../../core/format/old-names.js';
 import { envelope } from '../present/envelope.js';
@@ -16,6 +17,13 @@ import { ReaderGone, writeErr, writeOut } from '../support/output.js';
 import type { MachineFormat } from './asked-format.js';
 
 const PART_LENGTH = 256 * 1024;
+
+/** The recovery rehearsal subscribes to this channel, so that it follows typed steps and not their wording. */
+const SHOWN_STEPS = channel('seq:steps');
+
+function publishSteps(steps: readonly NextStep[], { aim }: Showing): void {
+  if (SHOWN_STEPS.hasSubscribers) SHOWN_STEPS.publish(steps.map((step) => ({ ...stepLine(step, aim), step })));
+}
 
 /** Breaks lines at words where the output is a terminal. */
 export interface Wraps {
@@ -41,6 +49,7 @@ export interface Showing {
 }
 
 export async function showResult(result: Result, format: OutputFormat, showing: Showing): Promise<void> {
+  publishSteps(result.next ?? [], showing);
   const own = result.texts?.[format];
   if (own !== undefined) await writeOut(printableLines(own));
   else if (format === 'json' || format === 'yaml' || format === 'ndjson') await showData(result, format, showing);
@@ -54,6 +63,7 @@ export async function showFailure(
   showing: Showing,
   result: Result | null = null,
 ): Promise<void> {
+  publishSteps(error.steps, showing);
   if (format === null) {
     writeErr(renderError(error, showing.colour, showing.wraps.stderr, showing.aim));
     return;

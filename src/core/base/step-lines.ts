@@ -102,7 +102,9 @@ export function flagWords(flags: StepFlags): Word[] {
 
 export function commandLine(words: readonly Word[]): StepLine {
   const text = words.map((word) => (isBlank(word) ? word.blank : shellWord(String(word)))).join(' ');
-  return { label: words.some(isBlank) ? 'advice' : 'next', text };
+  // Scripts and people in a hurry run `next` without reading, so it must never accept a loss of data.
+  const needsDecision = words.some((word) => isBlank(word) || word === '--accept-possible-loss');
+  return { label: needsDecision ? 'advice' : 'next', text };
 }
 
 /** A word as a shell reads it. */

@@ -43,13 +43,29 @@ export interface RedisStep {
   admin: boolean;
 }
 
+/** What a piece of advice asks the operator to do. Code that follows advice reads this, never the sentence. */
+export type ManualAction =
+  /** Start these sequencers, or all of them, with their existing stores. */
+  | { type: 'start-sequencers'; ids?: readonly string[] }
+  /** Make the stores of these sequencers readable, by starting them or by passing them with `--store`. */
+  | { type: 'read-stores'; ids?: readonly string[] }
+  /** Pass this directory, or every store, to `seq cluster recover`. */
+  | { type: 'pass-stores'; dir?: string }
+  /** Keep the store directory of a sequencer, and start the sequencer on an empty one. */
+  | { type: 'replace-store'; id: string }
+  /** Start one more process with the flags of this one. */
+  | { type: 'add-process'; like: string }
+  /** Get old blocks from a backup, or from a backup of the store of the sequencer `from`. */
+  | { type: 'use-backup'; from?: string }
+  | { type: 'unlist-node'; id: string };
+
 export type NextStep =
   | SeqStep
   | GivenStep
   | RedisStep
   | { kind: 'program'; words: readonly Word[] }
   | { kind: 'shell'; line: string }
-  | { kind: 'advice'; text: string; command?: SeqStep };
+  | { kind: 'advice'; text: string; command?: SeqStep | GivenStep; action?: ManualAction };
 
 /** A command of seq on the same cluster and lane: `seq('node admit', { on: id })`, `seq('explain', code)`. */
 export function seq(command: string, ...parts: (Word | StepFlags)[]): SeqStep {
@@ -83,8 +99,13 @@ export function shellLine(line: string): NextStep {
 }
 
 /** A sentence: what to do where no command does it, or the condition under which `command` is right. */
-export function advice(text: string, command?: SeqStep): NextStep {
+export function advice(text: string, command?: SeqStep | GivenStep): NextStep {
   return { kind: 'advice', text, ...(command && { command }) };
+}
+
+/** Advice that asks for one of the known manual actions. */
+export function manual(action: ManualAction, text: string): NextStep {
+  return { kind: 'advice', text, action };
 }
 
 export function blank(name: string): Blank {
@@ -95,7 +116,7 @@ export function blank(name: string): Blank {
 export function inLane(lane: string, steps: readonly NextStep[]): NextStep[] {
   const aimed = (step: SeqStep): SeqStep => (step.lane === undefined ? { ...step, lane } : step);
   return steps.map((step) => {
-    if (step.kind === 'advice' && step.command) return advice(step.text, aimed(step.command));
+    if (step.kind === 'advice' && isSeq(step.command)) return advice(step.text, aimed(step.command));
     return isSeq(step) ? aimed(step) : step;
   });
 }

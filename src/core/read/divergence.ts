@@ -43,6 +43,17 @@ export async function whereTheyPart(
     .join('; ');
 }
 
+/** The lowest height at which an admitted node holds another block than the store. Undefined when none shows one. */
+export async function firstDifference(
+  nodes: readonly NodePort[],
+  store: Pick<ChainStore, 'head' | 'header'>,
+  limitMs: number,
+  clock: Clock,
+): Promise<Pick<Parting, 'height' | 'lowest'> | undefined> {
+  const partings = await Promise.all(nodes.map((node) => partingOf(node, store, limitMs, clock)));
+  return partings.flatMap((one) => (one?.isAdmitted ? one : [])).sort((a, b) => a.height - b.height)[0];
+}
+
 /** How many admitted nodes hold another block than the store at a height that both have. */
 export async function nodesThatDiffer(
   nodes: readonly NodePort[],

@@ -28,7 +28,7 @@ export function everyLaneResult(
   { change, digest, dryRun, next }: { change: string; digest: string | null; dryRun: boolean; next: NextStep[] },
 ): Result {
   return {
-    data: { change, digest, dryRun, lanes: itemsOf(lanes) },
+    data: { change, digest, dryRun, lanes: itemsOf(lanes), next },
     facts: [['change', change], ...(dryRun && digest !== null ? [['digest', digest] as [string, string]] : [])],
     tables: [tableOf(lanes)],
     warnings,

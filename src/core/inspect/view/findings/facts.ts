@@ -1,5 +1,5 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { advice, blank, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
+import { blank, manual, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
 import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
@@ -70,7 +70,10 @@ export function restartSteps(facts: Pick<Facts, 'producer'>, ...ids: Word[]): Ne
   if (ids.length === 0) return [];
   return [
     ...ids.map((id) => runStep(facts, { id, store: blank('DIR') })),
-    advice('start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply'),
+    manual(
+      { type: 'start-sequencers' },
+      'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply',
+    ),
   ];
 }
 
