@@ -1,5 +1,6 @@
-// Builds dist/, man/, oclif.manifest.json, docs/COMMANDS.md, test/cli/interface.txt and "man" in package.json. dist/ is bundled by esbuild, so that
-// a command loads two or three files instead of hundreds.
+// Builds dist/, man/, oclif.manifest.json, docs/COMMANDS.md, docs/CODES.md, the glossary of docs/CONCEPTS.md,
+// test/cli/interface.txt and "man" in package.json. dist/ is bundled by esbuild, so that a command loads two or
+// three files instead of hundreds.
 // `--check`: builds nothing. Fails when a committed file differs from the commands in dist/.
 // `--bundle-only`: does not touch an existing manifest. Setting up a clone then cannot hide a stale committed manifest.
 // `--dev`: builds into .dev/, for bin/dev.js, and changes no file that git tracks.
@@ -21,6 +22,7 @@ import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { clientBundle, clientTypes } from './client-package.mjs';
+import { codePages } from './code-reference.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
 import { writeLicences } from './licences.mjs';
 import { wholeScripts } from './lua.mjs';
@@ -315,6 +317,7 @@ if (text !== '') {
   const reference = join(root, 'docs', 'COMMANDS.md');
   const list = join(root, 'test', 'cli', 'interface.txt');
   const made = [[manifestPath, text], ...(dev ? [] : [[reference, commandReference(JSON.parse(text), oclif.topics)]])];
+  if (!dev) made.push(...(await codePages()));
   // npm installs the manual pages that package.json names.
   if (!dev) made.push([aboutPath, `${JSON.stringify({ ...about, man: manPaths(JSON.parse(text)) }, null, 2)}\n`]);
   // A published package has no tests.

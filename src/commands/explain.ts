@@ -4,16 +4,25 @@ import { SeqError } from '../core/base/errors.js';
 import { masked } from '../core/base/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Result } from '../cli/present/result.js';
-import { allCodes, explain, oldCodes } from '../cli/codes/codes.js';
+import { allCodes, explain, lookUp, oldCodes, type Explained } from '../cli/codes/codes.js';
 import { suggest } from '../cli/support/suggest.js';
 
 export default class Explain extends SeqCommand {
-  static override summary = "Explain an error code, a node's refusal, a verdict or the text of a message";
+  static override summary = 'Explain an error code, a term or a message';
+  static override description =
+    'Looks up a code, a term, a node state or a column heading. For any other text, it shows the closest matches. ' +
+    'It does not connect to a cluster.';
   static override needsConfig = false;
   static override strict = false;
-  static override usage = 'explain [CODE|TEXT]';
-  static override args = { text: Args.string({ description: 'code or text; without it, all codes are listed' }) };
-  static override examples = ['<%= config.bin %> explain FENCING_ERROR', '<%= config.bin %> explain no quorum'];
+  static override usage = 'explain [CODE|TERM|TEXT]';
+  static override args = {
+    text: Args.string({ description: 'code, term or message text (omit it to list all entries)' }),
+  };
+  static override examples = [
+    '<%= config.bin %> explain NO_QUORUM',
+    '<%= config.bin %> explain epoch',
+    '<%= config.bin %> explain lease expired',
+  ];
   protected readonly kind = 'explain';
 
   protected async perform(): Promise<Result> {
@@ -22,32 +31,18 @@ export default class Explain extends SeqCommand {
     if (text === '') return this.list();
     const word = /^[A-Za-z0-9]+(?:_[A-Za-z0-9]+)*$/.test(text) ? text.toUpperCase() : '';
     const near = suggest(word || text.toUpperCase(), [...allCodes().keys()]);
-    // A code with a slip of a finger in it is no text to search for.
-    const isCode = allCodes().has(word) || oldCodes().has(word);
-    const found = word.includes('_') && near.length > 0 && !isCode ? [] : explain(text);
+    // A mistyped code gets a suggestion, because a text search would show unrelated entries.
+    const found = word.includes('_') && near.length > 0 ? lookUp(text) : explain(text);
     if (found.length === 0) {
       throw new SeqError({
         code: 'UNKNOWN_CODE',
-        message: `nothing is known of '${masked(text)}'${near[0] ? `; did you mean ${near[0]}?` : ''}`,
-        why: 'it is neither a code nor like the text of a message',
+        message: `there is no explanation for '${masked(text)}'${near[0] ? `; did you mean ${near[0]}?` : ''}`,
+        why: 'it is not a known code or term, and it does not resemble a known message',
         changed: 'nothing',
         next: [...near.map((code) => seq('explain', code)), seq('explain')],
       });
     }
-    return {
-      data: { codes: found },
-      items: found,
-      text: found
-        .map((entry) =>
-          [
-            `${entry.code} (${entry.kind})`,
-            `  ${entry.meaning}`,
-            ...(entry.causes.length > 0 ? ['  causes:', ...entry.causes.map((cause) => `    - ${cause}`)] : []),
-            ...(entry.todo.length > 0 ? ['  what to do:', ...entry.todo.map((step) => `    - ${step}`)] : []),
-          ].join('\n'),
-        )
-        .join('\n\n'),
-    };
+    return { data: { codes: found }, items: found, text: found.map(entryText).join('\n\n') };
   }
 
   private list(): Result {
@@ -64,4 +59,15 @@ export default class Explain extends SeqCommand {
       ],
     };
   }
+}
+
+function entryText({ code, kind, meaning, causes, todo }: Explained): string {
+  const list = (heading: string, lines: string[]): string[] =>
+    lines.length === 0 ? [] : [`  ${heading}:`, ...lines.map((line) => `    - ${line}`)];
+  return [
+    `${code} (${kind})`,
+    `  ${meaning}`,
+    ...list('possible causes', causes),
+    ...list(kind === 'word' && causes.length === 0 ? 'see also' : 'what to do', todo),
+  ].join('\n');
 }

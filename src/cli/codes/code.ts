@@ -6,3 +6,19 @@ export interface Code {
   /** What to do; commands where there are any. */
   todo: string[];
 }
+
+/** One entry of the glossary. */
+export interface Term {
+  name: string;
+  /** Other names that `seq explain` accepts: synonyms, column headings and inflections. Regular plurals need none. */
+  aliases: string[];
+  meaning: string;
+  /** Commands and pages that show or describe it. */
+  see: string[];
+}
+
+/** `names` is the name of the term, followed by its aliases, separated by commas. */
+export function term(names: string, meaning: string, ...see: string[]): Term {
+  const [name = '', ...aliases] = names.split(', ');
+  return { name, aliases, meaning, see: see.length > 0 ? see : ['docs/CONCEPTS.md'] };
+}

@@ -1,6 +1,6 @@
-// The catalogue of `seq explain`: every error code, refusal word, reason code and verdict. The compiler compares it
-// with the lists of codes: errors (core/base/error-codes.ts), alarms, ends of terms, verdicts. A test compares it with
-// the codes that only the sources name.
+// The catalogue of `seq explain`: every error code, refusal, reason code, verdict and glossary term. The compiler
+// compares it with the lists of codes: errors (core/base/error-codes.ts), alarms, ends of terms, verdicts. A test
+// compares it with the codes that only the sources name.
 import type { ViolationCode } from '../../core/fuel/verify.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
 import type { AlarmCode } from '../../core/base/events.js';
@@ -9,9 +9,10 @@ import type { FindingCode } from '../../core/fuel/view.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
 import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
 import { CALLERS } from './callers.js';
-import type { Code } from './code.js';
+import type { Code, Term } from './code.js';
 import { DATA } from './data.js';
 import { FUEL, FUEL_MESSAGES } from './fuel.js';
+import { CONCEPTS } from './glossary.js';
 import { LAB } from './lab.js';
 import { LOCKS } from './locks.js';
 import { OPERATOR } from './operator.js';
@@ -25,7 +26,10 @@ import { VERDICTS } from './verdicts.js';
 
 export type CodeKind = 'refusal' | 'verdict' | 'term' | 'command line' | 'data' | 'lab' | 'operator' | 'fuel' | 'word';
 
-const GROUPS: [CodeKind, Record<string, Code>][] = [
+export const GLOSSARY: Record<string, Term[]> = { ...CONCEPTS, ...WORDS };
+const GLOSSARY_TERMS: Term[] = Object.values(GLOSSARY).flat();
+
+export const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['refusal', REFUSALS],
   ['verdict', VERDICTS],
   ['term', TERMS],
@@ -37,8 +41,6 @@ const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['operator', OPERATOR],
   ['command line', LOCKS],
   ['fuel', FUEL],
-  // Last: a code of the same name says more.
-  ['word', WORDS],
   ['word', CONNECTION],
 ];
 
@@ -61,12 +63,19 @@ export interface Explained extends Code {
   kind: CodeKind;
 }
 
-/** All codes by name. */
+function codeEntries(): Explained[] {
+  return GROUPS.flatMap(([kind, group]) => Object.entries(group).map(([code, entry]) => ({ code, kind, ...entry })));
+}
+
+function termEntry({ name, meaning, see }: Term): Explained {
+  return { code: name.toUpperCase().replace(/[ -]/g, '_'), kind: 'word', meaning, causes: [], todo: see };
+}
+
+/** All codes and glossary terms by name. Where a name has several entries, this is the first. */
 export function allCodes(): Map<string, Explained> {
   const all = new Map<string, Explained>();
-  for (const [kind, group] of GROUPS) {
-    for (const [code, entry] of Object.entries(group)) if (!all.has(code)) all.set(code, { code, kind, ...entry });
-  }
+  for (const entry of [...codeEntries(), ...GLOSSARY_TERMS.map(termEntry)])
+    if (!all.has(entry.code)) all.set(entry.code, entry);
   return all;
 }
 
@@ -81,20 +90,38 @@ export function oldCodes(): Map<string, Explained> {
   );
 }
 
+/** Ignores case and separators, so that `Split brain` finds `split-brain`. A mark such as `_` is kept as it is. */
+function normalize(name: string): string {
+  return name.toUpperCase().replace(/[\s_-]+/g, '') || name;
+}
+
 /**
- * Finds the entries for a code or for the text of a message: the exact code first, then codes named in the text, then
- * entries that share most words with it.
+ * Every entry with this name or alias, codes first. One name can have several meanings: REFUSED is an error code and a
+ * node state. Plurals are accepted, and any cell such as `B@12` finds the notation.
+ */
+export function lookUp(name: string): Explained[] {
+  const key = normalize(name.trim()).replace(/^[A-Z]@\d+$/, 'A@7');
+  const codes = [...codeEntries(), ...oldCodes().values()];
+  for (const form of [key, key.replace(/S$/, ''), key.replace(/ES$/, ''), key.replace(/IES$/, 'Y')]) {
+    const matches = (candidate: string): boolean => normalize(candidate) === form;
+    const found = [
+      ...codes.filter(({ code }) => matches(code)),
+      ...GLOSSARY_TERMS.filter((term) => [term.name, ...term.aliases].some(matches)).map(termEntry),
+    ];
+    if (found.length > 0) return found;
+  }
+  return [];
+}
+
+/**
+ * Finds the entries for a code, a term or the text of a message: the exact name first, then codes named in the text,
+ * then the entries that share the most words with it.
  */
 export function explain(text: string): Explained[] {
+  const exact = lookUp(text);
+  if (exact.length > 0) return exact;
   const all = allCodes();
   const byName = new Map([...oldCodes(), ...all]);
-  const exact = byName.get(
-    text
-      .trim()
-      .toUpperCase()
-      .replace(/[\s-]+/g, '_'),
-  );
-  if (exact) return [exact];
   const message = FUEL_MESSAGES.find(([says]) => says.test(text));
   if (message !== undefined) return [all.get(message[1]) as Explained];
   const named = [...new Set(text.match(/[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)*/g) ?? [])].flatMap(
@@ -111,9 +138,9 @@ export function explain(text: string): Explained[] {
     );
     return { entry, score: [...words].filter((word) => own.has(word)).length };
   });
-  const least = Math.max(1, Math.ceil(words.size / 3));
+  const minScore = Math.max(1, Math.ceil(words.size / 3));
   return scored
-    .filter(({ score }) => score >= least)
+    .filter(({ score }) => score >= minScore)
     .sort((a, b) => b.score - a.score)
     .slice(0, 3)
     .map(({ entry }) => entry);

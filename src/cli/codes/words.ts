@@ -1,60 +1,216 @@
-// The words of the tables: states of nodes and sequencers, column headings, and marks. docs/PROTOCOL.md section 1 says
-// more about those that it defines.
-import type { Code } from './code.js';
+// The words of the tables, for `seq explain TERM` and docs/CONCEPTS.md: states, roles, column headings and marks.
+import { term, type Term } from './code.js';
 
-const word = (meaning: string, ...todo: string[]): Code => ({
-  meaning,
-  causes: [],
-  todo: todo.length > 0 ? todo : ['seq status'],
-});
-
-export const WORDS = {
-  DOWN: word('State of a node: it gave no answer within the limit, twice.', 'seq status', 'seq explain NODE_DOWN'),
-  OUT: word(
-    'State of a node: it answers, and counts for nothing, because its data is not known to be intact.',
-    'nothing while somebody leads: the leader admits it again',
-    'seq node admit',
-  ),
-  EMPTY: word(
-    'State of a node: its server holds no key of this chain.',
-    'seq cluster init',
-    'seq lane ls',
-    'seq node admit',
-  ),
-  REFUSED: word('State of a node: its server denies access, because of the password or the ACL.', 'seq explain NOAUTH'),
-  FOREIGN: word('State of a node: its server belongs to another cluster, generation or node id. It is never touched.'),
-  STRANGER: word(
-    'State of a node: the configuration of the cluster does not name it, so it counts for nothing.',
-    'seq node list',
-  ),
-  ADMITTED: word('The data of the node is known to be intact. Only admitted nodes count towards a quorum.'),
-  HOLDER: word('The sequencer whose lease the lock of the node holds.', 'seq check leader'),
-  WRITER: word('The sequencer under whose term an entry was written to the nodes.'),
-  CLAIMANT: word('The term that last raised the epoch of a node.', 'seq epoch show'),
-  TTL: word('How long the lock of the node still holds, if nobody renews it.'),
-  EPOCH: word('The fencing number of a node. It is never lowered, and stops old leaders.', 'seq epoch show'),
-  HEAD: word('The highest entry of a node.'),
-  FLOOR: word('The height just below the lowest entry of a node. What lies at or below it was trimmed.'),
-  LAG: word('By how many blocks a node or a sequencer is behind the committed head.', 'seq check lag'),
-  RTT: word('How long an answer of the node took.'),
-  SEEN: word('How long ago a sequencer announced itself on the nodes.'),
-  CONFIG: word('A digest of the settings that sequencers share. Those of one cluster have the same.', 'seq doctor'),
-  COPIES: word('How many nodes hold the block, of those that count.'),
-  COMMITTED: word('The same height, epoch and hash was accepted by a quorum of nodes. It is final.'),
-  MARGIN: word('How many more nodes may be lost while blocks can still be committed.', 'seq check quorum'),
-  RESTART: word('Whether the next node may be restarted now.', 'seq wait --for restart-safe'),
-  LANE: word('An independent chain on the same servers. `--lane NAME` says which one is meant.'),
-  LEADER: word('The sequencer that may write blocks now.', 'seq check leader'),
-  FOLLOWER: word('A sequencer that reads what is committed, and takes over when the lease ends.'),
-  PROMOTING: word('A sequencer that is about to lead: it asks a quorum of nodes for the lease.'),
-  GONE: word(
-    'A sequencer that no longer announces itself.',
-    'start it, or leave it: its record is forgotten by itself',
-  ),
-  SETTLE: word(
-    'Step of a repair: decide which block belongs at a height where nodes differ, and write it to a quorum.',
-    'seq repair plan',
-  ),
-  FILL: word('Step of a repair: give a node committed blocks that it lacks.', 'seq repair plan'),
-  WITNESS: word('The evidence of a violation: the node, the height and what is held there.', 'seq stream inspect'),
-} satisfies Record<string, Code>;
+/** By the heading of their section in docs/CONCEPTS.md. */
+export const WORDS: Record<string, Term[]> = {
+  'Node states': [
+    term(
+      'state',
+      'The condition of a node is OK (it votes and is up to date), WARN (it is admitted, but has a problem such ' +
+        'as lag), DOWN, OUT, EMPTY, REFUSED, FOREIGN or STRANGER.',
+      'seq status -o wide',
+    ),
+    term(
+      'DOWN, unreachable, silent',
+      'The node did not respond within the node timeout, even on a retry. Its data is unknown, not necessarily ' +
+        'lost.',
+      'seq status',
+      'seq explain NODE_DOWN',
+    ),
+    term(
+      'OUT, not admitted',
+      'The node responds but has no vote, because it restarted or may have lost data. A leader normally ' +
+        're-admits it automatically.',
+      'seq node admit',
+    ),
+    term(
+      'EMPTY, pristine',
+      'The node responds but holds no data of this lane. Either it is new or it has lost its data.',
+      'seq status',
+      'seq node admit',
+    ),
+    term(
+      'REFUSED',
+      'The Redis server responds but rejects commands, for example because of a wrong password, a missing ACL ' +
+        'permission, or because it is still loading its data.',
+      'seq status -o wide',
+      'seq explain NOAUTH',
+    ),
+    term(
+      'FOREIGN',
+      'The server at this address belongs to another cluster, generation or node id. It has no vote, and a ' +
+        'leader never overwrites its blocks.',
+      'seq status -o wide',
+    ),
+    term(
+      'STRANGER',
+      'The server was listed in --node or the context, but it is not a member of the cluster. It has no vote.',
+      'seq node list',
+    ),
+    term(
+      'admitted',
+      'The node is known not to have lost data, so it may vote. Only admitted nodes count towards a quorum.',
+      'seq status',
+    ),
+  ],
+  'Sequencer roles': [
+    term('role', 'The role of a sequencer is leader, follower, promoting, stopping, waiting or gone.', 'seq status'),
+    term(
+      'leader, primary, master',
+      'The one sequencer that holds the lease of a lane and may write blocks.',
+      'seq check leader',
+    ),
+    term(
+      'leader?',
+      'The sequencer last reported itself as leader, but the locks on the nodes do not confirm it. It has ' +
+        'probably died or lost its lease.',
+      'seq status',
+    ),
+    term(
+      'follower, standby, ready',
+      'A sequencer that copies committed blocks to its store and forwards submitted items to the leader. It is ' +
+        'a standby when it is ready to take over.',
+      'seq status',
+    ),
+    term(
+      'promoting',
+      'The sequencer is trying to become leader by acquiring the lease on a quorum of nodes.',
+      'seq status',
+    ),
+    term('stopping', 'The sequencer is shutting down and will not become leader.', 'seq status'),
+    term(
+      'waiting',
+      'The sequencer is running but cannot join the cluster yet, for example because the nodes need a recovery.',
+      'seq status',
+    ),
+    term(
+      'gone, absent',
+      'The sequencer no longer sends heartbeats, because it stopped, crashed or cannot reach the nodes. Start ' +
+        'it again, or ignore it: it drops off the list after a day.',
+      'seq status -o wide',
+    ),
+  ],
+  'Columns and fields': [
+    term(
+      'verdict, finding, severity, code, check',
+      'A finding is one detected problem, with a code that `seq explain` describes. The verdict is the overall ' +
+        'result: OK, WARN (needs attention), CRIT (cannot commit, or data is in danger) or UNKNOWN (too few nodes ' +
+        'responded).',
+      'seq check all',
+    ),
+    term(
+      'margin, may lose, fault tolerance',
+      'The number of additional nodes that can fail before the cluster loses its quorum.',
+      'seq check quorum',
+    ),
+    term(
+      'restart, restart-safe, rolling restart',
+      'Whether it is safe to restart one Redis node now. A restarted node has no vote until it is re-admitted, ' +
+        'so restart nodes one at a time.',
+      'seq wait --for restart-safe',
+    ),
+    term(
+      'holder, owner',
+      'The sequencer that holds the leader lock on this node. In the table of locks, the `seq lock` process ' +
+        'that holds the lock.',
+      'seq check leader',
+    ),
+    term(
+      'TTL',
+      'The time until the leader lock on this node expires, unless it is renewed. The flag --ttl sets the full ' +
+        'length of a lease.',
+      'seq status',
+    ),
+    term(
+      'lag, lagging',
+      'The number of committed blocks that a node or a sequencer does not have yet.',
+      'seq check lag',
+    ),
+    term(
+      'RTT, latency, p50, p95, p99, p50/p99, max',
+      'The round-trip time of a request to the node. P50 is the median of several measurements, P95 and P99 are ' +
+        'percentiles, and MAX is the slowest.',
+      'seq doctor',
+    ),
+    term('seen', "The time since a sequencer's last heartbeat, or since a node's last response.", 'seq status'),
+    term(
+      'config',
+      'A hash of the settings that all sequencers should share. Different values mean that the sequencers are ' +
+        'configured differently.',
+      'seq doctor',
+    ),
+    term('claimant', 'The sequencer whose term last raised the epoch of this node.', 'seq epoch show'),
+    term(
+      'standing',
+      "How the epoch of this node compares with the leader's, or without a leader with the epoch that the other " +
+        'nodes have reached: same, below, above, unknown or left out.',
+      'seq epoch show',
+    ),
+    term('writer', 'The sequencer in whose term this copy of a block was written to the node.', 'seq stream inspect'),
+    term('copies', 'The number of admitted nodes that hold this block, out of all member nodes.', 'seq stream inspect'),
+    term(
+      'class',
+      'The status of one height across all nodes: committed, pending, undetermined, orphan, conflict, damaged, ' +
+        'missing, trimmed or empty.',
+      'seq stream inspect',
+    ),
+    term('age', 'The time since the block was created.', 'seq stream inspect'),
+    term(
+      'A@7, notation, legend, marks, agreement, hole, @, ?, !, _, ., -',
+      'In a table of blocks by node, each letter stands for one block, so different letters in a row are ' +
+        'different blocks. A@7 is block A as written in epoch 7, where that differs from the epoch of the row. A ' +
+        'lower-case letter is on a node that has no vote. The other marks are `.` (no block), `-` (trimmed), `_` ' +
+        '(a hole in the stream), `!` (damaged) and `?` (no response).',
+      'seq stream inspect',
+    ),
+    term(
+      'witness, violation',
+      'A violation is data on a node that breaks a rule of the protocol. Its witness is the evidence: the node, ' +
+        'the height and what is stored there.',
+      'seq stream verify',
+    ),
+    term(
+      'gap, began, lasted, ended',
+      'In `seq history`, BEGAN, LASTED and ENDED say when a term started, how long it lasted and why it ended. ' +
+        'GAP is the time without commits before it.',
+      'seq history',
+    ),
+    term(
+      'clock, up, used, limit, retention full, mem, persist',
+      'Facts about a Redis server. CLOCK is its clock offset, UP its uptime, PERSIST its persistence mode, USED ' +
+        'or MEM its memory use, and LIMIT its memory limit. RETENTION FULL is the expected memory use once it ' +
+        'holds all retained blocks.',
+      'seq doctor',
+    ),
+    term(
+      'led, rate',
+      'In a fleet, LED is the number of lanes that a process leads, and STANDBY the number that it could take ' +
+        'over. RATE is the number of blocks that a lane commits per second.',
+      'seq lane ls',
+    ),
+  ],
+  'Repair steps': [
+    term(
+      'step',
+      'One action of a repair plan on one node: backfill, rebase, settle, supersede, replace or readmit.',
+      'seq repair plan',
+    ),
+    term(
+      'settle',
+      'To commit an uncommitted block at the head, by writing it to a quorum under a new epoch.',
+      'seq repair plan',
+    ),
+    term(
+      'rebase',
+      'To set aside the stream of a node that is too far behind for a backfill, and copy the retained blocks to it.',
+      'seq repair plan',
+    ),
+    term(
+      'replace',
+      'To set aside a stream that has a damaged, missing or wrong block, copy the committed blocks to the node, ' +
+        'and re-admit it. By contrast, `seq node replace` moves a node to another server.',
+      'seq repair plan',
+    ),
+    term('fill', 'To copy committed blocks to a node that lacks them, in a repair or a recovery.', 'seq repair plan'),
+  ],
+};

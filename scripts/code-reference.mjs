@@ -1,0 +1,97 @@
+// Generates docs/CODES.md and the glossary in docs/CONCEPTS.md from the catalogue of `seq explain` (src/cli/codes).
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { root } from './paths.mjs';
+
+const GLOSSARY_MARK = '<!-- The rest of this page is generated from src/cli/codes by `npm run build`. -->';
+
+/** The heading of each kind of code, in the order of the page. */
+const SECTIONS = {
+  verdict: 'Verdicts and findings',
+  refusal: 'Rejections by a node',
+  term: 'Leadership and alarms',
+  operator: 'Cluster operations',
+  data: 'Stores, backups and requests',
+  'command line': 'Command line, configuration and locks',
+  word: 'Network and TLS',
+  lab: 'The lab',
+  fuel: 'The fuel dialect',
+};
+
+async function loadCatalogue() {
+  const { outputFiles } = await build({
+    entryPoints: [join(root, 'src/cli/codes/codes.ts')],
+    bundle: true,
+    write: false,
+    format: 'esm',
+    platform: 'node',
+  });
+  return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`);
+}
+
+/** Terminal text as Markdown: special characters outside code spans are escaped, and pages become links. */
+function markdown(text) {
+  const prose = (part) =>
+    part
+      .replace(/[*<[\\]/g, '\\$&')
+      .replace(/(?<![\w-])--[a-z][a-z-]*/g, '`$&`')
+      .replace(/\bdocs\/([A-Z]+\.md)/g, '[$1]($1)');
+  return text
+    .split(/(`[^`]*`)/)
+    .map((part, index) => (index % 2 === 1 ? part : prose(part)))
+    .join('');
+}
+
+function codeSection([code, { meaning, causes, todo }]) {
+  const list = (heading, lines) =>
+    lines.length === 0 ? [] : [heading, lines.map((line) => `- ${markdown(line)}`).join('\n')];
+  return [`### ${code}`, markdown(meaning), ...list('Possible causes:', causes), ...list('What to do:', todo)];
+}
+
+function codesPage({ GROUPS, oldCodes }) {
+  const sections = Object.entries(SECTIONS).flatMap(([kind, heading]) => [
+    `## ${heading}`,
+    ...GROUPS.filter(([own]) => own === kind)
+      .flatMap(([, group]) => Object.entries(group))
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(codeSection),
+  ]);
+  const anchor = (heading) => heading.toLowerCase().replaceAll(',', '').replaceAll(' ', '-');
+  return `${[
+    '# Codes',
+    '<!-- Generated from src/cli/codes by `npm run build`. Do not edit. -->',
+    'This page lists every code that appears in errors, verdicts and logs, with its meaning, its possible causes and what to do.\n' +
+      '`seq explain CODE` prints the same text. For terms, node states and column headings, see the [glossary](CONCEPTS.md#glossary).',
+    Object.values(SECTIONS)
+      .map((heading) => `- [${heading}](#${anchor(heading)})`)
+      .join('\n'),
+    ...sections,
+    '## Deprecated names',
+    `\`seq explain\` also accepts these codes of the first release, and prints their current names: ${[...oldCodes().keys()].join(', ')}.`,
+  ].join('\n\n')}\n`;
+}
+
+function glossary({ GLOSSARY }) {
+  return Object.entries(GLOSSARY)
+    .map(([heading, terms]) =>
+      [
+        `### ${heading}\n`,
+        '| term | meaning |',
+        '|---|---|',
+        ...terms.map(({ name, meaning }) => `| ${name} | ${markdown(meaning)} |`),
+      ].join('\n'),
+    )
+    .join('\n\n');
+}
+
+/** @returns {Promise<[path: string, content: string][]>} The current content of each generated page. */
+export async function codePages() {
+  const catalogue = await loadCatalogue();
+  const concepts = join(root, 'docs', 'CONCEPTS.md');
+  const [handwritten] = readFileSync(concepts, 'utf8').split(GLOSSARY_MARK);
+  return [
+    [join(root, 'docs', 'CODES.md'), codesPage(catalogue)],
+    [concepts, `${handwritten}${GLOSSARY_MARK}\n\n${glossary(catalogue)}\n`],
+  ];
+}
