@@ -6,7 +6,7 @@ import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
-import { appliedOf, lineOf, parseChildLine } from '../src/core/adapters/produce/child-messages.js';
+import { appliedOf, lineOf, parseChildLine } from '../src/core/produce/child-messages.js';
 import { encodeItems } from '../src/core/format/items.js';
 import { hashResults } from '../src/core/format/state-history.js';
 import { ChainMaker } from '../test/support/blocks.js';

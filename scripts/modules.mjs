@@ -34,12 +34,14 @@ export const DEPENDENCIES = {
   'core/lock': 'core/change core/fleet core/nodes',
   'core/submit': 'core/nodes',
   'core/backup': 'core/fleet',
+  'core/produce': '',
+  'core/replay': 'core/fleet core/produce',
   'core/fuel': 'core/inspect/view core/nodes',
 
   // The outside: each of these knows one package or one format (see PACKAGES).
   'core/adapters/redis': 'core/fuel',
   'core/adapters/store': '',
-  'core/adapters/produce': 'core/adapters/snapshot core/fleet',
+  'core/adapters/produce': '',
   'core/adapters/snapshot': '',
   'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes',
   'core/adapters/service': '',
@@ -66,7 +68,7 @@ export const DEPENDENCIES = {
     cli/cluster cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/present cli/run cli/support
     core/adapters/backup core/adapters/bundle core/adapters/lock core/adapters/log core/adapters/produce
     core/adapters/serve core/adapters/service core/adapters/snapshot core/adapters/store core/backup core/change
-    core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/read lab`,
+    core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/produce core/read core/replay lab`,
   'cli/compose/open-cluster.ts': `
     cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
   'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
@@ -82,8 +84,8 @@ export const DEPENDENCIES = {
   commands: `
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
     cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
-    core/adapters/produce core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect
-    core/inspect/view core/lock core/nodes core/read core/submit lab tui`,
+    core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect
+    core/inspect/view core/lock core/nodes core/read core/replay core/submit lab tui`,
   client: 'core/nodes core/submit',
   'index.ts': 'client',
   app: '',
@@ -120,6 +122,8 @@ export const PUBLIC_FILES = {
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
+  'core/produce': 'apply batch child-deadline child-feed child-host child-messages exec',
+  'core/replay': 'replay-lanes',
   'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `
     batch call checkpoint faults item-stream on-abort query sequencers session source state-files submit text-form
@@ -133,8 +137,8 @@ export const PUBLIC_FILES = {
   'core/adapters/redis': 'bench-lane fuel/fuel-node keys node rights shared/lines',
   'core/adapters/store': `
     chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
-  'core/adapters/produce': 'apply batch child-host exec replay-lanes shown-command',
-  'core/adapters/snapshot': 'folder peer',
+  'core/adapters/produce': 'child-process shown-command',
+  'core/adapters/snapshot': 'folder peer scratch',
   'core/adapters/serve': `
     advertised-url http-files listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,
   'core/adapters/service': 'service-manager',
@@ -167,6 +171,7 @@ export const UNREACHABLE = [
   ['core/(?!adapters/store/)', 'core/adapters/store/', 'the engine runs on ports'],
   ['core/host/', 'core/adapters/', 'the host runs on ports'],
   ['core/backup/', 'core/adapters/', 'backups are planned and compacted on ports'],
+  ['core/(produce|replay)/', 'core/adapters/', 'a child is supervised through the process port'],
   ['core/inspect/', 'core/change/', 'looking changes nothing'],
   ['cli/present/[^/]+$', 'cli/present/(cluster|stream)/', 'the form of a result knows no single answer'],
   ['cli/present/cluster/', 'cli/present/stream/', 'the answers on a stream use those on its cluster'],

@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { replayPorts } from '../cli/compose/replay.js';
-import { replayLane, replayLanes, type ReplayRequest } from '../core/adapters/produce/replay-lanes.js';
+import { replayLane, replayLanes, type ReplayRequest } from '../core/replay/replay-lanes.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { presentReplay } from '../cli/present/replay.js';
 import type { Result } from '../cli/present/result.js';
@@ -69,11 +69,13 @@ export default class Replay extends SeqCommand {
       lane: lanes === undefined ? (await this.setting('lane')).value : '',
       fromSnapshot,
       to,
-      child: { command, args, log: (line) => this.note(`child: ${printable(line)}`) },
       signal: this.signal,
       progress: progress.at,
       warn: (text) => this.warning(text),
-      ...replayPorts({ store, backup, signal: this.signal, onClose: (close) => this.onClose(close) }),
+      ...replayPorts(
+        { store, backup, signal: this.signal, onClose: (close) => this.onClose(close) },
+        { command, args, log: (line) => this.note(`child: ${printable(line)}`) },
+      ),
     };
     const replaying = lanes === undefined ? replayLane(request) : replayLanes(request, lanes);
     return presentReplay(await replaying.finally(() => progress.end()), fromSnapshot);

@@ -4,8 +4,9 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { decodeBlockData } from '../../src/core/format/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { Producer } from '../../src/core/base/ports.js';
-import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
-import { execProducer } from '../../src/core/adapters/produce/exec.js';
+import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
+import { ChildHost } from '../../src/core/produce/child-host.js';
+import { execProducer } from '../../src/core/produce/exec.js';
 import { ChainMaker } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
@@ -23,13 +24,16 @@ const itemOf = (text: string) => ({ data: Buffer.from(text) });
 function twoLanes(...args: string[]) {
   const lines: string[] = [];
   const host = new ChildHost({
-    command: process.execPath,
-    args: [CHILD, ...args],
+    spawn: childSpawner({
+      command: process.execPath,
+      args: [CHILD, ...args],
+      clock: systemClock,
+      log: (line) => lines.push(line),
+    }),
     id: 'seq-a',
     manyLanes: true,
     maxBlockBytes: 4096,
     clock: systemClock,
-    log: (line) => lines.push(line),
   });
   const open = (lane: string) => {
     const clock = new ManualClock();

@@ -10,8 +10,9 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { decodeBlockData, encodeExec, encodeItems, itemDigest, keysOf } from '../../src/core/format/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { Item, Producer } from '../../src/core/base/ports.js';
-import { ChildHost, type HostOptions } from '../../src/core/adapters/produce/child-host.js';
-import { execProducer, type ExecOptions } from '../../src/core/adapters/produce/exec.js';
+import { childSpawner, type ChildCommand } from '../../src/core/adapters/produce/child-process.js';
+import { ChildHost, type HostOptions } from '../../src/core/produce/child-host.js';
+import { execProducer, type ExecOptions } from '../../src/core/produce/exec.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { MemoryStore } from '../support/memory-store.js';
@@ -40,7 +41,7 @@ afterEach(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-function start(plan: object, options: Partial<ExecOptions & HostOptions> = {}): Producer {
+function start(plan: object, options: Partial<ExecOptions & HostOptions & ChildCommand> = {}): Producer {
   const all = {
     id: 'seq-a',
     manyLanes: false,
@@ -55,7 +56,7 @@ function start(plan: object, options: Partial<ExecOptions & HostOptions> = {}): 
     killAfterMs: 300,
     ...options,
   };
-  const producer = execProducer({ ...all, host: new ChildHost(all) });
+  const producer = execProducer({ ...all, host: new ChildHost({ ...all, spawn: childSpawner(all) }) });
   producer.onFailure((why) => failures.push(why));
   producers.push(producer);
   return producer;
@@ -380,7 +381,8 @@ describe('ledger: the example', () => {
   const transfer = (from: string, to: string, amount: number): Item => ({
     data: text(JSON.stringify({ from, to, amount })),
   });
-  const ledger = (name: string): Producer => start({}, { args: [LEDGER], env: { LEDGER_STATE: join(dir, name) } });
+  const ledger = (name: string): Producer =>
+    start({}, { command: 'env', args: [`LEDGER_STATE=${join(dir, name)}`, process.execPath, LEDGER] });
   const state = (name: string) =>
     JSON.parse(readFileSync(join(dir, name), 'utf8')) as {
       height: number;

@@ -1,9 +1,10 @@
 // The child of `seq run --apply` as a real process: what it is told, and what becomes of its results and answers.
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test, vi } from 'vitest';
-import { applyProducer } from '../../src/core/adapters/produce/apply.js';
-import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
-import type { MachineOptions } from '../../src/core/adapters/produce/child-machine.js';
+import { applyProducer } from '../../src/core/produce/apply.js';
+import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
+import { ChildHost } from '../../src/core/produce/child-host.js';
+import type { MachineOptions } from '../../src/core/produce/child-machine.js';
 import type { Producer } from '../../src/core/base/ports.js';
 import type { ResultCode } from '../../src/core/base/state-machine.js';
 import { makeBlock } from '../../src/core/format/block.js';
@@ -20,7 +21,14 @@ const until = (check: () => void) => vi.waitFor(check, { timeout: LIMIT_MS, inte
 
 function hostOf(plan: object = {}, manyLanes = false): ChildHost {
   const child = { command: process.execPath, args: [CHILD, JSON.stringify(plan)], killAfterMs: 100, log: () => {} };
-  return new ChildHost({ ...child, id: 'seq-a', manyLanes, applies: true, clock: systemClock, maxBlockBytes: 4096 });
+  return new ChildHost({
+    spawn: childSpawner({ ...child, clock: systemClock }),
+    id: 'seq-a',
+    manyLanes,
+    applies: true,
+    clock: systemClock,
+    maxBlockBytes: 4096,
+  });
 }
 
 /** `before`: the data of the blocks that the store has when the child starts. */

@@ -2,7 +2,7 @@
 import '../support/fuzz-seed.js';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CutAnswer, parseLine } from '../../src/core/adapters/produce/child-line.js';
+import { CutAnswer, parseLine } from '../../src/core/produce/child-line.js';
 import { atOnce } from '../../src/core/base/interruptible.js';
 import { syntaxFaultOf } from '../../src/core/format/json-syntax.js';
 

@@ -8,7 +8,7 @@ import { parseNodeFlag } from '../../src/cli/support/node-url.js';
 import { formatDuration, parseCount, parseDuration, parseSize } from '../../src/cli/support/units.js';
 import { SeqError } from '../../src/core/base/errors.js';
 import { redactor } from '../../src/core/base/redact.js';
-import { parseChildLine } from '../../src/core/adapters/produce/child-messages.js';
+import { parseChildLine } from '../../src/core/produce/child-messages.js';
 import { LineReader } from '../../src/core/adapters/produce/lines.js';
 import { parseNodeUrl } from '../../src/core/adapters/redis/url.js';
 import { parseListen } from '../../src/core/adapters/serve/listen.js';

@@ -6,7 +6,7 @@ import { genesisHash, makeBlock } from '../../src/core/format/block.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import type { Item, NodePort, Producer } from '../../src/core/base/ports.js';
 import type { Block, NodeCall, ReplyTo } from '../../src/core/protocol/types.js';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import { check } from '../sim/checkers/index.js';
 import { run } from '../sim/world.js';
 import { MemoryStore } from '../support/memory-store.js';

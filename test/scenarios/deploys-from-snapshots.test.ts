@@ -1,15 +1,14 @@
 // Changed logic where not every block is compared: after a snapshot, and with a large state (docs/EXEC.md, "History"
 // and "Large states"). The sequencers run in virtual time.
 import { describe, expect, test, vi } from 'vitest';
-import { replayLane, type Source } from '../../src/core/adapters/produce/replay-lanes.js';
+import { scratchFolder } from '../../src/core/adapters/snapshot/scratch.js';
+import { replayLane, type Source } from '../../src/core/replay/replay-lanes.js';
 import { childFindings } from '../../src/core/inspect/view/findings/children.js';
 import { stateFindings } from '../../src/core/inspect/view/findings/states.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { Deployment } from '../support/deployment.js';
-import { builds, type Build } from '../support/virtual-child.js';
+import { virtualChild, type Build } from '../support/virtual-child.js';
 import { CLUSTER } from '../support/virtual-cluster.js';
-
-vi.mock('../../src/core/adapters/produce/child-process.js', () => import('../support/virtual-child.js'));
 
 const SMALL: Build = { version: '1', features: ['query', 'snapshot'] };
 /** Only a digest shows its state, and it gives one only when it is asked. */
@@ -30,9 +29,10 @@ async function replay(lane: Deployment, id: string, build: Build, fromSnapshot =
     },
   };
   const warnings: string[] = [];
-  builds.set('replay', build);
   const outcome = await replayLane({
-    child: { command: 'replay', args: [], log() {} },
+    child: ['replay'],
+    spawn: virtualChild(systemClock, () => build),
+    scratch: scratchFolder,
     clock: systemClock,
     signal: new AbortController().signal,
     store: id,

@@ -1,12 +1,10 @@
 // New builds of a child, children that are behind, and timers, in virtual time and with the default timing
 // (docs/EXEC.md, "History", "Ready" and "Timers").
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { stateFindings } from '../../src/core/inspect/view/findings/states.js';
 import { Deployment } from '../support/deployment.js';
 import type { Build } from '../support/virtual-child.js';
 import { seededRandom } from '../support/virtual-cluster.js';
-
-vi.mock('../../src/core/adapters/produce/child-process.js', () => import('../support/virtual-child.js'));
 
 const V1: Build = { version: '1' };
 const DOUBLED: Build = { version: '2', adds: (item) => 2 * item };

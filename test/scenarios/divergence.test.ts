@@ -1,7 +1,7 @@
 // Children that compute different states, in virtual time and with the default timing (docs/EXEC.md, "Divergence").
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import { DEFAULT_TIMING } from '../../src/core/base/config.js';
 import type { Producer } from '../../src/core/base/ports.js';
 import type { ChildState, ChildWatcher } from '../../src/core/base/snapshots.js';

@@ -1,14 +1,12 @@
 // One child serves two lanes, and an item of one of them is an endless loop (docs/EXEC.md, "Version 2"). Virtual time.
-import { expect, test, vi } from 'vitest';
-import { applyProducer } from '../../src/core/adapters/produce/apply.js';
-import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+import { expect, test } from 'vitest';
+import { applyProducer } from '../../src/core/produce/apply.js';
+import { ChildHost } from '../../src/core/produce/child-host.js';
 import { stepsAfter } from '../../src/core/format/child-report.js';
 import { ChainMaker, text } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
-import { builds } from '../support/virtual-child.js';
-
-vi.mock('../../src/core/adapters/produce/child-process.js', () => import('../support/virtual-child.js'));
+import { virtualChild } from '../support/virtual-child.js';
 
 test.each([
   ['has items', true],
@@ -17,9 +15,8 @@ test.each([
   'the sound lane %s → none of its blocks is blamed, and the other is opened ever more rarely',
   async (_, hasItems) => {
     const clock = new ManualClock();
-    builds.set('child', {});
     const shared = { clock, maxBlockBytes: 4096 };
-    const host = new ChildHost({ ...shared, id: 'a', command: 'child', args: [], manyLanes: true, log() {} });
+    const host = new ChildHost({ ...shared, id: 'a', spawn: virtualChild(clock, () => ({})), manyLanes: true });
     const open = (lane: string) => {
       const chain = new MemoryStore({ cluster: 'c1', lane, clock });
       const maker = new ChainMaker('c1', lane);

@@ -6,7 +6,7 @@ import { AGREED_PRODUCERS } from '../../src/core/protocol/producers.js';
 import { encodeExec } from '../../src/core/format/items.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import type { Producer } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import { memoryIdentity } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 

@@ -1,6 +1,6 @@
-// Sequencers with children, in virtual time. A test that uses it mocks child-process.ts with virtual-child.ts.
-import { applyProducer } from '../../src/core/adapters/produce/apply.js';
-import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
+// Sequencers with children, in virtual time.
+import { applyProducer } from '../../src/core/produce/apply.js';
+import { ChildHost } from '../../src/core/produce/child-host.js';
 import { DEFAULT_TIMING } from '../../src/core/base/config.js';
 import type { SnapshotPorts } from '../../src/core/base/snapshots.js';
 import { childFindings } from '../../src/core/inspect/view/findings/children.js';
@@ -10,7 +10,7 @@ import type { NodeView } from '../../src/core/protocol/types.js';
 import { MemoryNode } from './memory-node.js';
 import { MemorySnapshots } from './memory-snapshots.js';
 import { MemoryStore } from './memory-store.js';
-import { builds, type Build } from './virtual-child.js';
+import { virtualChild, type Build } from './virtual-child.js';
 import { CLUSTER, IDENTITY, VirtualCluster, type VirtualSequencer } from './virtual-cluster.js';
 
 export class Deployment {
@@ -21,6 +21,7 @@ export class Deployment {
   readonly folders = new Map<string, MemorySnapshots>();
   readonly stores = new Map<string, MemoryStore>();
   private readonly producers = new Map<string, { close(): Promise<void> }>();
+  private readonly builds = new Map<string, Build>();
   private keys = 0;
 
   constructor(rests = true) {
@@ -28,7 +29,12 @@ export class Deployment {
     const producer = (id: string) => {
       const { clock } = this.cluster;
       const shared = { clock, maxBlockBytes: 64 * 1024 };
-      const host = new ChildHost({ ...shared, id, command: id, args: [], manyLanes: false, log() {} });
+      const host = new ChildHost({
+        ...shared,
+        id,
+        spawn: virtualChild(clock, () => this.builds.get(id)!),
+        manyLanes: false,
+      });
       const made = applyProducer({ ...shared, host, identity: IDENTITY, chain: this.stores.get(id)!, rests });
       this.producers.set(id, made);
       return made;
@@ -52,7 +58,7 @@ export class Deployment {
   start(id: string, build: Build, { trustsState = false, empty = false } = {}): void {
     const { clock } = this.cluster;
     if (empty || !this.stores.has(id)) this.stores.set(id, new MemoryStore({ cluster: CLUSTER, lane: '', clock }));
-    builds.set(id, build);
+    this.builds.set(id, build);
     if (empty || !this.folders.has(id)) this.folders.set(id, new MemorySnapshots());
     const more = build.features?.includes('snapshot') ? { url: `http://${id}`, snapshots: this.snapshotPorts(id) } : {};
     this.running.set(id, this.cluster.start(id, this.stores.get(id), { trustsState, ...more }));

@@ -1,8 +1,9 @@
 // A process that runs an exec child until it is killed. It reports on stdout when the child is ready. Arguments: the
 // command.
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { ChildHost } from '../../src/core/adapters/produce/child-host.js';
-import { execProducer } from '../../src/core/adapters/produce/exec.js';
+import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
+import { ChildHost } from '../../src/core/produce/child-host.js';
+import { execProducer } from '../../src/core/produce/exec.js';
 
 const [command, ...args] = process.argv.slice(2) as [string, ...string[]];
 const options = {
@@ -16,7 +17,7 @@ const options = {
   maxBlockBytes: 4096,
   log: () => undefined,
 };
-const producer = execProducer({ ...options, host: new ChildHost(options) });
+const producer = execProducer({ ...options, host: new ChildHost({ ...options, spawn: childSpawner(options) }) });
 setInterval(() => {
   if (producer.ready().ready) process.stdout.write('ready\n');
 }, 20);

@@ -3,7 +3,7 @@ import type { Limits, Timing } from '../../src/core/base/config.js';
 import type { SeqEvent } from '../../src/core/base/events.js';
 import type { HostSettings, LanePorts } from '../../src/core/host/ports.js';
 import type { HostLog } from '../../src/core/base/log.js';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import type { AgreedSettings } from '../../src/core/protocol/configuration.js';
 import { settingsFrom } from '../../src/core/protocol/open-settings.js';
 

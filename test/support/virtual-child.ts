@@ -1,6 +1,6 @@
-// A child that lives in virtual time, in place of child-process.ts. The rest of adapters/produce is the real thing.
-// A test mocks that file with this one, and names a build as the child's command.
-import type { ChildEvents, ChildOptions } from '../../src/core/adapters/produce/child-process.js';
+// A child that lives in virtual time, behind the process port.
+import type { ChildEvents, ChildProcess, SpawnChild } from '../../src/core/base/child-process.js';
+import type { Clock } from '../../src/core/base/ports.js';
 import { atOnce } from '../../src/core/base/interruptible.js';
 import { readSaved, saved } from './memory-snapshots.js';
 
@@ -22,22 +22,24 @@ export interface Build {
   hashMs?: () => number;
 }
 
-export const builds = new Map<string, Build>();
+/** `build` is asked at each start. */
+export function virtualChild(clock: Clock, build: () => Build): SpawnChild {
+  return (_, events) => new Child(clock, build(), events);
+}
 
-export class Child {
-  lastWords = undefined;
+class Child implements ChildProcess {
+  stderrTail = undefined;
   private total = 0;
   private due: number | null = null;
   private freeAt = 0;
   private isGone = false;
   private hangs = false;
-  private readonly build: Build;
 
   constructor(
-    private readonly options: ChildOptions,
+    private readonly clock: Clock,
+    private readonly build: Build,
     private readonly events: ChildEvents,
   ) {
-    this.build = builds.get(options.command)!;
     const { features = ['query', 'empty-blocks'], version } = this.build;
     this.say(0, { type: 'hello', protocol: 2, features, version });
   }
@@ -88,7 +90,7 @@ export class Child {
 
   private say(afterMs: number, message: object): void {
     if (this.hangs) return;
-    const { clock } = this.options;
+    const { clock } = this;
     this.freeAt = Math.max(this.freeAt, clock.now()) + afterMs;
     clock.after(this.freeAt - clock.now(), () => this.isGone || atOnce(this.events.line(JSON.stringify(message))));
   }

@@ -7,7 +7,7 @@ import { loneSchedule } from '../../src/core/lane/lone-schedule.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import type { ChosenSettings } from '../../src/core/protocol/open-settings.js';
 import type { Clock, NodePort, Producer, Random } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import { agreedOn, hostSettings, lanePorts } from './host-parts.js';
 import { ManualClock, WALL_START } from './manual-clock.js';
 import { MemoryNode, MemoryServer, firstConfig, newNodeState } from './memory-node.js';

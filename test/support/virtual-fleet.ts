@@ -10,7 +10,7 @@ import { FleetProcess } from '../../src/core/host/fleet/fleet-process.js';
 import { HostedLane } from '../../src/core/host/hosted-lane.js';
 import { pause } from '../../src/core/nodes/pause.js';
 import type { Clock, NodePort, Producer } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import { agreedOn, hostSettings, lanePorts } from './host-parts.js';
 import { ManualClock } from './manual-clock.js';

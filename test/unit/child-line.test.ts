@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { afterEach, expect, test, vi } from 'vitest';
-import { parseChildLine, readChildLine } from '../../src/core/adapters/produce/child-messages.js';
+import { parseChildLine, readChildLine } from '../../src/core/produce/child-messages.js';
 import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
 import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
 import { Pace, Rest } from '../../src/core/adapters/serve/pace.js';

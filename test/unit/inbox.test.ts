@@ -4,7 +4,7 @@ import { encodeItems, largestItem } from '../../src/core/format/items.js';
 import { Inbox } from '../../src/core/lane/lead/inbox.js';
 import { InvariantError } from '../../src/core/base/errors.js';
 import type { Item, SubmitOutcome } from '../../src/core/base/ports.js';
-import { batchProducer } from '../../src/core/adapters/produce/batch.js';
+import { batchProducer } from '../../src/core/produce/batch.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';

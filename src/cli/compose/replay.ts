@@ -1,5 +1,7 @@
 // Opens a store or a backup for `seq replay` (core/adapters/produce/replay-lanes.ts).
-import type { ReplayRequest, Source } from '../../core/adapters/produce/replay-lanes.js';
+import type { ReplayRequest, Source } from '../../core/replay/replay-lanes.js';
+import { childSpawner, type ChildCommand } from '../../core/adapters/produce/child-process.js';
+import { scratchFolder } from '../../core/adapters/snapshot/scratch.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
@@ -8,9 +10,15 @@ interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
   onClose(close: () => Promise<void> | void): void;
 }
 
-export function replayPorts(place: Place): Pick<ReplayRequest, 'clock' | 'namedLanes' | 'openLane'> {
+export function replayPorts(
+  place: Place,
+  child: Omit<ChildCommand, 'clock'>,
+): Pick<ReplayRequest, 'clock' | 'child' | 'spawn' | 'scratch' | 'namedLanes' | 'openLane'> {
   return {
     clock: systemClock,
+    child: [child.command, ...child.args],
+    spawn: childSpawner({ ...child, clock: systemClock }),
+    scratch: scratchFolder,
     namedLanes: () => namedLanes(place),
     openLane: (lane, onClose) =>
       place.store === undefined ? backupSource({ ...place, onClose }, lane) : storeSource(place.store, lane, onClose),

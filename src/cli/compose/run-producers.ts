@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { HostPorts } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
-import { batchProducer } from '../../core/adapters/produce/batch.js';
+import { batchProducer } from '../../core/produce/batch.js';
 import { LARGEST_BLOCK_BYTES, type AgreedSettings } from '../../core/protocol/configuration.js';
 import { ChildChain } from '../../core/lane/older-blocks.js';
 import type { RunSettings } from '../run/settings.js';
@@ -18,21 +18,22 @@ export async function producersOf(
   storeDir: string,
 ): Promise<HostPorts['makeProducer']> {
   if (!exec) return ({ maxBlockBytes }) => batchProducer({ maxBlockBytes });
-  const [{ ChildHost }, { execProducer }, { applyProducer }, { shownCommand }] = await Promise.all([
-    import('../../core/adapters/produce/child-host.js'),
-    import('../../core/adapters/produce/exec.js'),
-    import('../../core/adapters/produce/apply.js'),
+  const [{ ChildHost }, { execProducer }, { applyProducer }, { childSpawner }, { shownCommand }] = await Promise.all([
+    import('../../core/produce/child-host.js'),
+    import('../../core/produce/exec.js'),
+    import('../../core/produce/apply.js'),
+    import('../../core/adapters/produce/child-process.js'),
     import('../../core/adapters/produce/shown-command.js'),
   ]);
   const manyLanes = lanes !== '';
   const host = new ChildHost({
-    ...exec,
+    spawn: childSpawner({ ...exec, clock: systemClock, log: (line) => log.line('info', line, { from: 'producer' }) }),
+    applies: exec.applies,
     id,
     manyLanes,
     clock: systemClock,
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
-    log: (line) => log.line('info', line, { from: 'producer' }),
     warn: (text) => log.line('warn', text, { event: 'producer' }),
   });
   const replay = { store: resolve(storeDir), command: shownCommand([exec.command, ...exec.args]) };

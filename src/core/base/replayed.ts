@@ -1,4 +1,4 @@
-// What a child made of the chain in `seq replay` (adapters/produce/replay.ts).
+// What a child made of the chain in `seq replay` (core/replay/replay.ts).
 import type { Applied } from './state-history.js';
 import type { Height } from '../protocol/types.js';
 import type { CommittedBlock } from './ports.js';

@@ -59,6 +59,14 @@ export interface SnapshotFolder extends SnapshotSource {
   keepDispute(dispute: Dispute | null): Promise<void>;
 }
 
+/** An empty temporary folder. */
+export interface ScratchFolder {
+  readonly path: string;
+  /** Keeps copies of this chain's snapshots in the folder. */
+  snapshots(chain: { cluster: string; lane: string }): Pick<SnapshotFolder, 'install' | 'pathOf'>;
+  remove(): Promise<void>;
+}
+
 /** A snapshot is due after so many blocks or so much time, whichever comes first. */
 export interface SnapshotEvery {
   blocks: number;

@@ -3,43 +3,36 @@
 // child leads its own process group, so that a Ctrl-C meant for `seq` does not end it first. When `seq` itself is
 // killed, the child's stdin ends. This file knows nothing about blocks.
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
-import type { Interruptible } from '../../base/interruptible.js';
+import type { ChildEvents, ChildProcess, SpawnChild, SpawnOptions } from '../../base/child-process.js';
 import type { Clock } from '../../base/ports.js';
 import { LastWords } from './last-words.js';
 import { LineReader } from './lines.js';
 import { readInTurns } from './output-turns.js';
 import { ProcessFamily } from './process-family.js';
 
-export interface ChildOptions {
+export interface ChildCommand {
   command: string;
   args: readonly string[];
-  env?: Record<string, string>;
-  cwd?: string;
   clock: Clock;
-  /** Longest line that the child may write. */
-  maxLineBytes: number;
   /** From SIGTERM to SIGKILL. */
-  killAfterMs: number;
+  killAfterMs?: number;
   /** One line of the child's stderr. */
   log: (line: string) => void;
 }
 
-export interface ChildEvents {
-  line(text: string): Interruptible;
-  /** `start`: the first bytes of a line that is skipped. */
-  tooLong(start: string, maxBytes: number): void;
-  /** The process and all that came from it are gone, and all its output has been read. */
-  ended(how: string, signal?: NodeJS.Signals | null): void;
-}
-
+const KILL_AFTER_MS = 2000;
 /** A process that SIGKILL does not end within this time hangs in the kernel, or belongs to another user. */
 const STUCK_MS = 5000;
 const LOG_LINE_BYTES = 4096;
 /** Lines of stderr per second that reach the log. Further lines are only counted. */
 const LOG_LINES_PER_SECOND = 100;
 
-export class Child {
-  readonly pid: number | undefined;
+export function childSpawner({ killAfterMs = KILL_AFTER_MS, ...command }: ChildCommand): SpawnChild {
+  return (options, events) => new Child({ ...command, ...options, killAfterMs }, events);
+}
+
+class Child implements ChildProcess {
+  private readonly pid: number | undefined;
   private readonly process: ChildProcessWithoutNullStreams;
   private readonly lines: LineReader;
   private readonly gone: Promise<void>;
@@ -51,12 +44,11 @@ export class Child {
   private readonly words = new LastWords();
 
   constructor(
-    private readonly options: ChildOptions,
+    private readonly options: Required<ChildCommand> & SpawnOptions,
     events: ChildEvents,
   ) {
-    const { command, args, cwd } = options;
+    const { command, args } = options;
     this.process = spawn(command, [...args], {
-      cwd,
       env: { ...process.env, ...options.env, ...this.family.environment },
       stdio: 'pipe',
       shell: false,
@@ -121,17 +113,14 @@ export class Child {
     });
   }
 
-  /** The end of what it has written to stderr. */
-  get lastWords(): string | undefined {
+  get stderrTail(): string | undefined {
     return this.words.text;
   }
 
-  /** False when the pipe is full: wait for `onDrain`. */
   send(line: string): boolean {
     return this.process.stdin.writable ? this.process.stdin.write(line) : true;
   }
 
-  /** From the next line on, lines may be longer by this many bytes. */
   allowMore(bytes: number): void {
     this.lines.maxBytes += bytes;
   }
@@ -140,7 +129,6 @@ export class Child {
     this.process.stdin.on('drain', listener);
   }
 
-  /** Ends the process; resolves once it is gone. */
   end(): Promise<void> {
     if (!this.isGone && !this.terminating) {
       this.terminating = true;

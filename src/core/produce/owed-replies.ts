@@ -1,7 +1,7 @@
 // The replies that a child owes, over all its lanes, in the order in which they were asked for. Most children read one
 // line at a time, so a message waits for all older ones. This order says which message a failure is laid to, and from
 // when the child's time for a message counts.
-import type { Clock } from '../../base/ports.js';
+import type { Clock } from '../base/ports.js';
 
 export type Request = 'open' | 'committed' | 'produce' | 'query' | 'digest';
 

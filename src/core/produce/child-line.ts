@@ -1,9 +1,9 @@
 // Turns one line of a child into its fields. JSON.parse takes seconds and gigabytes for 16 MiB of brackets, and the
 // lease would run out meanwhile. So such a line is cut up first, and what is too large to be passed on is not parsed.
-import type { Interruptible } from '../../base/interruptible.js';
-import { syntaxFaultOf } from '../../format/json-syntax.js';
-import { cutIntoParts, excessOf } from '../../format/json-text.js';
-import { MAX_RESULT_BYTES } from '../../format/state-history.js';
+import type { Interruptible } from '../base/interruptible.js';
+import { syntaxFaultOf } from '../format/json-syntax.js';
+import { cutIntoParts, excessOf } from '../format/json-text.js';
+import { MAX_RESULT_BYTES } from '../format/state-history.js';
 import { MAX_ANSWER_BYTES } from './queries.js';
 
 /** Within these bounds a text is parsed at once. A `block` that refuses every item keeps within them. */

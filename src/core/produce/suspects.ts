@@ -2,8 +2,8 @@
 // child cannot take would end one term after another. Items that were there twice when the child failed are suspects. A
 // suspect is offered alone, after a block without it has shown that the child works. If the child fails once more, the
 // item is set aside: it is refused from then on, with the child's reason.
-import { itemDigest } from '../../format/items.js';
-import type { Item } from '../../base/ports.js';
+import { itemDigest } from '../format/items.js';
+import type { Item } from '../base/ports.js';
 
 /** Failures with an item that make it a suspect. */
 const SUSPECT = 2;

@@ -1,7 +1,7 @@
 // Decides whether a child that is up is too far behind its sequencer's store for a hand-over (docs/EXEC.md, "Ready").
 // It counts blocks and time together: a fast child is many blocks behind for a moment, and a slow one few for long.
-import type { Clock } from '../../base/ports.js';
-import type { Height } from '../../protocol/types.js';
+import type { Clock } from '../base/ports.js';
+import type { Height } from '../protocol/types.js';
 
 /** With `--apply`, receipts may be this many blocks ahead of the child. */
 export const APPLY_LAG_BLOCKS = 8;

@@ -2,13 +2,13 @@
 // well-formed answer is. Any other answer is garbage: it ends the term, never the chain. Unknown fields are ignored.
 // The rest of this folder uses version 2. A child of version 1 gets only the parts that version 1 defines.
 import { createHash } from 'node:crypto';
-import { atOnce, type Interruptible } from '../../base/interruptible.js';
-import type { CommittedBlock, Item, ProduceRequest } from '../../base/ports.js';
-import type { Epoch, Height } from '../../protocol/types.js';
-import { asBuffer } from '../../format/items.js';
-import { fieldOf, partsOf } from '../../format/json-text.js';
-import { hashResults } from '../../format/state-history.js';
-import type { Applied } from '../../base/state-history.js';
+import { atOnce, type Interruptible } from '../base/interruptible.js';
+import type { CommittedBlock, Item, ProduceRequest } from '../base/ports.js';
+import type { Epoch, Height } from '../protocol/types.js';
+import { asBuffer } from '../format/items.js';
+import { fieldOf, partsOf } from '../format/json-text.js';
+import { hashResults } from '../format/state-history.js';
+import type { Applied } from '../base/state-history.js';
 import { CutAnswer, CutResults, parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;

@@ -1,10 +1,10 @@
 // The producer that asks a child process for the content of blocks (docs/PROTOCOL.md section 6). The child is asked
 // only when its state holds the parent. That state, and the life of the child, are in child-machine.ts.
-import { advice } from '../../base/steps.js';
-import { encodeExec, execOverhead, itemDigest, type TakenItem } from '../../format/items.js';
-import { SeqError } from '../../base/errors.js';
-import type { CommittedBlock, Item, Produced, Producer, ProduceRequest } from '../../base/ports.js';
-import type { Epoch, Height } from '../../protocol/types.js';
+import { advice } from '../base/steps.js';
+import { encodeExec, execOverhead, itemDigest, type TakenItem } from '../format/items.js';
+import { SeqError } from '../base/errors.js';
+import type { CommittedBlock, Item, Produced, Producer, ProduceRequest } from '../base/ports.js';
+import type { Epoch, Height } from '../protocol/types.js';
 import { ChildMachine, type MachineOptions } from './child-machine.js';
 import type { LaneMessage } from './child-messages.js';
 import { Suspects } from './suspects.js';

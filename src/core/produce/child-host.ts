@@ -2,10 +2,11 @@
 // The child is started with the first session and ended with the last one. So a lane that fails alone is opened again
 // in the same child, and the only lane of a process gets a new child. A failure that cannot be attributed to one lane
 // fails all lanes.
-import type { Interruptible } from '../../base/interruptible.js';
+import type { ChildProcess, SpawnChild } from '../base/child-process.js';
+import type { Interruptible } from '../base/interruptible.js';
+import type { Clock } from '../base/ports.js';
 import { lineOf, NEWEST_PROTOCOL, parseLongLine, readChildLine, RESULTS_BYTES } from './child-messages.js';
 import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
-import { Child, type ChildOptions } from './child-process.js';
 import { ChildWarnings } from './child-warnings.js';
 import { HangingLanes } from './hanging-lanes.js';
 import { LateDigests } from './late-digests.js';
@@ -13,7 +14,9 @@ import { OwedReplies } from './owed-replies.js';
 import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
 
-export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'env' | 'cwd' | 'clock' | 'log'> {
+export interface HostOptions {
+  spawn: SpawnChild;
+  clock: Clock;
   /** Of the sequencer. */
   id: string;
   /** The process runs many lanes, so its child has to speak version 2. */
@@ -22,8 +25,6 @@ export interface HostOptions extends Pick<ChildOptions, 'command' | 'args' | 'en
   applies?: boolean;
   /** Of the lane with the largest blocks. */
   maxBlockBytes: number;
-  /** From SIGTERM to SIGKILL. */
-  killAfterMs?: number;
   /** A mistake of the child that concerns all its lanes, and does not end it. */
   warn?: (text: string) => void;
 }
@@ -50,7 +51,7 @@ export interface Session {
 
 /** One life of the child. */
 interface Run {
-  child: Child;
+  child: ChildProcess;
   /** Null before its hello. */
   protocol: 1 | 2 | null;
   features: readonly Feature[];
@@ -120,7 +121,7 @@ export class ChildHost {
     if (run?.sessions.has(lane) !== true) return {};
     const { oldest } = run.owed;
     const isOwn = (oldest?.lane ?? lane) === lane;
-    const lastWords = run.sessions.size === 1 || (run.ending && isOwn) ? run.child.lastWords : undefined;
+    const lastWords = run.sessions.size === 1 || (run.ending && isOwn) ? run.child.stderrTail : undefined;
     const elsewhere = !isOwn && (run.ending || this.isSilent(run)) ? oldest?.lane : undefined;
     const isStuck = isOwn && oldest?.request === 'committed' && run.opening.get(lane) === true;
     return { elsewhere, isStuck, lastWords };
@@ -217,10 +218,10 @@ export class ChildHost {
   }
 
   private start(sessions: readonly Session[]): Run {
-    const { env, maxBlockBytes, killAfterMs = 2000 } = this.options;
+    const { spawn, maxBlockBytes } = this.options;
     const maxLineBytes = Math.ceil(maxBlockBytes / 3) * 4 + LINE_MARGIN_BYTES;
-    const child = new Child(
-      { ...this.options, env: { ...env, SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL) }, maxLineBytes, killAfterMs },
+    const child = spawn(
+      { env: { SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL) }, maxLineBytes },
       {
         line: (text) => this.read(run, text),
         tooLong: (start, maxBytes) => {

@@ -1,9 +1,9 @@
 // Sends a child the committed blocks of its lane: in order, each once, and only so far ahead of its acknowledgements.
 // It knows which blocks the child was sent and has applied. Whether the child is well is decided in child-machine.ts.
-import type { Clock, CommittedBlock } from '../../base/ports.js';
-import type { LendBlocks } from '../../base/snapshots.js';
-import { decodeBlockData } from '../../format/items.js';
-import type { Height } from '../../protocol/types.js';
+import type { Clock, CommittedBlock } from '../base/ports.js';
+import type { LendBlocks } from '../base/snapshots.js';
+import { decodeBlockData } from '../format/items.js';
+import type { Height } from '../protocol/types.js';
 import type { SeqMessage } from './child-messages.js';
 
 /** The local store. A child that starts gets its missing blocks from here. */

@@ -1,7 +1,7 @@
 // What a submitter gets for its item: the child's result, or the true reason why there is none (docs/APPLICATIONS.md,
 // "Results"). The results themselves are held by results.ts.
-import type { ItemResult, UnknownResult } from '../../base/state-machine.js';
-import type { Height } from '../../protocol/types.js';
+import type { ItemResult, UnknownResult } from '../base/state-machine.js';
+import type { Height } from '../protocol/types.js';
 import { TOO_MANY_BYTES, type Ack } from './child-messages.js';
 import { Results, type ResultMemory } from './results.js';
 

@@ -1,10 +1,10 @@
 // What a lane and its child say to each other about the child's state as a whole: the snapshot that `open` offers, the
 // snapshots that it writes, its digests and its timer (docs/EXEC.md). The lane decides about them (lane/state).
-import type { Clock } from '../../base/ports.js';
-import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../../base/snapshots.js';
-import type { ChildFailure, ChildReport } from '../../base/child-report.js';
-import type { Applied, DigestStage } from '../../base/state-history.js';
-import type { Height } from '../../protocol/types.js';
+import type { Clock } from '../base/ports.js';
+import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../base/snapshots.js';
+import type { ChildFailure, ChildReport } from '../base/child-report.js';
+import type { Applied, DigestStage } from '../base/state-history.js';
+import type { Height } from '../protocol/types.js';
 import { SNAPSHOT_MS } from './child-deadline.js';
 import type { ChildHost } from './child-host.js';
 import type { SeqMessage } from './child-messages.js';

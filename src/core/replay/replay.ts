@@ -1,21 +1,22 @@
 // `seq replay`: gives a lane's blocks to a child as a sequencer does, and holds each acknowledgement against history
 // (docs/APPLICATIONS.md). It stops at the first block that differs or that the child does not get through. The child is
 // never started again, and is asked for no block. At the end it writes one snapshot, which is thrown away.
-import type { Clock, ClusterIdentity } from '../../base/ports.js';
-import type { Replayed, ReplayEnd } from '../../base/replayed.js';
-import type { SnapshotOffer } from '../../base/snapshots.js';
-import type { Applied } from '../../base/state-history.js';
-import { differences } from '../../format/state-history.js';
-import { LARGEST_BLOCK_BYTES } from '../../protocol/configuration.js';
-import type { Height } from '../../protocol/types.js';
-import { ChildDeadline } from './child-deadline.js';
-import { ChildFeed } from './child-feed.js';
-import { ChildHost, type HostOptions, type Session } from './child-host.js';
-import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from './child-messages.js';
+import type { SpawnChild } from '../base/child-process.js';
+import type { Clock, ClusterIdentity } from '../base/ports.js';
+import type { Replayed, ReplayEnd } from '../base/replayed.js';
+import type { SnapshotOffer } from '../base/snapshots.js';
+import type { Applied } from '../base/state-history.js';
+import { differences } from '../format/state-history.js';
+import { LARGEST_BLOCK_BYTES } from '../protocol/configuration.js';
+import type { Height } from '../protocol/types.js';
+import { ChildDeadline } from '../produce/child-deadline.js';
+import { ChildFeed } from '../produce/child-feed.js';
+import { ChildHost, type Session } from '../produce/child-host.js';
+import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from '../produce/child-messages.js';
 import { ReadAhead, type RecordedBlock } from './read-ahead.js';
 
 export interface ReplayOptions {
-  child: Pick<HostOptions, 'command' | 'args' | 'log'>;
+  spawn: SpawnChild;
   identity: ClusterIdentity;
   /** The lane's blocks are made by its child. */
   produces: boolean;
@@ -70,9 +71,9 @@ class Replay {
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
 
   constructor(private readonly options: ReplayOptions) {
-    const { child, identity, produces, clock } = options;
+    const { spawn, identity, produces, clock } = options;
     this.host = new ChildHost({
-      ...child,
+      spawn,
       id: 'replay',
       manyLanes: false,
       applies: !produces,

@@ -1,5 +1,5 @@
 // What a child was doing when it failed, and the sentence that says so (docs/EXEC.md, "When a child fails"). Pure.
-import type { Height } from '../../protocol/types.js';
+import type { Height } from '../protocol/types.js';
 
 export type Work =
   | { at: 'load' | 'apply' | 'produce' | 'snapshot'; height: Height }

@@ -1,7 +1,7 @@
 // The time that a child has for its hello, for `open` and for a block (docs/EXEC.md). A sequencer and `seq replay` use
 // the same one, so that a child that is too slow for the one is too slow for the other. One deadline runs at a time.
-import type { Clock } from '../../base/ports.js';
-import type { Height } from '../../protocol/types.js';
+import type { Clock } from '../base/ports.js';
+import type { Height } from '../protocol/types.js';
 
 const HELLO_MS = 10_000;
 const ACK_MS = 10_000;

@@ -1,9 +1,8 @@
 // The chain of a replay as a feed reads it: in order, and with only a few blocks in memory.
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { CommittedBlock } from '../../base/ports.js';
-import type { Applied } from '../../base/state-history.js';
-import type { Height } from '../../protocol/types.js';
-import type { FeedChain } from './child-feed.js';
+import type { Clock, CommittedBlock } from '../base/ports.js';
+import type { Applied } from '../base/state-history.js';
+import type { Height } from '../protocol/types.js';
+import type { FeedChain } from '../produce/child-feed.js';
 
 export interface RecordedBlock {
   block: CommittedBlock;
@@ -13,17 +12,19 @@ export interface RecordedBlock {
 
 const BLOCKS_AT_ONCE = 64;
 const BYTES_AT_ONCE = 256 * 1024;
+const SLICE_MS = 20;
 
 export class ReadAhead implements FeedChain {
   /** The block that `get` gave last. */
   given: RecordedBlock | undefined;
   private readonly ready: RecordedBlock[] = [];
   private reader: AsyncIterator<RecordedBlock> | undefined;
+  private yieldedAt = 0;
   private reading: Promise<void> | undefined;
 
   /** `failed`: a block that the child needs cannot be read. That is no fault of the child. */
   constructor(
-    private readonly source: { to: Height; read(from: Height, to: Height): AsyncIterable<RecordedBlock> },
+    private readonly source: { to: Height; clock: Clock; read(from: Height, to: Height): AsyncIterable<RecordedBlock> },
     private readonly failed: (error: Error) => void,
   ) {}
 
@@ -57,7 +58,10 @@ export class ReadAhead implements FeedChain {
   private async read(from: Height): Promise<void> {
     const { source } = this;
     // A long run of empty blocks waits for no child, and must not keep signals and progress waiting.
-    await nextTurn();
+    if (source.clock.now() - this.yieldedAt >= SLICE_MS) {
+      await new Promise<void>((resolve) => source.clock.after(0, resolve));
+      this.yieldedAt = source.clock.now();
+    }
     this.reader ??= source.read(from, source.to)[Symbol.asyncIterator]();
     const last = Math.min(source.to, from + BLOCKS_AT_ONCE - 1);
     const blocks: RecordedBlock[] = [];

@@ -2,9 +2,9 @@
 // queries are sent ahead, and only one while answers are slow. A query at which the child hangs or crashes gets a final
 // error: repeated at the other sequencers, it would bring down every replica.
 import { createHash } from 'node:crypto';
-import type { Clock } from '../../base/ports.js';
-import type { QueryOutcome } from '../../base/state-machine.js';
-import type { Height } from '../../protocol/types.js';
+import type { Clock } from '../base/ports.js';
+import type { QueryOutcome } from '../base/state-machine.js';
+import type { Height } from '../protocol/types.js';
 
 export const MAX_ANSWER_BYTES = 4 * 1024 * 1024;
 const MOST_SENT = 16;

@@ -1,22 +1,21 @@
 // Which lanes, blocks and snapshots of a store or a backup does `seq replay` give to a child? The child gets a copy of
 // a snapshot: it may write into the folder, and a running sequencer may remove the original.
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import type { RecordedBlock } from './read-ahead.js';
 import { replay, type ReplayOptions } from './replay.js';
-import { snapshotFolder } from '../snapshot/folder.js';
-import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { SeqError } from '../../base/errors.js';
-import type { ReplayOutcome } from '../../base/replayed.js';
-import type { SnapshotSource } from '../../base/snapshots.js';
-import { advice, seq, type SeqStep, type StepFlags } from '../../base/steps.js';
-import { lanePattern } from '../../fleet/pattern.js';
-import { decodeBlockData } from '../../format/items.js';
-import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../../format/snapshot.js';
-import type { Height } from '../../protocol/types.js';
+import { DEFAULT_LANE } from '../base/default-lane.js';
+import { SeqError } from '../base/errors.js';
+import type { ReplayOutcome } from '../base/replayed.js';
+import type { ScratchFolder, SnapshotSource } from '../base/snapshots.js';
+import { advice, seq, type SeqStep, type StepFlags } from '../base/steps.js';
+import { lanePattern } from '../fleet/pattern.js';
+import { decodeBlockData } from '../format/items.js';
+import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/snapshot.js';
+import type { Height } from '../protocol/types.js';
 
-export interface ReplayRequest extends Pick<ReplayOptions, 'child' | 'clock' | 'signal' | 'progress' | 'warn'> {
+export interface ReplayRequest extends Pick<ReplayOptions, 'spawn' | 'clock' | 'signal' | 'progress' | 'warn'> {
+  /** The child's command line, for suggested commands. */
+  child: readonly string[];
+  scratch(): Promise<ScratchFolder>;
   store: string | undefined;
   backup: string | undefined;
   lane: string;
@@ -85,7 +84,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
   if (to > source.head) throw beyondHead(source, request);
   const damages: string[] = [];
   const snapshots = snapshotCopies(source, to, request, (text) => damages.push(text));
-  const trialFolder = await mkdtemp(join(tmpdir(), 'seq-replay-')).catch(() => undefined);
+  const trial = await request.scratch().catch(() => undefined);
   try {
     const replayed = await replay({
       ...request,
@@ -93,7 +92,7 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
       produces: await isOfProducer(source),
       head: source.head,
       to,
-      trialFolder,
+      trialFolder: trial?.path,
       read(from) {
         if (from < source.first) throw trimmed(source, from, request, damages);
         return source.read(from, to);
@@ -110,14 +109,14 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
     return { ...replayed, lane, hasLaterSnapshot: held.some((id) => heightOfSnapshot(id) > (replayed.openedAt ?? 0)) };
   } finally {
     await snapshots.return();
-    if (trialFolder !== undefined) await rm(trialFolder, { recursive: true, force: true });
+    await trial?.remove();
   }
 }
 
 /** The same command with other flags. */
 function replayStep({ store, backup, lane, fromSnapshot, child }: ReplayRequest, flags: StepFlags = {}): SeqStep {
   const own = { store, backup, lane: lane === DEFAULT_LANE ? undefined : lane, 'from-snapshot': fromSnapshot };
-  return { ...seq('replay', own, flags), child: [child.command, ...child.args] };
+  return { ...seq('replay', own, flags), child };
 }
 
 /** A lane has one producer, and each block of a child says so. */
@@ -138,12 +137,12 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
     tried.add(id);
     const height = heightOfSnapshot(id);
     if (height > highest || height + 1 < source.first) continue;
-    const scratch = await mkdtemp(join(tmpdir(), 'seq-replay-'));
+    const scratch = await request.scratch();
     try {
       const manifest = decodeManifest(id, await source.snapshots.manifest(id));
       for await (const { block } of source.read(height + 1, Math.min(height + 1, source.head)))
         if (block.parent !== manifest.hash) throw snapshotDamaged(id, 'it is of another chain than the blocks');
-      const copies = snapshotFolder(scratch, { cluster, lane });
+      const copies = scratch.snapshots({ cluster, lane });
       await copies.install(source.snapshots, id);
       yield {
         height,
@@ -164,7 +163,7 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
         ids.splice(0, ids.length, ...held.filter((one) => !tried.has(one)));
       }
     } finally {
-      await rm(scratch, { recursive: true, force: true });
+      await scratch.remove();
     }
   }
 }

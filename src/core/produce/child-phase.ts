@@ -1,7 +1,7 @@
 // The phases of one lane in a child process, and the sentence that says why it is not up (docs/EXEC.md, "Ready").
 // Pure: child-machine.ts moves from one phase to the next.
-import type { ChildFailure } from '../../base/child-report.js';
-import type { Height } from '../../protocol/types.js';
+import type { ChildFailure } from '../base/child-report.js';
+import type { Height } from '../protocol/types.js';
 import { FLUSH_HINT } from './child-deadline.js';
 
 export type Phase =

@@ -1,11 +1,11 @@
 // The life of one lane in a child process (docs/EXEC.md): it starts, catches up, is up, fails, and is opened again
 // (child-host.ts says in which child). A failure is a crash, a missed deadline or a malformed answer. It ends the term
 // with the reason, never the chain. The blocks, results, queries, deadlines and pauses have a file each.
-import type { ClusterIdentity, CommittedBlock, Producer } from '../../base/ports.js';
-import type { ItemResult, QueryOutcome, StateMachine } from '../../base/state-machine.js';
-import type { ChildFailure, ReplayPlan } from '../../base/child-report.js';
-import type { Applied } from '../../base/state-history.js';
-import type { Height } from '../../protocol/types.js';
+import type { ClusterIdentity, CommittedBlock, Producer } from '../base/ports.js';
+import type { ItemResult, QueryOutcome, StateMachine } from '../base/state-machine.js';
+import type { ChildFailure, ReplayPlan } from '../base/child-report.js';
+import type { Applied } from '../base/state-history.js';
+import type { Height } from '../protocol/types.js';
 import { BlockWaiters } from './block-waiters.js';
 import { ChildDeadline, type DeadlineTimes } from './child-deadline.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';

@@ -1,8 +1,8 @@
 // A child with a large state gives no digest with most blocks. If it has the feature `digest`, it is asked for one when
 // a lane falls quiet, so that the state at the head is recorded and compared (docs/EXEC.md, "Large states"). The lanes
 // of a child take turns, and share one budget of time.
-import type { Clock } from '../../base/ports.js';
-import type { Cancel } from '../../base/schedule.js';
+import type { Clock } from '../base/ports.js';
+import type { Cancel } from '../base/schedule.js';
 
 const QUIET_MS = 50;
 /** The pause after a digest is this many times as long as the digest took, so they get less than 5 % of the time. */

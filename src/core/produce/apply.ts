@@ -1,6 +1,6 @@
 // `seq run --apply`: the blocks are batches of the submitted items, and a child applies them (docs/APPLICATIONS.md).
 // A sequencer whose child is not up does not lead, because its submitters would get no results.
-import type { Producer } from '../../base/ports.js';
+import type { Producer } from '../base/ports.js';
 import { batchProducer } from './batch.js';
 import { ChildMachine, type MachineOptions } from './child-machine.js';
 

@@ -1,6 +1,6 @@
 // The lanes at whose block a child of many lanes has hung as a whole (docs/EXEC.md, "Version 2"). The next child would
 // hang at that block again, and hold up every other lane once more. So such a lane is opened ever more rarely.
-import type { Clock } from '../../base/ports.js';
+import type { Clock } from '../base/ports.js';
 
 const FIRST_PAUSE_MS = 30_000;
 const LONGEST_PAUSE_MS = 3_600_000;

@@ -1,10 +1,10 @@
 // Remembers the results that a child gave for its blocks, so that a repeated key gets the same result. They are kept
 // in memory, within one bound for all lanes of a process. A result is never replaced: a child that applies a block
 // again after its restart cannot change what a submitter was told.
-import type { ItemResult, UnknownResult } from '../../base/state-machine.js';
-import type { Height } from '../../protocol/types.js';
-import { fieldOf, partsOf } from '../../format/json-text.js';
-import { MAX_RESULT_BYTES } from '../../format/state-history.js';
+import type { ItemResult, UnknownResult } from '../base/state-machine.js';
+import type { Height } from '../protocol/types.js';
+import { fieldOf, partsOf } from '../format/json-text.js';
+import { MAX_RESULT_BYTES } from '../format/state-history.js';
 
 const MEMORY_BYTES = 128 * 1024 * 1024;
 /** What the entry of a block costs beside its text. */

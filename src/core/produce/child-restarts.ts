@@ -1,7 +1,7 @@
 // When is a lane opened again after its child has failed (docs/EXEC.md, "Rules of both versions")? The pause doubles
 // with each failure in a row, and after five it is a cool-down.
-import type { Clock } from '../../base/ports.js';
-import { backoffMs } from '../../protocol/backoff.js';
+import type { Clock } from '../base/ports.js';
+import { backoffMs } from '../protocol/backoff.js';
 
 const RESTART_MS = 100;
 const LONGEST_RESTART_MS = 5000;

@@ -1,7 +1,7 @@
 // The default producer: a block is the submitted items that fit, in the order they came (`seq/items/1`,
 // docs/PROTOCOL.md section 2).
-import { encodeItems, encodedItemSize, itemsOverhead } from '../../format/items.js';
-import type { Producer } from '../../base/ports.js';
+import { encodeItems, encodedItemSize, itemsOverhead } from '../format/items.js';
+import type { Producer } from '../base/ports.js';
 
 /** `maxBlockBytes`: largest payload of one block. */
 export function batchProducer(options: { maxBlockBytes: number }): Producer {

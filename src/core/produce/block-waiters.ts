@@ -1,7 +1,7 @@
 // Those who wait until a child has applied a block. A receipt waits for the present child only. A caller that wants a
 // result or a read waits for the next child, too, up to a limit of its own.
-import type { Clock } from '../../base/ports.js';
-import type { Height } from '../../protocol/types.js';
+import type { Clock } from '../base/ports.js';
+import type { Height } from '../protocol/types.js';
 
 interface Waiter {
   height: Height;
