@@ -344,7 +344,7 @@ describe.each([
     await save();
     const plan = await planPrune(await readCatalog(target), undefined);
     plan.lanes = plan.lanes.map((one) => (one.lane === lane ? { ...one, expiredBlocks } : one));
-    const warnings = warns ? [expect.stringContaining('before a recovery of lane t-2:')] : [];
+    const warnings = warns ? [expect.stringContaining('the backup of lane t-2 ends before a recovery')] : [];
     expect(presentPruned(plan, await estimatePrune(plan)).warnings).toEqual(warnings);
     expect(pruneQuestion(plan).effect.slice(1)).toEqual(warnings);
   });

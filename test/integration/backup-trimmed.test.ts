@@ -101,7 +101,7 @@ test.each([
   await hold(11, 20);
   await save();
   await expect(read(3, { backup: at('backup'), ...(dir && { store: at(dir) }) })).rejects.toMatchObject({
-    why: 'it was never saved there, or it was pruned',
+    why: 'the block was never backed up there, or it has been pruned',
     next: [`read from block ${first}, or from another store or backup that has the older blocks`],
   });
 });

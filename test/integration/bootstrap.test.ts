@@ -75,7 +75,7 @@ describe('bootstrap', () => {
   );
 
   test('bootstrap: an even number of nodes → said what it costs', () => {
-    expect(sizeWarnings(4)[0]).toMatch(/4 nodes need 3 .* survive 1 failure: no more than 3 nodes/);
+    expect(sizeWarnings(4)[0]).toMatch(/4 nodes have a quorum of 3 and tolerate 1 failure, the same as 3 nodes/);
     expect([sizeWarnings(3), sizeWarnings(5)]).toEqual([[], []]);
   });
 

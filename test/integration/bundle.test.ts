@@ -158,7 +158,7 @@ describe('bundle', () => {
         was.code,
         JSON.parse(JSON.stringify(timeless(was.data)).replaceAll(SECRET, '***')),
       ]);
-      expect(now.warnings.some((one) => one.includes('this is how it was at'))).toBe(true);
+      expect(now.warnings.some((one) => one.includes('showing the cluster as of'))).toBe(true);
     });
     // A bundle without payloads still proves the hashes.
     const proven = await seq(['stream', 'verify', '--from-bundle', bare]);
@@ -166,7 +166,7 @@ describe('bundle', () => {
     for (const file of [bundle, bare, window]) expect(readFileSync(file, 'utf8')).not.toContain(SECRET);
 
     const text = await runSeq(home, ['status', '--from-bundle', bundle]);
-    expect([text.code, text.stderr]).toEqual([0, expect.stringContaining('this is how it was at')]);
+    expect([text.code, text.stderr]).toEqual([0, expect.stringContaining('showing the cluster as of')]);
     const watched = await runSeq(home, ['watch', '--once', '--from-bundle', bundle]);
     expect([watched.code, watched.stdout]).toEqual([0, expect.stringContaining('r3')]);
     const again = await runSeq(home, ['stream', 'export', '--file', bundle, ...target(), '--node-timeout', '100ms'], {

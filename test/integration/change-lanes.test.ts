@@ -90,7 +90,7 @@ test(
       code: 'LANES_NOT_MOVED',
       message: expect.stringContaining('stuck (nobody leads it, and promotion is held)'),
     });
-    expect(await drained.line(/no other process leads stuck /)).toMatchObject({ event: 'drain' });
+    expect(await drained.line(/waiting for another process to take over stuck /)).toMatchObject({ event: 'drain' });
     expect(await isReady(drained)).toBeUndefined();
     expect(await done(nodes, 'lane', 'drain', drained.id, '--undo')).toMatchObject({ data: { state: 'running' } });
     await until('it to be ready again', () => isReady(drained));

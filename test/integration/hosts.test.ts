@@ -140,9 +140,7 @@ describe('environment', () => {
   test('run: a store below a folder that cannot be made → 78 at once, with what to do', async () => {
     const one = start(['--store', '/proc/nowhere/store']);
     expect(await one.ended).toBe(78);
-    expect(one.stderr()).toMatch(
-      /^STORE_UNREADABLE: the directory \/proc\/nowhere\/store of the store cannot be made/m,
-    );
+    expect(one.stderr()).toMatch(/^STORE_UNREADABLE: cannot create the store directory \/proc\/nowhere\/store/m);
     expect(one.stderr()).not.toMatch(/move it aside/);
   });
 
@@ -211,7 +209,7 @@ describe('identity', () => {
     const second = start(['--id', 'same']);
     expect(await second.ended).toBe(78);
     expect(second.stderr()).toMatch(
-      new RegExp(`^DUPLICATE_ID: another process runs as same: pid ${first.pid} on `, 'm'),
+      new RegExp(`^DUPLICATE_ID: another process is using the sequencer id same \\(pid ${first.pid} on `, 'm'),
     );
     expect((await statusOf(url))['role']).toBe('leader');
     // A record that a killed process left behind is no second process.

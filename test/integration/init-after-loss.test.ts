@@ -93,7 +93,7 @@ test(
     const after = start();
     afterTest(() => after.child.kill('SIGKILL'));
     await after.line(
-      /it begins a new store, and \S+ holds blocks of cluster .* give --store \S+ to seq cluster recover/,
+      /it begins a new store, and \S+ holds blocks of cluster .* run seq cluster recover with --store \S+/,
     );
   },
   LONG_MS,

@@ -101,7 +101,7 @@ test('keep: the peers were trimmed beyond a stopped store → it says so, and be
   await submit(a, 'l', 30);
   const { firstHeight } = await trimmed(a);
   const unbounded = await start('b', nodes, RETAIN, store);
-  await logged(unbounded, new RegExp(`the chain now begins at ${firstHeight}: .*an empty --store`));
+  await logged(unbounded, new RegExp(`which now begins at height ${firstHeight}: .*an empty --store`));
   expect(await unbounded.get('/v1/status')).toMatchObject({ firstHeight: 1, ready: false });
   const stranded = /peers have trimmed the blocks that it needs: restart it with a --backup .* with --keep/;
   await until('the finding', async () => stranded.exec(JSON.stringify(await ask('status', ...flagsOf(nodes))))?.[0]);
@@ -133,7 +133,7 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
 
   const child = ['--apply', '--', process.execPath, join(root, 'examples/tally.mjs')];
   const starved = await start('a', nodes, [...KEEP, ...child], store);
-  await logged(starved, /it needs block 1: .*the chain now begins at/);
+  await logged(starved, /it needs block 1: .*which now begins at height/);
   await kill(starved);
   const fed = await start('a', nodes, [...KEEP, ...backup, ...child], store);
   await until('a leader whose child has every block', fed.leads);
@@ -190,7 +190,7 @@ test('keep: a fleet → one size for all lanes; what cannot go is named in the l
   expect((await statusWhen(a, () => true, '/v1/lanes/new')).firstHeight).toBeLessThanOrEqual(idle + 1);
 
   await write('new', 20, 200_000);
-  await logged(a, /STORE_OVER_BOUND.*the nodes retain them|the nodes retain them.*STORE_OVER_BOUND/);
+  await logged(a, /STORE_OVER_BOUND.*the nodes still retain them|the nodes still retain them.*STORE_OVER_BOUND/);
   await until(
     'the finding',
     async () =>

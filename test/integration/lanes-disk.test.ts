@@ -56,7 +56,7 @@ test.skipIf(!mayMount)('run --lanes: its disk fills up → it ends and says why,
   await submit(b, 'large', 'x'.repeat(300_000));
   expect(await a.ended).toBe(74);
   await a.line(/^stopped: .*STORE_WRITE_FAILED/);
-  expect(JSON.stringify(a.lines())).not.toMatch(/written[^"]*the other lanes go on/);
+  expect(JSON.stringify(a.lines())).not.toMatch(/cannot write[^"]*other lanes are not affected/);
   await leadsAll(b);
 });
 
@@ -100,5 +100,5 @@ test.skipIf(!mayMount).each(['--lane', '--lanes'])('run %s: room for the lock al
   const one = startSequencer(home, [flag, 'busy', '--store', '/mnt', ...nodeFlags()], { before: onDisk('8k') });
   running.push(one);
   expect(await one.ended).toBe(78);
-  await until(async () => expect(one.stderr()).toContain('make room on the disk of /mnt'));
+  await until(async () => expect(one.stderr()).toContain('free up disk space for /mnt'));
 });

@@ -213,7 +213,7 @@ describe('the default lane', () => {
     const stray = start('--id', 'seq-f', '--lane', 'twin-1');
     await until(async () => expect(await leaderOf('twin-1:')).toBe('seq-f'));
     const fleet = start('--id', 'seq-f', '--lanes', 'twin-*');
-    expect(await fleet.line(/is tried again.*DUPLICATE_ID/)).toMatchObject({ lane: 'twin-1' });
+    expect(await fleet.line(/retrying in.*DUPLICATE_ID/)).toMatchObject({ lane: 'twin-1' });
     await until(async () => expect(await leaderOf('twin-2:')).toBe('seq-f'));
     expect(await stray.stop()).toBe(0);
     await until(async () => {

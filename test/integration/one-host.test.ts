@@ -67,7 +67,7 @@ test.each([
     for (const [key, receipt] of receipts) expect(await one.submit(key)).toEqual(receipt);
     // More blocks than the nodes retain, so that only a store has the first ones.
     for (let item = 0; item < 5; item++) receipts.set(`k${turn}-${item}`, await one.submit(`k${turn}-${item}`));
-    const tookOver = one.lines().some(({ message }) => String(message).includes('took over blocks'));
+    const tookOver = one.lines().some(({ message }) => String(message).includes('imported blocks'));
     expect([tookOver, await one.stop()]).toEqual([turn > 0 && store.length === 0, 0]);
   }
 });

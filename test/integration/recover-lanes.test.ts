@@ -203,7 +203,9 @@ test(
     expect(states(await done(nodes, 'lane', 'ls'))).toEqual({ a: 'open', b: 'open' });
     expect((await seq(nodes, 'cluster', 'init', '--lane', 'b')).error?.code).toBe('LANE_LOST');
     expect((await seq(nodes, 'lane', 'add', 'c', '--list-was-lost')).error?.code).toBe('LANE_LOST');
-    expect((await done(nodes, 'lane', 'add', 'b', 'c')).warnings).toEqual([expect.stringMatching(/^c: a new chain/)]);
+    expect((await done(nodes, 'lane', 'add', 'b', 'c')).warnings).toEqual([
+      expect.stringMatching(/^c: started as a new chain/),
+    ]);
     const fresh = await run(nodes, ['--lanes', 'c']);
     await fresh.submit('c', 'k');
     expect((await fresh.status('c')).cluster.split('.')[0]).not.toBe(old.cluster.split('.')[0]);

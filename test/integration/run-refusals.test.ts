@@ -253,7 +253,12 @@ describe('run: refused, and why', () => {
           ['cluster', 'init', ...list, ...wait],
         ]) {
           const refused = await runSeq(home, args, { limitMs: 120_000 });
-          expectRefused(refused, 76, 'CHAIN_EXISTS', /the nodes are empty, but seq-old .*runs with \d+ blocks/);
+          expectRefused(
+            refused,
+            76,
+            'CHAIN_EXISTS',
+            /the nodes are empty, but sequencer seq-old .*is running with \d+ blocks/,
+          );
         }
         for (const { url } of wiped) expect(await command(url, 'exists', 'seq:node:admission')).toBe(0);
         child.kill('SIGTERM');
@@ -314,7 +319,7 @@ describe('run: refused, and why', () => {
       ['--ttl', '500ms', '--block-time', '250ms'],
       78,
       'TTL_TOO_SHORT',
-      /below 2 × block-time \+ node-timeout = 600 ms/,
+      /below the minimum of 600 ms \(2 × block-time \+ node-timeout\)/,
     ],
     ['beyond loopback, no token', ['--http', '0.0.0.0:7070'], 78, 'HTTP_NOT_LOOPBACK', /token/],
     ['no HOST:PORT', ['--http', 'here'], 78, 'HTTP_ADDRESS', /HOST:PORT/],
@@ -341,7 +346,7 @@ describe('run: refused, and why', () => {
       ['--node', 'redis://127.0.0.1:1', '--node', 'redis://127.0.0.1:1'],
       78,
       'DUPLICATE_NODE',
-      /counted twice/,
+      /votes twice/,
     ],
   ])('run: %s → refused at once', async (_, args, exit, code, says) => {
     const given = args.includes('--node') ? args : [...nodes('redis://127.0.0.1:1'), ...args];

@@ -193,7 +193,7 @@ test('journal: it has outlived its lanes.mdb → it is set aside, and the store 
   const { at } = await threeFrames();
   fs.rmSync(lanesPath(at));
   const journal = fs.readFileSync(journalPath(at));
-  const alone = { code: 'STORE_NOT_FOUND', why: expect.stringContaining('its lanes.mdb is missing') as unknown };
+  const alone = { code: 'STORE_NOT_FOUND', why: expect.stringContaining('but lanes.mdb is missing') as unknown };
   await expect(async () => openStoreFolder(at)).rejects.toMatchObject(alone);
   await expect(downgrade(at, '')).rejects.toMatchObject(alone);
   const setAside = vi.fn((path: string) => fs.readFileSync(path).equals(journal));
@@ -327,14 +327,14 @@ test.each<[string, (at: string) => unknown, RegExp, number]>([
   ],
   ['no file', (at) => fs.rmSync(journalPath(at)), /is missing/, 0],
   ['half a file', (at) => fs.truncateSync(journalPath(at), JOURNAL_BYTES / 2), /has 4194304 bytes/, 3],
-  ['a file of zeros', (at) => overwrite(at, 0, Buffer.alloc(JOURNAL_BYTES)), /not the journal of/, 0],
+  ['a file of zeros', (at) => overwrite(at, 0, Buffer.alloc(JOURNAL_BYTES)), /does not belong to this lanes/, 0],
   [
     'a checkpoint that names a later frame',
     changeRecord((text) => text.replace(' 1 ', ' 3 ')),
     /record .* is damaged/,
     0,
   ],
-  ['no checkpoint', changeRecord(() => undefined), /lost its record/, 0],
+  ['no checkpoint', changeRecord(() => undefined), /has no checkpoint record/, 0],
 ])('journal: %s → refused by name; with the loss accepted, a new store to the roster', async (_, damage, why, left) => {
   const { at } = await threeFrames();
   await damage(at);

@@ -450,7 +450,7 @@ test.skipIf(!mayContain).each([
     for (let attempt = 0; attempt < 3; attempt++)
       expect(await refused(store())).toMatchObject({
         exit: 78,
-        next: [expect.stringMatching(/^make room on the disk of /) as string],
+        next: [expect.stringMatching(/^free up disk space for /) as string],
       });
     expect(readdirSync(dir).filter((name) => name.startsWith('writer.lock.'))).toEqual([]);
     rmSync(join(disk, 'other'));
@@ -616,7 +616,7 @@ describe('store: remembered keys on a disk that changes bits', () => {
     expect(chain.receipt('k12.0'), 'its own').toMatchObject({ height: 12, index: 0 });
     expect(chain.receipt('k12.1'), 'nobody can know that it is missing').toBeUndefined();
     while (await chain.scrub());
-    expect(repaired).toEqual([[12, expect.stringMatching(/^a key was missing/)]]);
+    expect(repaired).toEqual([[12, expect.stringMatching(/^an idempotency key was missing/)]]);
     expect(chain.receipt('k12.1')).toMatchObject({ height: 12, index: 1 });
     await chain.close();
     expect((await store()).receipt('k12.1')).toMatchObject({ height: 12, index: 1 });
@@ -701,7 +701,7 @@ test('store: a damaged page beyond those that every start looks at → found by 
   for (const attempt of ['the first start after a crash', 'the second one, too'])
     expect(await refused(store()), attempt).toMatchObject({
       code: 'STORE_UNREADABLE',
-      why: expect.stringMatching(/page \d+: its free space is from/),
+      why: expect.stringMatching(/page \d+: its free-space bounds/),
     });
 }, 120_000);
 

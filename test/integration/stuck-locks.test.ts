@@ -241,7 +241,9 @@ describe('stuck locks', () => {
     await clients[2]!.flushall();
     const { code, error } = await seq('node', 'admit', '--on', 'r3', '--timeout', '300ms');
     expect([code, error.code]).toEqual([75, 'NO_LEADER']);
-    expect(error.why).toMatch(/^only a leader admits, and nobody can lead: the lock of seq-a expires in 60 min/);
+    expect(error.why).toMatch(
+      /^only a leader can admit a node, and there is none \(nobody can lead: the lock of seq-a expires in 60 min/,
+    );
     expect(error.next[0]).toMatch(/^seq stepdown --revoke /);
   }, 60_000);
 

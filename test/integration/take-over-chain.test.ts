@@ -27,13 +27,13 @@ async function storeOf(letters: string, about = ABOUT) {
 }
 
 test.each([
-  ['this store is empty', '', 'abc', {}, 3, /^info: x: took over blocks 1 to 3/],
-  ['this store is behind', 'a', 'abc', {}, 3, /^info: x: took over blocks 2 to 3/],
-  ['more blocks than one transaction takes', '', 'a'.repeat(2500), {}, 2500, /^info: x: took over blocks 1 to 2500/],
+  ['this store is empty', '', 'abc', {}, 3, /^info: x: imported blocks 1 to 3/],
+  ['this store is behind', 'a', 'abc', {}, 3, /^info: x: imported blocks 2 to 3/],
+  ['more blocks than one transaction takes', '', 'a'.repeat(2500), {}, 2500, /^info: x: imported blocks 1 to 2500/],
   ['this store is ahead', 'abc', 'a', {}, 3, /^$/],
   ['the other store has another lane', '', 'abc', { lane: 'y' }, 0, /^$/],
   ['the chains differ', 'az', 'abc', {}, 2, /^warn: .*its block 3 does not follow/],
-  ['a recovery came after the other store', '', 'abc', { generation: 1 }, 0, /^warn: .*from before a recovery/],
+  ['a recovery came after the other store', '', 'abc', { generation: 1 }, 0, /^warn: .*predate a recovery/],
 ])('take over: %s', async (_, own, other, differs, height, says) => {
   const here = await storeOf(own);
   const there = await storeOf(other, { ...ABOUT, ...differs });

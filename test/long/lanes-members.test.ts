@@ -148,7 +148,10 @@ test(
     await nodes.r2.stop();
     await after.submit('a', 'on r1 and r4');
     const { error } = await seq(nodes, ...(await confirmed(nodes, 'lane', 'rm', 'b')));
-    expect(error).toMatchObject({ code: 'PARTIAL', message: expect.stringContaining('gone from 1 of 2 nodes') });
+    expect(error).toMatchObject({
+      code: 'PARTIAL',
+      message: expect.stringContaining('removed from only 1 of 2 nodes'),
+    });
   },
   LONG_MS,
 );

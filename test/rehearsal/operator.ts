@@ -205,7 +205,7 @@ export class Operator {
       const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
       return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
     }
-    const [, anew] = /^only if no store and no backup .*?: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
+    const [, anew] = /^only if no store or backup .*?: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
     if (anew !== undefined) {
       const lanes = anew.split(' ').slice(3, -1);
       const holders = services.filter((service) => lanes.some((lane) => site.headOf(service, lane)));

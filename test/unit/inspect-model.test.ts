@@ -703,7 +703,7 @@ describe('inspect: the nodes know who the members are → the list decides nothi
     const later = firstConfiguration(members, undefined, 3);
     if (probes[0]?.reply.outcome === 'accepted') probes[0].reply.value.config = configurationText(later);
     expect(shown(probes)).toMatch(/^WARN NODE_NOT_ADMITTED 3\/3 quorum=2 margin=0 .* r1:OK r2:OK r3:OUT$/);
-    expect(summarize(probes).nodes[2]!.note).toContain('another incarnation counts as r3 now');
+    expect(summarize(probes).nodes[2]!.note).toContain('r3 was replaced or re-admitted');
   });
 
   test('inspect: nodes of two clusters in equal number → neither one is taken for the whole', () => {

@@ -150,15 +150,15 @@ describe('the keeper', () => {
 
   test.each<[string, Partial<World>, number, RegExp | undefined]>([
     ['nothing is needed', {}, 91, undefined],
-    ['one node retains more', { floors: [95, 40, 95] }, 40, /the nodes retain/],
+    ['one node retains more', { floors: [95, 40, 95] }, 40, /the nodes still retain/],
     ['one node is away', { floors: [95, null, 95] }, 91, undefined],
-    ['no quorum answers', { floors: [95, null, null] }, 1, /do not answer/],
-    ['it would retain more if it led', { retainBlocks: 50 }, 50, /the nodes retain/],
-    ['keys are remembered', { keepItems: 30 }, 71, /keys are remembered/],
-    ['a child without snapshots', { producer: { needsChain: true } }, 1, /the child needs/],
-    ['a child with a snapshot at 60', { producer: { neededFrom: () => 61 } }, 61, /the child needs/],
-    ['the backup ends at 20', { savedTo: 20 }, 21, /the backup/],
-    ['the backup has had no round', { savedTo: 0 }, 1, /the backup/],
+    ['no quorum answers', { floors: [95, null, null] }, 1, /are unreachable/],
+    ['it would retain more if it led', { retainBlocks: 50 }, 50, /the nodes still retain/],
+    ['keys are remembered', { keepItems: 30 }, 71, /keys are still in the de-duplication window/],
+    ['a child without snapshots', { producer: { needsChain: true } }, 1, /the child process needs/],
+    ['a child with a snapshot at 60', { producer: { neededFrom: () => 61 } }, 61, /the child process needs/],
+    ['the backup ends at 20', { savedTo: 20 }, 21, /not been backed up/],
+    ['the backup has had no round', { savedTo: 0 }, 1, /not been backed up/],
   ])('keep: %s', async (_name, world, first, why) => {
     const { store, facts, lines } = await keeping({ ...FREE, ...world });
     expect([store.first(), facts.overBound, lines]).toEqual([

@@ -22,16 +22,16 @@ function source(firsts: number[], head = 20, chain = CHAIN): ReadBlocks {
 test.each<[string, ReadBlocks, boolean, string]>([
   ['one source', source([1]), false, '1-20'],
   ['a backup below a trimmed store', joined([source([8]), source([1], 12)]), false, '1-20'],
-  ['a gap between them', joined([source([14]), source([1], 12)]), false, 'nothing: the chain now begins at 14'],
+  ['a gap between them', joined([source([14]), source([1], 12)]), false, 'nothing: which now begins at height 14'],
   [
     'a backup of another chain',
     joined([source([8]), source([1], 12, chainOf('x', 5))]),
     false,
     'nothing: does not link',
   ],
-  ['another chain', source([1], 20, chainOf('x', 19)), false, 'nothing: its block 20 is'],
-  ['a source that ends early', source([1], 19), false, 'nothing: it ends at block 19'],
-  ['trimmed between the two readings', source([1, 6]), false, 'nothing: the chain now begins at 6'],
+  ['another chain', source([1], 20, chainOf('x', 19)), false, 'nothing: its block 20 has hash'],
+  ['a source that ends early', source([1], 19), false, 'nothing: the source ended at block 19'],
+  ['trimmed between the two readings', source([1, 6]), false, 'nothing: which now begins at height 6'],
   ['the same, for a store that may begin anew', source([1, 6]), true, '6-20'],
 ])('proof in pieces: %s', async (_name, read, maySkip, expected) => {
   const got: CommittedBlock[] = [];

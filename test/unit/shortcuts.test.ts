@@ -27,7 +27,7 @@ describe('shortcuts', () => {
     const { code, exit, message, why } = thrown as SeqError;
     expect({ code, exit }).toEqual({ code: 'BAD_CONFIG', exit: 78 });
     expect(`${message}; ${why}`).toBe(
-      "SEQ_DISABLE: there is no shortcut 'fast'; the shortcuts are fast-append, own-resp, command-index",
+      "SEQ_DISABLE names an unknown optimisation, 'fast'; the valid names are fast-append, own-resp, command-index",
     );
   });
 });

@@ -8,10 +8,10 @@ test.each([
   ['MDB_MAP_FULL: Environment mapsize limit reached', 'no space is left on its disk'],
   ['No space left on device', 'no space is left on its disk'],
   ['Read-only file system', 'its file system is read-only'],
-  ['Input/output error', 'its disk reports errors, or is full'],
-  ['EACCES: permission denied', 'this user may not read and write it'],
+  ['Input/output error', 'its disk reports I/O errors, or is full'],
+  ['EACCES: permission denied', 'this user lacks read or write permission for it'],
   ['MDB_CORRUPTED: Located page was wrong type', 'its file is damaged'],
-  ['something new 17', '--trace shows what the library says'],
+  ['something new 17', '--trace shows it'],
 ])('store: the library says "%s" → "%s"', (says, means) => {
   const cause = new Error(says);
   for (const error of [writeFailed('/store', cause), readFailed('/store', cause)]) {
@@ -22,11 +22,11 @@ test.each([
 });
 
 test.each([
-  ['ENOSPC: no space left on device, write', /^make room on the disk of \/store/],
-  ['EDQUOT: disk quota exceeded, write', /^make room on the disk of \/store/],
+  ['ENOSPC: no space left on device, write', /^free up disk space for \/store/],
+  ['EDQUOT: disk quota exceeded, write', /^free up disk space for \/store/],
   ['EROFS: read-only file system, open', /^make the file system of \/store writable/],
   ['EIO: i/o error, read', /^check the disk of \/store/],
-  ['EACCES: permission denied, open', /^let this user read and write \/store/],
+  ['EACCES: permission denied, open', /^give this user read and write permission for \/store/],
 ])('store: "%s" at the start → the advice fits the cause, and the store is not moved aside', (says, advice) => {
   for (const error of [readFailed('/store', new Error(says)), cannotBeMade('/store', new Error(says))]) {
     expect(error.next[0]).toMatch(advice);

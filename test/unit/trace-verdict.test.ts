@@ -29,6 +29,6 @@ test.each<[string, Partial<ItemTrace>, number, string]>([
 
 test('not seen → it speaks for those that were asked alone', () => {
   expect(traceResult(none, { key: 'k' }).verdict?.reason).toBe(
-    'no sequencer that was asked (seq-a) finds k in its chain, or remembers that it came',
+    'k is not in the chain of any sequencer that was queried (seq-a), and none has a record of receiving it',
   );
 });

@@ -10,12 +10,12 @@ import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
 import type { Result } from './result.js';
 
 const KEPT_FOR: Record<KeptFor, string> = {
-  age: 'the age',
-  keys: 'the remembered keys',
-  snapshot: 'the snapshot at the beginning of the age',
-  child: 'its child, which has no sound snapshot that old',
-  'unknown-child': 'a child that it may have: no writer has recorded that it has none',
-  damage: 'a restore below its damage: a block that the beginning of the age needs cannot be read',
+  age: 'the retention period',
+  keys: 'the de-duplication window',
+  snapshot: 'the snapshot at the start of the retention period',
+  child: 'its child process, which has no valid snapshot that old',
+  'unknown-child': 'a possible child process (the backup does not record whether the lane has one)',
+  damage: 'a restore to before the damage (a block needed at the start of the retention period is unreadable)',
 };
 const MOST_LANES_ASKED = 20;
 
@@ -32,8 +32,8 @@ function recoveryWarnings({ catalog, lanes }: PrunePlan): string[] {
   const cut = lanes.filter((one) => behind.has(one.lane) && expiredText({ lanes: [one] }));
   if (cut.length === 0) return [];
   return [
-    `the backup has only the time before a recovery of ${namesText(cut.map(({ lane }) => laneName(lane)))}: ` +
-      'there --keep may give up blocks of the present chain, and keep only blocks that the cluster has left',
+    `the backup of ${namesText(cut.map(({ lane }) => laneName(lane)))} ends before a recovery, so --keep may ` +
+      'delete blocks of the current chain and keep only blocks that the recovery discarded',
   ];
 }
 
@@ -45,11 +45,11 @@ export function pruneQuestion(plan: PrunePlan): { level: 'undoable' | 'disruptiv
     .slice(0, MOST_LANES_ASKED)
     .map(
       (lane) =>
-        `${laneName(lane.lane)} loses ${expiredText({ lanes: [lane] })}, and begins at block ${lane.heightFrom}`,
+        `${laneName(lane.lane)} loses ${expiredText({ lanes: [lane] })}, and will begin at block ${lane.heightFrom}`,
     );
   if (lanes.length > effect.length) effect.push(`and ${lanes.length - effect.length} more lanes`);
   effect.push(...recoveryWarnings(plan));
-  const what = `remove ${expired} from the backup in ${plan.catalog.target.name} for good`;
+  const what = `permanently delete ${expired} from the backup in ${plan.catalog.target.name}`;
   return { level: expired === undefined ? 'undoable' : 'disruptive', what, effect };
 }
 
@@ -61,8 +61,8 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
   const removed = `${count(counts.removedFiles, 'file')} (${formatSize(counts.removedBytes)})`;
   const written = `${count(counts.writtenFiles, 'file')} (${formatSize(counts.writtenBytes)})`;
   const done = apply
-    ? `about ${removed} would be merged or removed; ${expired ?? 'no block'} would be given up`
-    : `${removed} removed, ${written} written; ${expired ?? 'no block'} given up`;
+    ? `about ${removed} would be compacted or removed; ${expired ?? 'no block'} would expire`
+    : `${removed} removed, ${written} written; ${expired ?? 'no block'} expired`;
   const held = lanes.filter(
     ({ keptFor }) => keptFor === 'child' || keptFor === 'damage' || keptFor === 'unknown-child',
   );
@@ -82,10 +82,10 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
     ],
     warnings: [
       ...recoveryWarnings(plan),
-      ...damages.map((damage) => `left as it is: ${describeDamage(damage)}`),
-      ...(missing.length === 0 ? [] : [`the backup is not whole: ${describeDamages(missing)}`]),
+      ...damages.map((damage) => `skipped because of damage: ${describeDamage(damage)}`),
+      ...(missing.length === 0 ? [] : [`the backup is incomplete: ${describeDamages(missing)}`]),
       ...held.slice(0, 1).map(({ lane, keptFor }) => {
-        const others = held.length > 1 ? `; the same holds for ${count(held.length - 1, 'other lane')}` : '';
+        const others = held.length > 1 ? `; the same applies to ${count(held.length - 1, 'other lane')}` : '';
         return `${laneName(lane)} keeps every block for ${KEPT_FOR[keptFor!]}${others}`;
       }),
     ],

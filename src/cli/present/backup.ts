@@ -34,12 +34,12 @@ export function presentSaved(target: string, round: SavedRound): Result {
   const failures = round.failures.map(({ lane, error }) => ({
     lane,
     code: error.code,
-    why: `${laneName(lane)} is not saved: ${error.message}: ${error.why}`,
+    why: `${laneName(lane)} was not backed up: ${error.message} (${error.why})`,
   }));
   const blocks = count(sum(lanes.map(({ addedBlocks }) => addedBlocks)), 'block');
   const added = snapshots.length === 0 ? blocks : `${blocks} and ${count(snapshots.length, 'snapshot')}`;
   const columns = [LANE, number('height'), number('addedBlocks', 'ADDED BLOCKS'), number('addedBytes', 'ADDED BYTES')];
-  const held = `${target} holds ${count(lanes.length, 'lane')} of the source; ${added} added`;
+  const held = `${target} has ${count(lanes.length, 'lane')} from the source; ${added} added`;
   const lacks = missing.length === 0 ? [] : [`neither the backup nor the source has ${describeDamages(missing)}`];
   const result = {
     data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures, missing: missing.map(damageData) },
@@ -51,7 +51,7 @@ export function presentSaved(target: string, round: SavedRound): Result {
   if (failures[0] === undefined)
     return {
       ...result,
-      verdict: { verdict: 'WARN', reason: `${held}; it lacks older blocks`, reasonCode: 'BACKUP_DAMAGED' },
+      verdict: { verdict: 'WARN', reason: `${held}; older blocks are missing`, reasonCode: 'BACKUP_DAMAGED' },
       next: [seq('backup verify', target)],
     };
   return {
@@ -74,7 +74,7 @@ const damageData = ({ lane, of, range, snapshot, file, why }: Damage) => ({
 
 function damageRow(damage: ReturnType<typeof damageData>): typeof damage {
   if (damage.of === 'round') return { ...damage, lane: '*' };
-  return named(damage.of === 'history' ? { ...damage, why: `their history: ${damage.why}` } : damage);
+  return named(damage.of === 'history' ? { ...damage, why: `history records: ${damage.why}` } : damage);
 }
 
 const summaryOf = (chain: BackedChain) => ({
@@ -101,7 +101,7 @@ function wholeOf({ log }: Catalog): { data: object; facts: [string, string][] } 
   const { files = 0, bytes = 0 } = log?.surveyed ?? {};
   return {
     data: { layout: log ? 2 : 1, rounds: { files, bytes } },
-    facts: log ? [['rounds', `${count(files, 'file')} that the lanes share (${formatSize(bytes)})`]] : [],
+    facts: log ? [['rounds', `${count(files, 'file')} shared by all lanes (${formatSize(bytes)})`]] : [],
   };
 }
 
@@ -112,18 +112,18 @@ function describeSurplus({ chains }: Catalog): string[] {
   const [chain, ...others] = chains.filter((one) => surplusOf(one).length > 0);
   if (chain === undefined) return [];
   const ranges = surplusOf(chain);
-  const more = others.length === 0 ? '' : `; the same holds for ${count(others.length, 'other lane')}`;
+  const more = others.length === 0 ? '' : `; the same applies to ${count(others.length, 'other lane')}`;
   return [
-    `${laneName(chain.lane)} still has ${count(sizeOf(ranges), 'pruned block')}, from block ${ranges[0]!.from} on: ` +
-      `--to-height and --to-time restore them, and only a prune with --keep removes them${more}`,
+    `${laneName(chain.lane)} still has ${count(sizeOf(ranges), 'pruned block')}, starting at block ` +
+      `${ranges[0]!.from}; --to-height and --to-time can still restore them, and only a prune with --keep ` +
+      `removes them${more}`,
   ];
 }
 
 function warningsOf(catalog: Catalog): string[] {
   const gaps = catalog.chains.flatMap((chain) => trimmedGaps(chain));
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
-  const rounds =
-    lost === 0 ? [] : [`the files of ${count(lost, 'round')} were removed by something other than a prune`];
+  const rounds = lost === 0 ? [] : [`the files of ${count(lost, 'round')} were deleted, but not by a prune`];
   const children = catalog.chains.flatMap(childUnserved);
   return [
     ...gaps,
@@ -171,12 +171,12 @@ function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
     const chain = byLane.get(lane);
     return of === 'lane' || (chain && range && mayHaveChild(chain) && chain.snapshots.length === 0);
   });
-  if (lasting === undefined) return ', until seq backup prune --keep can give up that time';
+  if (lasting === undefined) return ' until seq backup prune --keep expires that period';
   const why =
     lasting.of === 'lane'
       ? ''
-      : `, because a prune keeps all of ${laneName(lasting.lane)} for a child that it has or may have`;
-  return `${why}: only a backup in a new target is whole then`;
+      : `, because a prune keeps all of ${laneName(lasting.lane)} in case its child process needs it`;
+  return `${why}; to get a complete backup, use a new target`;
 }
 
 export function presentVerified(target: string, catalog: Catalog, found: Damage[]): Result {
@@ -190,15 +190,17 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     const blocks = count(sum(catalog.chains.map((chain) => sizeOf(heldOf(chain)))), 'block');
     return {
       data,
-      verdict: ok(`every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`} holds`),
+      verdict: ok(`verified every hash and link of ${blocks}${saved === 0 ? '' : ` and ${count(saved, 'snapshot')}`}`),
       facts: whole.facts,
       warnings,
-      next: [advice('compare HEIGHT with seq status: a backup does not show that its newest files were removed')],
+      next: [
+        advice('compare HEIGHT with seq status, because verification cannot detect that the newest files were deleted'),
+      ],
       tables: [{ columns: HELD, rows: heldRows(catalog) }],
     };
   }
   const toMove = found.some(({ file }) => file !== null)
-    ? 'move the damaged files out of the backup (-o wide names them); '
+    ? 'move the damaged files out of the backup (-o wide lists them); '
     : '';
   const more = found.length > 1 ? `; and ${found.length - 1} more` : '';
   const columns = [
@@ -217,8 +219,8 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     next: [
       advice(`${toMove}the next command writes what is missing`),
       seq('backup create', target, { store: blank('DIR') }),
-      advice(`what no store has any more stays missing${untilOf(catalog, found)}`),
-      advice('after the loss of all stores, seq backup restore says what it can still restore'),
+      advice(`blocks that are no longer in any store stay missing${untilOf(catalog, found)}`),
+      advice('if all stores are lost, seq backup restore reports what it can still restore'),
     ],
     exit: EXIT.no,
   };
@@ -235,11 +237,11 @@ export function presentRestored(target: string, store: string, restored: Planned
   return {
     data: { target, store, lanes },
     warnings: restored.filter(lacksKeys).map((one) => describeShortOfKeys({ ...one, lane: one.chain.lane })),
-    verdict: ok(`${store} is a store of ${count(lanes.length, 'lane')}`),
+    verdict: ok(`restored ${count(lanes.length, 'lane')} into ${store}`),
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [
-      advice('if the cluster still runs, start a sequencer with this --store: it fetches the newer blocks'),
-      advice('after the loss of all nodes and stores, give this --store to seq cluster recover (docs/RUNBOOKS.md)'),
+      advice('if the cluster is still running, start a sequencer with this --store; it fetches the newer blocks'),
+      advice('if all nodes and stores are lost, pass this --store to seq cluster recover (docs/RUNBOOKS.md)'),
     ],
   };
 }

@@ -23,11 +23,11 @@ export interface BenchAsked {
 export function benchEffect(asked: BenchAsked, lane: string, nodes: number): string[] {
   const { durationMs, rate, blockBytes, retainBlocks } = asked;
   return [
-    `${nodes} servers get lane ${lane} for ${durationMs / 1000} s: one write at a time, at most ` +
-      `${rate} a second of ${blockBytes} bytes each, at most ` +
-      `${Math.ceil((retainBlocks * blockBytes) / 1024 / 1024)} MiB a server`,
-    'the leader of your own lanes goes on; its commits may take longer meanwhile; the lane is ' +
-      'deleted at the end (and vanishes within an hour should this be killed)',
+    `write to the temporary lane ${lane} on ${nodes} servers for ${durationMs / 1000} s, one write at a time, ` +
+      `up to ${rate} writes of ${blockBytes} bytes per second, using up to ` +
+      `${Math.ceil((retainBlocks * blockBytes) / 1024 / 1024)} MiB per server`,
+    'your own lanes keep running, but their commits may be slower. The temporary lane is deleted at the end, ' +
+      'or expires within an hour if this command is killed',
   ];
 }
 
@@ -47,16 +47,16 @@ export function benchResult(report: BenchReport, asked: BenchAsked): Result {
       [
         'commit',
         ratio === null
-          ? 'too short to tell'
-          : `${ratio.value.toFixed(2)} × a bare SET (p50; ${ratio.low.toFixed(2)} … ${ratio.high.toFixed(2)} ` +
-            'over rounds)',
+          ? 'too few samples to compare'
+          : `${ratio.value.toFixed(2)} × a plain SET (p50; ${ratio.low.toFixed(2)} … ${ratio.high.toFixed(2)} ` +
+            'across rounds)',
       ],
-      ['rate', `${perSecond.toFixed(1)} operations a second of at most ${asked.rate}, for ${seconds.toFixed(1)} s`],
+      ['rate', `${perSecond.toFixed(1)} operations per second (limit ${asked.rate}), for ${seconds.toFixed(1)} s`],
       [
         'lane',
         left.length === 0
           ? `${lane}, deleted`
-          : `${lane} may still be on ${left.join(', ')}; it vanishes within an hour`,
+          : `${lane} may still be on ${left.join(', ')}; it expires within an hour`,
       ],
     ],
     tables: [
@@ -71,7 +71,7 @@ export function benchResult(report: BenchReport, asked: BenchAsked): Result {
             note:
               [
                 node.unanswered > 0 ? `${node.unanswered} unanswered` : '',
-                node.refused === null ? '' : `left out: ${node.refused}`,
+                node.refused === null ? '' : `excluded: ${node.refused}`,
               ]
                 .filter(Boolean)
                 .join(', ') || null,
@@ -79,7 +79,7 @@ export function benchResult(report: BenchReport, asked: BenchAsked): Result {
         ],
       },
     ],
-    warnings: left.length === 0 ? [] : [`the lane could not be seen to be gone on ${left.join(', ')}`],
+    warnings: left.length === 0 ? [] : [`could not confirm that the temporary lane was deleted on ${left.join(', ')}`],
     exit: left.length === 0 ? EXIT.ok : EXIT.partial,
   };
 }

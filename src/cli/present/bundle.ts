@@ -46,7 +46,7 @@ export function exportResult(
     ],
     items: nodes,
     next,
-    warnings: silent.map(({ id }) => `${id} did not answer: the bundle says so, and nothing else of it`),
+    warnings: silent.map(({ id }) => `${id} did not respond, so the bundle has no data from it`),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
 }
@@ -58,8 +58,8 @@ export function bundleNote(path: string, { head, facts }: Pick<BundleFile, 'head
     .map(({ from, to }) => (to === Number.MAX_SAFE_INTEGER ? `${from} and above` : `${from} to ${to}`))
     .join(', ');
   return (
-    `this is how it was at ${new Date(head.madeAtMs).toISOString()} (${path})` +
-    (whole ? '' : `; of the streams it holds heights ${holds}`) +
-    (head.payloads ? '' : '; it holds no payloads')
+    `showing the cluster as of ${new Date(head.madeAtMs).toISOString()} (bundle ${path})` +
+    (whole ? '' : `; the bundle covers heights ${holds}`) +
+    (head.payloads ? '' : '; the bundle has no payloads')
   );
 }

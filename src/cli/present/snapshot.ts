@@ -54,7 +54,7 @@ function noneTaken(code: string, failures: { text: string }[]): SeqError {
     code: isErrorCode(code) ? code : 'SNAPSHOT_FAILED',
     exit: EXITS[code] ?? EXIT.precondition,
     message: 'no snapshot was taken',
-    why: failures.map(({ text }) => text).join('; ') || 'no sequencer of such a lane announces an HTTP address',
+    why: failures.map(({ text }) => text).join('; ') || 'no sequencer of the selected lanes advertises an HTTP address',
     changed: 'nothing',
     next: failures.length > 0 ? [seq('explain', code)] : [advice('start the sequencers with --http'), seq('status')],
   });

@@ -19,13 +19,13 @@ export function submitResult(
   const before = resumed + duplicates;
   const reason =
     items === 0
-      ? 'the input is empty: there was nothing to submit'
+      ? 'the input is empty, so nothing was submitted'
       : refused > 0
         ? `${items - refused} of ${items} items are sequenced; the producer refused the others`
         : before === items
           ? items === 1
-            ? 'the one item had been sequenced before; it was not sequenced again'
-            : `all ${items} items had been sequenced before; none was sequenced again`
+            ? 'the item was already sequenced, so it was not added again'
+            : `all ${items} items were already sequenced, so none was added again`
           : `${items} ${items === 1 ? 'item is' : 'items are'} ` +
             `sequenced${before > 0 ? `, ${before} of them before this run` : ''}`;
   return {

@@ -46,7 +46,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
               rows: steps.map((step) => rowOf(step, first)),
             },
           ],
-    warnings: [...silent.map(({ url, why }) => `${url} says nothing of it: ${why}`), ...sources.flatMap(clockWarning)],
+    warnings: [...silent.map(({ url, why }) => `could not query ${url}: ${why}`), ...sources.flatMap(clockWarning)],
     next: nextOf(item, verdict.reasonCode, 'key' in wanted),
     exit,
   };
@@ -66,12 +66,12 @@ function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrac
   if (damaged.length > 0 || silent.length > 0 || !leads) {
     const why =
       damaged.length > 0
-        ? `the store of ${damaged.join(', ')} is damaged there, and is being repaired`
+        ? `the store of ${damaged.join(', ')} has damaged blocks and is being repaired`
         : sources.length === 0
-          ? 'no sequencer answered'
+          ? 'no sequencer responded'
           : silent.length > 0
-            ? `${silent.length} of ${sources.length + silent.length} sequencers did not answer`
-            : 'none of those that answered leads, and a follower may be behind';
+            ? `${silent.length} of ${sources.length + silent.length} sequencers did not respond`
+            : 'only followers responded, and they may be lagging';
     return {
       verdict: 'UNKNOWN',
       reasonCode: 'ITEM_UNKNOWN',
@@ -83,23 +83,23 @@ function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrac
     return {
       verdict: 'WARN',
       reasonCode: 'ITEM_WAITS',
-      reason: `${name} was received and is in no block yet`,
+      reason: `${name} was received, but is not in a block yet`,
       exit: EXIT.no,
     };
   // One that has ended announces nothing, so it is not asked. What it had received is not known.
   const asked = sources.map(({ id }) => id).join(', ');
-  const came = steps.length > 0 ? '' : ', or remembers that it came';
+  const came = steps.length > 0 ? '' : ', and none has a record of receiving it';
   return {
     verdict: 'WARN',
     reasonCode: 'ITEM_NOT_SEEN',
-    reason: `no sequencer that was asked (${asked}) finds ${name} in its chain${came}`,
+    reason: `${name} is not in the chain of any sequencer that was queried (${asked})${came}`,
     exit: EXIT.no,
   };
 }
 
 function nextOf(item: ItemTrace['item'], code: string, keyed: boolean): NextStep[] {
   if (item !== null) return [seq('stream inspect', { height: item.height, data: true })];
-  const again = keyed ? [advice('submit it again under the same key: it is sequenced once')] : [];
+  const again = keyed ? [advice('submit it again with the same key; the key prevents a duplicate')] : [];
   return code === 'ITEM_NOT_SEEN' && keyed ? again : [seq('status'), ...(code === 'ITEM_UNKNOWN' ? again : [])];
 }
 
@@ -111,7 +111,7 @@ function clockWarning({ id, clockAheadMs, clockErrorMs }: TraceSource): string[]
   const off = Math.abs(clockAheadMs);
   if (off <= clockErrorMs + CLOCK_WARNING_MS) return [];
   return [
-    `the clock of ${id} is ${off} ms ${clockAheadMs > 0 ? 'ahead of' : 'behind'} this machine's; ` +
-      `its times are corrected, within ${clockErrorMs} ms`,
+    `the clock of ${id} is ${off} ms ${clockAheadMs > 0 ? 'ahead of' : 'behind'} this machine's; its ` +
+      `timestamps were adjusted (accurate to ${clockErrorMs} ms)`,
   ];
 }

@@ -50,10 +50,8 @@ export function checkTiming(timing: Timing): void {
     const slowest = Math.floor((timing.ttlMs - timing.nodeTimeoutMs) / 2);
     throw new SeqError({
       code: 'TTL_TOO_SHORT',
-      message: `ttl ${timing.ttlMs} ms is below 2 × block-time + node-timeout = ${least} ms`,
-      why:
-        'only an accepted write renews the lease: two block times and one node timeout must fit into it, ' +
-        'or one late write loses leadership',
+      message: `--ttl ${timing.ttlMs} ms is below the minimum of ${least} ms (2 × block-time + node-timeout)`,
+      why: 'only a successful write renews the lease, so with a shorter TTL one slow write would cause a failover',
       changed: 'nothing',
       next: [
         advice(

@@ -8,15 +8,15 @@ export const RAISE_BLOCK_LIMIT =
 
 /** A new prefix gives every line a new key, also the lines that are in the chain already. */
 export const SUBMIT_MISSING_LINES =
-  'submit only the lines that the chain lacks, under a --key-prefix of their own: the whole input under new keys ' +
-  'would repeat the others';
+  'submit only the lines that are missing from the chain, with a new --key-prefix (resubmitting the whole ' +
+  'input with new keys would duplicate the other lines)';
 
 /** Comes before a recovery with `--store`, where dumps name members of which too few answer. */
 export const IF_MEMBERS_CHANGED =
-  'if the members have changed since the nodes last saved their data, a store knows that';
+  'if the membership changed after the nodes last saved their data, read it from a store';
 
 /** Where too few members answer for a recovery. */
 export function startMembers(members: readonly { id: string; url: string }[]): NextStep {
   const places = members.map(({ id, url }) => `${id} (${url})`).join(', ');
-  return advice(`start ${places}; in place of a server that is gone for good, start an empty one at its address`);
+  return advice(`start ${places}; if a server is permanently lost, start an empty one at the same address`);
 }

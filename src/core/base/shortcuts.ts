@@ -17,10 +17,10 @@ export function disabledShortcuts(value: string | undefined): ReadonlySet<Shortc
     if (known === undefined) {
       throw new SeqError({
         code: 'BAD_CONFIG',
-        message: `SEQ_DISABLE: there is no shortcut '${name.slice(0, 40)}'`,
-        why: `the shortcuts are ${SHORTCUTS.join(', ')}`,
+        message: `SEQ_DISABLE names an unknown optimisation, '${name.slice(0, 40)}'`,
+        why: `the valid names are ${SHORTCUTS.join(', ')}`,
         changed: 'nothing',
-        next: [advice('unset SEQ_DISABLE: it is for measurements only')],
+        next: [advice('unset SEQ_DISABLE, which is only meant for benchmarks')],
       });
     }
     off.add(known);

@@ -60,7 +60,7 @@ export interface StoreFolder {
 /** The way back to the chain in a store, when its nodes hold another cluster now. */
 export function ifInitialisedByMistake(dir: string): string {
   return (
-    'if the nodes were initialised after they had lost that chain: stop the sequencers, empty the nodes, and give ' +
-    `--store ${dir} to seq cluster recover`
+    'if the nodes were initialised again after losing that chain, stop the sequencers, empty the nodes, and ' +
+    `run seq cluster recover with --store ${dir}`
   );
 }

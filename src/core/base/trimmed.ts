@@ -15,12 +15,12 @@ export class BlockTrimmed extends SeqError {
   ) {
     super({
       code: 'BLOCK_TRIMMED',
-      message: `block ${height} is not in ${where}: the chain now begins at ${firstHeight}`,
-      why: 'a sequencer that runs with --keep has removed the older blocks',
+      message: `block ${height} is not in ${where}, which now begins at height ${firstHeight}`,
+      why: 'a sequencer running with --keep has deleted the older blocks',
       changed: 'nothing',
       next: [
         seq('stream tail', { from: height, backup: blank('TARGET') }),
-        advice(`without a backup, the older blocks are gone: read from block ${firstHeight}`),
+        advice(`if there is no backup, the older blocks are gone; read from block ${firstHeight} instead`),
       ],
       ...explanation,
     });
@@ -35,7 +35,7 @@ export class BelowBackup extends BlockTrimmed {
     readonly target: string,
   ) {
     super(height, firstHeight, `the backup ${target}`, {
-      why: 'it was never saved there, or it was pruned',
+      why: 'the block was never backed up there, or it has been pruned',
       next: [advice(`read from block ${firstHeight}, or from another store or backup that has the older blocks`)],
     });
   }

@@ -5,7 +5,7 @@ import { EXIT, SeqError } from './errors.js';
 import { type NodeReply, serverOf } from '../protocol/types.js';
 import { advice, seq } from './steps.js';
 
-const OTHER_SERVER = 'use a standalone Redis 6.2 or newer, or Valkey, in its place';
+const OTHER_SERVER = 'use a standalone Redis 6.2 or newer, or Valkey, instead';
 
 /** The error for a refusal UNSUPPORTED. Null for every other reply. */
 export function cannotServe(server: { id: string; url: string }, reply: NodeReply<unknown>): SeqError | null {
@@ -17,18 +17,18 @@ export function cannotServe(server: { id: string; url: string }, reply: NodeRepl
       ...parts,
       code: 'REDIS_CLUSTER',
       message: `${name} is part of a Redis Cluster`,
-      why: 'it spreads keys over servers and fails over on its own; the nodes of seq are plain servers',
-      next: [advice('name independent redis-server processes, without cluster-enabled')],
+      why: 'Redis Cluster shards keys and fails over by itself, but seq needs independent standalone servers',
+      next: [advice('use independent redis-server processes without cluster-enabled')],
     });
   const lacksCommand = reply.detail.why === 'command';
   return new SeqError({
     ...parts,
     code: 'SERVER_UNSUPPORTED',
-    message: `${name} cannot be a node: ${reply.detail.message ?? 'it gave no reason'}`,
+    message: `${name} cannot be used as a node: ${reply.detail.message ?? 'it gave no reason'}`,
     why: lacksCommand
-      ? 'every step of the protocol is a Lua script, and needs its commands under their own names'
-      : 'each script reads run_id and master_replid from INFO. Without them a server that lost its data would keep ' +
-        'its vote, and the chain could fork',
+      ? 'seq runs Lua scripts that call Redis commands by their standard names'
+      : 'seq detects data loss from run_id and master_replid in INFO. Without them, a server that lost its data ' +
+        'would keep its vote, and the chain could fork',
     next: [
       advice(lacksCommand ? `remove rename-command from its configuration, or ${OTHER_SERVER}` : OTHER_SERVER),
       seq('explain', 'SERVER_UNSUPPORTED'),
@@ -55,9 +55,9 @@ export function refuseSameServer(views: Iterable<{ url: string; runId: string }>
       throw new SeqError({
         code: 'SAME_SERVER',
         message: `${first} and ${url} are the same server (run id ${runId.slice(0, 8)}…)`,
-        why: 'one server counted twice would make a quorum out of a minority',
+        why: 'a server that votes twice would let a minority of servers form a quorum',
         changed: 'nothing',
-        next: [advice('name every server once')],
+        next: [advice('list each server only once')],
       });
     }
     seen.set(runId, url);

@@ -54,7 +54,7 @@ export class Drain {
       await drained;
       this.ordered = new AbortController();
       this.process.stay();
-      log.line('info', `${String(undone.signal.reason)} took the drain back`, { event: 'drain' });
+      log.line('info', `${String(undone.signal.reason)} cancelled the drain`, { event: 'drain' });
     }
   }
 
@@ -82,7 +82,7 @@ export class Drain {
       log.line('info', text, { event: 'drain', remaining });
       this.told = { text, stuckAt: clock.now() + HOST_TIMES.drainStuckMs };
     } else if (remaining.lanes > 0 && clock.now() >= this.told.stuckAt) {
-      log.line('warn', `the drain waits: no other process leads ${namesText(this.process.unplaced())}`, {
+      log.line('warn', `the drain is waiting for another process to take over ${namesText(this.process.unplaced())}`, {
         event: 'drain',
       });
       this.told.stuckAt = Infinity;

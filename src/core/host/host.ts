@@ -227,7 +227,7 @@ export class Host {
   private tellFailed(lane: string, error: Error, retryMs: number): void {
     const { code = 'BUG', why, next = [] } = error as Partial<SeqError>;
     const what = why ? `${error.message} (${why})` : error.message;
-    const again = `it is tried again in ${Math.round(retryMs / 1000)} s; the other lanes go on`;
+    const again = `retrying in ${Math.round(retryMs / 1000)} s; other lanes are not affected`;
     const text = `${lane || 'the default lane'}: ${what}; ${again}`;
     this.ports.log.line('error', text, { lane, code, next }, `${lane} ${code}`);
   }

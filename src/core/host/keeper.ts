@@ -168,12 +168,14 @@ export class Keeper {
     this.overSince = clock.now();
     const { by } = over.needed.lowest();
     const hasDormant = bound.unit === 'bytes' && this.options.dormantLanes() > 0;
-    const dormant = hasDormant ? '; it also holds lanes that do not run here, which are never trimmed' : '';
+    const dormant = hasDormant
+      ? '; the store also holds lanes that this process does not run, which are never trimmed'
+      : '';
     // It has no numbers that change: every lane announces a new text.
-    const text = `more than --keep ${bound.text}: old blocks stay, because ${NEEDS[by]}${dormant}`;
+    const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[by]}${dormant}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
-    const where = over.name === DEFAULT_LANE ? '' : ` (most of all in lane ${over.name})`;
+    const where = over.name === DEFAULT_LANE ? '' : ` (mostly in lane ${over.name})`;
     const fields = { event: 'keep', code: 'STORE_OVER_BOUND', lane: over.name, neededBy: by, firstHeight: over.first };
     log.line('warn', `the store holds ${text}${where}`, fields);
   }

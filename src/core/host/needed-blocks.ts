@@ -9,10 +9,12 @@ import { quorumOf } from '../protocol/quorum.js';
 import type { Height, NodeView } from '../protocol/types.js';
 
 export const NEEDS = {
-  keys: 'their keys are remembered (--dedup-window, --dedup-items)',
-  child: 'the child needs them: it takes no snapshots, has no newer one (--snapshot-every), or may be rolled back',
-  backup: 'the backup does not hold them yet',
-  nodes: 'the nodes retain them, or do not answer (--retain-blocks, --retain-bytes)',
+  keys: 'their idempotency keys are still in the de-duplication window (--dedup-window, --dedup-items)',
+  child:
+    'the child process needs them for replay (it takes no snapshots, has no newer one, or may be rolled back; ' +
+    'see --snapshot-every)',
+  backup: 'they have not been backed up yet',
+  nodes: 'the nodes still retain them or are unreachable (--retain-blocks, --retain-bytes)',
 } as const;
 
 /** The lowest block that must stay, and who needs it. */

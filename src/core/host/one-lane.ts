@@ -109,7 +109,7 @@ export class OneLane implements LaneSource {
     const generation = generationOf(found.cluster);
     const isAutomatic = familyOf(found.cluster) === familyOf(last) && losslessSince(generation, lossless) < generation;
     if (isLater && !continues({ ...found, lossless }, last) && !(this.hasOnlyWaited && isAutomatic)) {
-      const reason = `this cluster was recovered: it is ${found.cluster} now, this sequencer ran in ${before.cluster}`;
+      const reason = `the cluster was recovered as ${found.cluster}, but this sequencer ran in ${before.cluster}`;
       throw fatalError('CLUSTER_RECOVERED', reason, undefined);
     }
     const identity = isLater ? { ...before, cluster: found.cluster } : before;

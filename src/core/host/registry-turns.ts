@@ -81,11 +81,11 @@ export async function keepAndTell(
     );
     for (const [node, count] of written)
       if (count > 0)
-        log.line('info', `${node} lacked ${count} entries of the lanes: it has them now`, { node, event: 'lanes' });
+        log.line('info', `restored ${count} missing entries of the lane registry on ${node}`, { node, event: 'lanes' });
     return { lanes: registry.lanes, whole: remembersWhole(registry) };
   } catch (error) {
     const { message, code } = error as SeqError;
-    log.line(level, `the lanes cannot be read: ${message}`, { code }, `lanes ${code}`);
+    log.line(level, `cannot read the lane registry: ${message}`, { code }, `lanes ${code}`);
     return null;
   }
 }

@@ -11,20 +11,20 @@ export function requireMade(found: FoundLane, cluster: string): void {
   if (shows === 'made') return;
   const { lane } = found;
   const [code, message] = {
-    nothing: ['NOT_INITIALISED', 'no node holds anything of it'] as const,
-    begun: ['NOT_INITIALISED', 'fewer than a quorum of nodes remember it'] as const,
+    nothing: ['NOT_INITIALISED', 'no node has any of its data'] as const,
+    begun: ['NOT_INITIALISED', 'fewer than a quorum of nodes have its data'] as const,
     removed: ['LANE_REMOVED', 'it was removed'] as const,
     'other-cluster': [
       'LANE_OTHER_CLUSTER',
       `it belongs to cluster ${[...new Set(memberViews(found).map((view) => view.cluster))].join(', ')}`,
     ] as const,
-    'too-few-answers': ['NO_QUORUM', 'fewer than a quorum of nodes answer'] as const,
+    'too-few-answers': ['NO_QUORUM', 'fewer than a quorum of nodes respond'] as const,
   }[shows];
   throw new SeqError({
     code,
     exit: EXIT.precondition,
     message: `${lane === DEFAULT_LANE ? 'the default lane' : `lane ${lane}`} cannot be started: ${message}`,
-    why: 'a lane is run where a quorum of nodes holds it for this cluster',
+    why: "a lane can run only if a quorum of this cluster's nodes has its data",
     changed: 'nothing',
     next: [seq('status', { lane: lane || undefined })],
   });

@@ -44,5 +44,5 @@ export async function auditChange(recording: Recording, change: Change): Promise
   const replies = await askAll(nodes, (node) => node.call(call, limitMs), recording);
   const taken = replies.filter((reply) => reply.outcome === 'accepted').length;
   if (taken >= quorumOf(nodes.length)) return [];
-  return [`the audit record of this change is on ${taken} of ${nodes.length} nodes only`];
+  return [`the audit record of this change was written to only ${taken} of ${nodes.length} nodes`];
 }

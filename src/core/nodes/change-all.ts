@@ -41,10 +41,10 @@ export async function changeNodes(
 export function nodeMoved({ id, url, to }: { id: string; url: string; to: string }): SeqError {
   return new SeqError({
     code: 'NODE_MOVED',
-    message: `${id} was moved to ${to}: what is at ${url} is not that node any more`,
-    why: 'a node must never be two servers',
+    message: `node ${id} has moved from ${url} to ${to}`,
+    why: 'the old server was retired, because two servers must never vote as one node',
     changed: 'nothing',
-    next: [advice(`name ${id} by its new address (in the context, or --node ${id}=${to})`), seq('history')],
+    next: [advice(`use the new address of ${id}, in the context or with --node ${id}=${to}`), seq('history')],
   });
 }
 
@@ -67,16 +67,19 @@ export function requireExpectedOf(
   next: readonly NextStep[],
 ): void {
   if (expect.leader !== undefined && expect.leader !== is.leader)
-    throw unexpected(`${is.leader === '' ? 'nobody' : is.leader} leads, not ${expect.leader}`, next);
+    throw unexpected(
+      `expected the leader ${expect.leader}, but ${is.leader === '' ? 'there is no leader' : `${is.leader} leads`}`,
+      next,
+    );
   if (expect.epoch !== undefined && expect.epoch !== is.epoch)
-    throw unexpected(`the epoch is ${is.epoch ?? "nobody's"}, not ${expect.epoch}`, next);
+    throw unexpected(`the epoch is ${is.epoch ?? 'unknown'}, but ${expect.epoch} was expected`, next);
 }
 
 export function unexpected(message: string, next: readonly NextStep[]): SeqError {
   return new SeqError({
     code: 'EXPECTATION',
     message,
-    why: 'the cluster is not as expected',
+    why: 'the cluster is not in the state that this command expected',
     changed: 'nothing',
     next,
   });
@@ -107,15 +110,17 @@ export function requireAccepted(
     changedNodes: accepted.map((change) => change.id),
     next,
     retryable: code !== 'EXPECTATION',
-    message: `${what}: ${accepted.length} of ${changes.length} nodes took it, ${needed} are needed: ${changes
-      .filter((c) => c.outcome !== 'accepted')
-      .map((c) => `${c.id}: ${c.why}`)
-      .join('; ')}`,
+    message:
+      `${accepted.length} of ${changes.length} nodes accepted ${what}, but ${needed} are needed ` +
+      `(${changes
+        .filter((c) => c.outcome !== 'accepted')
+        .map((c) => `${c.id}: ${c.why}`)
+        .join('; ')})`,
     why:
       changed === 'nothing'
-        ? 'every node refused before anything was written'
+        ? 'every node rejected the change before writing anything'
         : changed === 'some'
-          ? 'it does not hold before a quorum has it'
-          : 'no node said whether it took it',
+          ? 'the change takes effect only when a quorum has accepted it'
+          : 'no node confirmed the change, and at least one did not respond',
   });
 }

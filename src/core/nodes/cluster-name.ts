@@ -55,7 +55,7 @@ export function markForeign(probes: NodeProbe[], expected: string | undefined): 
     const value: NodeView = {
       ...o.reply.value,
       admission: 'foreign',
-      admissionWhy: `the record names cluster ${o.reply.value.cluster}`,
+      admissionWhy: `its node record belongs to cluster ${o.reply.value.cluster}`,
     };
     return { ...o, reply: { ...o.reply, value } };
   });

@@ -70,5 +70,8 @@ function instanceOf(record: Presence): string {
 }
 
 export function describeDuplicate(record: Presence): string {
-  return `another process runs as ${record.id}: pid ${record.pid} on ${factOf(record, 'host') || 'an unnamed host'}`;
+  return (
+    `another process is using the sequencer id ${record.id} (pid ${record.pid} on ` +
+    `${factOf(record, 'host') || 'an unnamed host'})`
+  );
 }

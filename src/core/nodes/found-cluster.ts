@@ -70,8 +70,8 @@ export function requireCluster(cluster: FoundCluster): void {
   if (cluster.identity.cluster === '' && answered < needed)
     throw new SeqError({
       code: 'NO_ANSWER',
-      message: `${answered} of ${cluster.nodes.length} nodes answered, and ${needed} are needed`,
-      why: 'it is not known which cluster this is',
+      message: `only ${answered} of ${cluster.nodes.length} nodes responded, but ${needed} are needed`,
+      why: 'the cluster cannot be identified until enough nodes respond',
       changed: 'nothing',
       next: [seq('status')],
       retryable: true,
@@ -79,8 +79,8 @@ export function requireCluster(cluster: FoundCluster): void {
   if (cluster.identity.cluster === '')
     throw new SeqError({
       code: 'NOT_INITIALISED',
-      message: 'no node knows which cluster this is: the default lane has no record on them',
-      why: 'no cluster has been made of them yet, or all of them have lost the data of the default lane',
+      message: 'no node has a cluster record for the default lane',
+      why: 'either the cluster has not been initialised, or every node has lost the data of the default lane',
       changed: 'nothing',
       next: [seq('status'), seq('cluster recover', { 'dry-run': true })],
     });

@@ -108,14 +108,14 @@ function refuseUnnamed(
     const name = `${listed[at]?.address.id} (${listed[at]?.address.url})`;
     if (reply.outcome !== 'unknown') return `${name}: `;
     const limit = reply.limitMs === undefined ? '' : ` within ${reply.limitMs} ms`;
-    return `${name}: no answer at ${reply.step}${limit}: ${reply.cause}`;
+    return `${name} did not respond${limit} (${reply.step}: ${reply.cause})`;
   });
   throw new SeqError({
     code: 'NO_ANSWER',
-    message: `none of ${replies.length} nodes answered: ${silent.join('; ')}`,
-    why: 'without an answer it is not known which cluster this is',
+    message: `none of the ${replies.length} nodes responded: ${silent.join('; ')}`,
+    why: 'the cluster cannot be identified until a node responds',
     changed: 'nothing',
-    next: [seq('status'), advice('a longer --node-timeout')],
+    next: [seq('status'), advice('if the nodes are slow or far away, raise --node-timeout')],
     retryable: true,
   });
 }

@@ -37,7 +37,8 @@ export class LeaderReach {
     // The address comes from another process, so a bad one must not crash this one.
     const answer = await this.ask(url).catch((error: unknown) => ({ answered: false as const, why: String(error) }));
     if (!answer.answered) return [{ id, url, why: answer.why }];
-    if (answer.status.id !== id) return [{ id, url, why: `${answer.status.id} answers there` }];
+    if (answer.status.id !== id)
+      return [{ id, url, why: `a different sequencer, ${answer.status.id}, responds at that address` }];
     this.reached.set(id, url);
     return [];
   }

@@ -133,7 +133,7 @@ function underNamedIncarnation(probe: NodeProbe, id: string, configuration: Conf
   const { reply } = probe;
   if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return probe;
   if (reply.value.incarnation === incarnationNamed(configuration, id)) return probe;
-  const admissionWhy = `another incarnation counts as ${id} now, on another server or made since`;
+  const admissionWhy = `${id} was replaced or re-admitted, and this server has an outdated incarnation`;
   return { ...probe, reply: { ...reply, value: { ...reply.value, admission: 'restarted', admissionWhy } } };
 }
 
@@ -147,8 +147,8 @@ function withoutRival(probe: NodeProbe, configuration: Configuration): NodeProbe
   const { config } = reply.value;
   if (!contradicts(config, configurationText(configuration))) return probe;
   const admissionWhy =
-    `its configuration ${versionText(configuration.version)} has other content than the one of the same version ` +
-    `on the other nodes: ${NO_TERM_MADE_IT}`;
+    `its membership record ${versionText(configuration.version)} differs from the same version on the other ` +
+    `nodes; ${NO_TERM_MADE_IT}`;
   const value = { ...reply.value, admission: 'damaged' as const, admissionWhy, strayConfig: config, config: '' };
   return { ...probe, reply: { ...reply, value } };
 }

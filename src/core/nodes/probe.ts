@@ -102,10 +102,10 @@ export interface VoteRules {
   configuration?: Configuration | null;
 }
 
-const UNKNOWN_MEMBERS = 'no node that answers knows the members of the cluster';
+const UNKNOWN_MEMBERS = 'none of the responding nodes has a membership record';
 const UNCONFIGURED =
-  'the first release made this cluster, and no node knows its members. While all nodes answer, start one sequencer ' +
-  'with the list of all nodes and --adopt-nodes';
+  'the nodes have no membership record, because the first release of seq created this cluster. While all nodes ' +
+  'are reachable, start one sequencer with the full node list and --adopt-nodes';
 
 /** Whether an admitted node answers that knows no configuration: the first release admitted it. */
 export function unconfigured(seen: ProbeResult): boolean {
@@ -122,9 +122,9 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
   const reasons: string[] = [];
   seen.replies.forEach((reply, node) => {
     const name = nodes[node]!.id;
-    if (configuration && !memberOf(configuration, name)) reasons.push(`${name} is no member of the cluster`);
-    else if (reply === null) reasons.push(`${name} did not answer in time`);
-    else if (reply.outcome === 'unknown') reasons.push(`${name}: no answer at ${reply.step} (${reply.cause})`);
+    if (configuration && !memberOf(configuration, name)) reasons.push(`${name} is not a member of the cluster`);
+    else if (reply === null) reasons.push(`${name} did not respond in time`);
+    else if (reply.outcome === 'unknown') reasons.push(`${name} did not respond (${reply.step}: ${reply.cause})`);
     else if (reply.outcome === 'refused') reasons.push(`${name}: ${reply.reason}`);
     else {
       const view = reply.value;
@@ -134,21 +134,20 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
       else if (view.admission !== 'admitted') reasons.push(`${name} is not admitted (${view.admission})`);
       else if (member && member.incarnation !== view.incarnation)
         reasons.push(
-          `${name} has another incarnation (${view.incarnation}) ` +
-            `than the one that counts (${member.incarnation || 'none'})`,
+          `${name} has incarnation ${view.incarnation}, but the membership expects ${member.incarnation || 'none'}`,
         );
-      else if (isNearEnd(view)) reasons.push(`${name} has an epoch that nobody can have reached, ${view.epoch}`);
+      else if (isNearEnd(view)) reasons.push(`${name} has an implausibly high epoch (${view.epoch})`);
       else if (view.lock && !mine && !(view.lock.pttlMs >= 0 && at - seen.at > view.lock.pttlMs))
-        reasons.push(`${name} is held by ${view.lock.owner}`);
+        reasons.push(`${name} is locked by ${view.lock.owner}`);
       else if (!mine && view.hold) reasons.push(`${name} is on hold by ${view.hold.by}: ${view.hold.reason}`);
       else if (!mine && view.handover && view.handover.to !== id)
-        reasons.push(`${name} is handed over to ${view.handover.to}`);
+        reasons.push(`${name} is reserved for a handover to ${view.handover.to}`);
       else votes.push({ node, epoch: view.epoch });
     }
   });
   const near = withinReach(votes, configuration ? quorumFor(configuration) : quorumOf(nodes.length));
   for (const { node, epoch } of votes)
-    if (epoch > near) reasons.push(`${nodes[node]!.id} has an epoch that nobody can have reached, ${epoch}`);
+    if (epoch > near) reasons.push(`${nodes[node]!.id} has an implausibly high epoch (${epoch})`);
   return { votes: votes.filter(({ epoch }) => epoch <= near), why: reasons.join('; ') };
 }
 

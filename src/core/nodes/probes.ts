@@ -69,7 +69,7 @@ export class Probes {
         if (address.overdue.size < MOST_OVERDUE) address.overdue.add(stop);
         if (steps.isReused) access.agents?.dropIdle();
         const why = steps.isConnected
-          ? `${hostOf(url)} did not answer within ${limitMs} ms`
+          ? `${hostOf(url)} did not respond within ${limitMs} ms`
           : `connecting to ${hostOf(url)} took longer than ${limitMs} ms`;
         finish({ url, answered: false, why, timedOut: true, askedAt: steps.firstAt });
       };

@@ -35,8 +35,8 @@ export async function* provenRange(read: ReadBlocks, range: RangeToProve): Async
     bytes += block.data.length + BLOCK_BYTES;
     if (block.height === to && block.hash !== anchor)
       throw mismatch(
-        `its block ${to} is ${block.hash.slice(0, 12)}…, not ${anchor.slice(0, 12)}…`,
-        'the nodes prove another block at that height',
+        `its block ${to} has hash ${block.hash.slice(0, 12)}…, expected ${anchor.slice(0, 12)}…`,
+        'the nodes have committed a different block at that height',
       );
     if (bytes < pieceBytes || block.height === to) continue;
     ends.set(block.height, block.hash);
@@ -53,7 +53,7 @@ export async function* provenRange(read: ReadBlocks, range: RangeToProve): Async
         const end = ends.get(block.height);
         if (end === undefined) continue;
         if (end !== block.hash)
-          throw mismatch(`its block ${block.height} is not the one it showed before`, 'a feed never changes');
+          throw mismatch(`its block ${block.height} changed between two reads`, 'a committed block must never change');
         yield* piece.splice(0);
         after = block;
       }
@@ -74,12 +74,15 @@ async function* linked(
   if (height >= to) return;
   for await (const block of read(height + 1, to)) {
     if (block.height !== height + 1 || block.parent !== (hash ?? block.parent))
-      throw mismatch(`block ${block.height} does not link to block ${height}`, 'it is a block of another chain');
+      throw mismatch(
+        `block ${block.height} does not link to block ${height}`,
+        'the block belongs to a different chain',
+      );
     ({ height, hash } = block);
     yield block;
     if (height === to) return;
   }
-  throw new Error(`it ends at block ${height}, before ${to}`);
+  throw new Error(`the source ended at block ${height}, before block ${to}`);
 }
 
 /**

@@ -67,7 +67,8 @@ export class RosterPosts {
       const posts = reply.outcome === 'accepted' ? reply.value.posts : [];
       shown.set(node, posts.find(({ id }) => id === own?.id)?.digest ?? '');
       if (reply.outcome !== 'accepted') troubles.push(`${node}: ${describeReply(reply)}`);
-      else if (own !== undefined && shown.get(node) !== digest) troubles.push(`${node} had lost the post`);
+      else if (own !== undefined && shown.get(node) !== digest)
+        troubles.push(`${node} had lost this store's heartbeat`);
       else if (reply.value.founding === cluster) founding += 1;
       for (const post of posts) {
         if (!this.known.has(post.digest))
@@ -84,7 +85,7 @@ export class RosterPosts {
       }),
       roster: read.reduce<Roster>((all, one) => (one && one !== 'newer' ? merged(all, one.roster) : all), EMPTY_ROSTER),
       trouble: read.includes('newer')
-        ? 'a later release of seq has written the roster'
+        ? 'the roster was written by a newer release of seq'
         : nodes.length - troubles.length < quorum
           ? troubles.join('; ')
           : '',

@@ -11,5 +11,5 @@ export function addIfNew(lane: string): NextStep {
 
 export function unknownLaneSteps(lane: string): NextStep[] {
   const recover = seq('cluster recover', { lane, store: blank('DIR'), 'dry-run': true });
-  return [seq('lane ls'), advice('if the lane had a chain, the nodes have lost it', recover), addIfNew(lane)];
+  return [seq('lane ls'), advice('if the lane existed before, the nodes have lost its data', recover), addIfNew(lane)];
 }

@@ -21,10 +21,8 @@ export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, 
     warnings,
     facts: [
       ['made', `${would}${count('made')} of ${lanes.length} lanes`],
-      ...(count('found') > 0
-        ? ([['found', `${would}${count('found')}: they were made before`]] as [string, string][])
-        : []),
-      ...(count('listed') > 0 ? ([['listed', `${count('listed')} were listed before`]] as [string, string][]) : []),
+      ...(count('found') > 0 ? ([['found', `${would}${count('found')} (already created)`]] as [string, string][]) : []),
+      ...(count('listed') > 0 ? ([['listed', `${count('listed')} already registered`]] as [string, string][]) : []),
     ],
     tables: [
       {
@@ -50,11 +48,14 @@ export function removeEffect({ lanes }: RemovePlan): string[] {
   const blocks = lanes.reduce((sum, { height }) => sum + height, 0);
   const led = lanes.flatMap(({ name, leader }) => (leader === null ? [] : [`${name} by ${leader}`]));
   return [
-    `  ${blocks} blocks on the nodes are deleted; the stores of sequencers keep theirs`,
-    `  their names cannot be used again`,
+    `  ${blocks} blocks are deleted from the nodes; sequencers' stores keep their copies`,
+    '  the lane names cannot be reused',
     ...(led.length === 0
       ? []
-      : [`  led now: ${namesText(led)}; a sequencer that was started for one lane must be stopped`]),
+      : [
+          `  currently led: ${namesText(led)}; you must stop any sequencer that was started with --lane for one of ` +
+            'them',
+        ]),
   ];
 }
 

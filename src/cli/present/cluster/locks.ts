@@ -19,7 +19,7 @@ export function withLocks(result: Result, agreed: Agreed<LocksView> | null): Res
     ...result,
     data: { ...(result.data as object), locks, locksPausedMs },
     ...(tellsPause && {
-      facts: [...(result.facts ?? []), ['locks', `none is granted for ${duration(locksPausedMs)}`]],
+      facts: [...(result.facts ?? []), ['locks', `new locks are paused for ${duration(locksPausedMs)}`]],
     }),
     ...(locks.length > 0 && { tables: [...(result.tables ?? []), table] }),
   };

@@ -10,19 +10,19 @@ import type { Result } from '../result.js';
 
 const RETIRED: Record<Retired, string> = {
   none: '',
-  retired: 'retired: it refuses every call',
-  gone: 'it does not answer, and counts for nobody',
-  unknown: 'not retired: no server known here is that node, or it did not take the call',
+  retired: 'retired; it now rejects every request',
+  gone: 'it does not respond, and no longer has a vote',
+  unknown: 'not retired, because its server was not found or did not accept the request',
 };
 
 export const KEEP_SERVER: NextStep = advice(
-  "keep the old server while other lanes count it: --lanes '*' changes them all",
+  "keep the old server running while other lanes use it; --lanes '*' changes all lanes",
 );
 
 const ALREADY: Record<MembersChange['kind'], string> = {
-  add: 'it is a member already',
-  remove: 'it is no member: removed before, or never one',
-  set: 'the nodes know it already',
+  add: 'already a member',
+  remove: 'not a member, or already removed',
+  set: 'already set',
 };
 
 export function changeText(change: MembersChange): string {
@@ -40,8 +40,8 @@ function settingsText({
 }: Extract<MembersChange, { kind: 'set' }>['settings']): string[] {
   return [
     ...(dedupMs === undefined ? [] : [`de-duplication window ${duration(dedupMs)}`]),
-    ...(dedupItems === undefined ? [] : [`${dedupItems} remembered keys`]),
-    ...(maxBlockBytes === undefined ? [] : [`largest block ${maxBlockBytes} bytes`]),
+    ...(dedupItems === undefined ? [] : [`${dedupItems} keys in the de-duplication window`]),
+    ...(maxBlockBytes === undefined ? [] : [`max block size ${maxBlockBytes} bytes`]),
     ...(producer === undefined ? [] : [`producer ${producerText(producer)}`]),
     ...(autoRecover === undefined ? [] : [`automatic recovery ${autoRecover ? 'on' : 'off'}`]),
   ];
@@ -60,18 +60,22 @@ export function membersChange(command: GivenStep, context: string | null) {
 function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
   if (change.kind === 'set')
     return [
-      `  ${leader} writes it to the nodes between two blocks`,
-      '  a sequencer that runs takes a window at once, and a largest block when it is started again',
-      ...(change.settings.producer === undefined ? [] : ['  a sequencer with another producer ends by itself at once']),
+      `  the leader ${leader} writes the change to the nodes between two blocks`,
+      '  running sequencers apply a new de-duplication window immediately, and a new max block size after a restart',
+      ...(change.settings.producer === undefined
+        ? []
+        : ['  sequencers that use a different producer exit immediately']),
     ];
   return [
     `  members ${before.members.join(', ')} → ${after.members.join(', ')}`,
     `  quorum ${before.quorum} of ${before.members.length} → ${after.quorum} of ${after.members.length}`,
-    `  margin ${before.margin} → ${after.margin}${after.margin === 0 ? ': then no node may be missing' : ''}`,
+    `  node failures tolerated ${before.margin} → ` +
+      `${after.margin}${after.margin === 0 ? ' (every node must then stay up)' : ''}`,
     change.kind === 'add'
-      ? `  ${leader} fills and admits ${change.id} first; ` +
-        'it counts for nothing until a quorum of both sets has noted it'
-      : `  ${change.id} counts for nothing once a quorum of both sets has noted it; then its server is retired`,
+      ? `  ${leader} backfills and admits ${change.id} first; it gets a vote once quorums of the old and new ` +
+        'members have recorded the change'
+      : `  ${change.id} loses its vote once quorums of the old and new members have recorded the change; its ` +
+        'server is then retired',
   ];
 }
 
@@ -97,7 +101,7 @@ function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Re
     ['margin', made === null ? `${before.margin} → ${after.margin}` : `${before.margin} before, ${made.margin} now`],
     ...(made === null
       ? []
-      : ([['noted', `configuration ${made.version}, after ${made.waitedMs} ms`]] as [string, string][])),
+      : ([['noted', `membership version ${made.version}, after ${made.waitedMs} ms`]] as [string, string][])),
     ...(made === null || made.retired === 'none' || change.kind !== 'remove'
       ? []
       : ([['server', `${change.id}: ${RETIRED[made.retired]}`]] as [string, string][])),
@@ -128,7 +132,7 @@ function nextAfter({ change }: ChangePlan, retired: Retired, { context, nodes, i
   if (change.kind === 'set' && change.settings.producer !== undefined)
     return [advice('start sequencers with that producer'), status];
   if (change.kind === 'set' && change.settings.maxBlockBytes === undefined) return [status];
-  if (change.kind === 'set') return [advice('start every sequencer again, one after the other'), status];
+  if (change.kind === 'set') return [advice('restart the sequencers one at a time'), status];
   if (isLast === false) return change.kind === 'remove' ? [KEEP_SERVER, status] : [status];
   const node = nodes.map(({ id, url }) => `${id}=${url}`);
   return [
@@ -137,7 +141,7 @@ function nextAfter({ change }: ChangePlan, retired: Retired, { context, nodes, i
       ? [
           retired === 'unknown'
             ? advice(`find the server of ${change.id}, and stop it`)
-            : advice(`stop the server of ${change.id}: nobody asks it`),
+            : advice(`stop the server of ${change.id}, which is no longer used`),
         ]
       : []),
     ...(context === null ? [] : [status]),

@@ -7,9 +7,9 @@ import type { Result } from '../result.js';
 import { KEEP_SERVER } from './members.js';
 
 const OLD = {
-  retire: 'it answers, and will refuse every call from then on',
-  gone: 'it does not answer: you say that it is gone for good',
-  done: 'it is out already',
+  retire: 'reachable; once retired, it rejects every request',
+  gone: 'unreachable; you confirmed that it is permanently gone',
+  done: 'already retired',
 } as const;
 
 /** The question and the answer of a replacement, for the home lane. `digest`: that of many lanes takes its place. */
@@ -17,7 +17,7 @@ export function replaceChange(command: GivenStep, context: string | null) {
   return {
     question: ({ plan }: ReplaceDone) => ({
       level: 'decides-data' as const,
-      what: `replace ${plan.id} at ${plan.from} by ${plan.to}`,
+      what: `replace ${plan.id} at ${plan.from} with ${plan.to}`,
       effect: replaceEffect(plan),
       digest: plan.digest,
     }),
@@ -30,8 +30,9 @@ function replaceEffect(plan: ReplacePlan): string[] {
   return [
     `  old: ${plan.from} (${OLD[plan.old]})`,
     `  new: ${plan.to}, Redis ${plan.version || 'of unknown version'}, ` +
-      `${plan.successor === 'empty' ? 'empty' : 'begun with already'}`,
-    `  margin ${plan.margin} → ${plan.marginMeanwhile} until ${plan.leader || 'a leader'} has filled and admitted it`,
+      `${plan.successor === 'empty' ? 'empty' : 'backfill already started'}`,
+    `  node failures tolerated ${plan.margin} → ${plan.marginMeanwhile} until ${plan.leader || 'a leader'} has ` +
+      'backfilled and admitted the new server',
     `digest ${plan.digest.slice(0, 16)}`,
   ];
 }
@@ -50,7 +51,9 @@ function replaceResult(
     ['new', `${to}${version === '' ? '' : `, Redis ${version}`}`],
     [
       'margin',
-      admitted === null ? `${margin}, ${marginMeanwhile} meanwhile` : `${margin} before, ${admitted.margin} now`,
+      admitted === null
+        ? `${margin} now, ${marginMeanwhile} during the replacement`
+        : `${margin} before, ${admitted.margin} now`,
     ],
     ...(admitted === null
       ? [['digest', digest.slice(0, 16)] as [string, string]]
@@ -80,10 +83,10 @@ function replaceResult(
           ? [KEEP_SERVER]
           : [
               // Only its own data keeps the old server from voting.
-              ...(old === 'gone' || from === to ? [] : [advice(`stop ${from}: nobody asks it any more`)]),
+              ...(old === 'gone' || from === to ? [] : [advice(`stop ${from}, which is no longer used`)]),
               context === null
                 ? advice(`use --node ${id}=${to} from now on`)
-                : advice(`write ${to} as the address of ${id} into context ${context}`),
+                : advice(`set the address of ${id} to ${to} in context ${context}`),
               advice(`give every sequencer --node ${id}=${to} before its next start`),
             ],
   };

@@ -57,7 +57,7 @@ function laneTable(lanes: readonly PlacedLane[]): Table {
 
 export function drainEffect({ id, led, successors }: Drained): string[] {
   return [
-    `${id} hands its ${led} lanes to ${successors.join(', ') || 'nobody'}, tells its callers where they are, and ends.`,
+    `${id} hands over its ${led} lanes to ${successors.join(', ') || 'nobody'}, redirects its clients, and exits.`,
   ];
 }
 

@@ -8,7 +8,7 @@ import { releasesText } from '../../../core/format/skew.js';
 import type { Result } from '../result.js';
 import { everyLaneLines, itemsOf, tableOf } from './every-lane.js';
 
-const whoRuns = ({ sequencers }: UpgradePlan): string => releasesText(sequencers) || 'none runs';
+const whoRuns = ({ sequencers }: UpgradePlan): string => releasesText(sequencers) || 'none running';
 
 export function upgradeQuestion(plan: UpgradePlan): { what: string; effect: string[] } {
   const count = plan.lanes.filter(({ state }) => state === 'planned').length;
@@ -18,7 +18,7 @@ export function upgradeQuestion(plan: UpgradePlan): { what: string; effect: stri
       `sequencers: ${whoRuns(plan)}`,
       ...everyLaneLines(plan.lanes),
       ...plan.warnings,
-      `afterwards the cluster needs ${releasesFor(plan.level)}, and there is no way back`,
+      `afterwards the cluster requires ${releasesFor(plan.level)}; this cannot be undone`,
     ],
   };
 }
@@ -31,8 +31,7 @@ export function upgradeResult(
   const { level, sequencers, lanes } = plan;
   const has = (wanted: string): boolean => lanes.some(({ state }) => state === wanted);
   const state = has('planned') ? 'would be raised to' : has('changed') ? 'raised to' : 'is already';
-  const alone =
-    home === DEFAULT_LANE ? [] : [`only lane ${home} is meant: without --lane the command covers every lane`];
+  const alone = home === DEFAULT_LANE ? [] : [`this covers only lane ${home}; omit --lane to upgrade every lane`];
   return {
     data: { level, dryRun, sequencers, lanes: itemsOf(lanes) },
     facts: [

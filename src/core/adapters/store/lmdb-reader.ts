@@ -165,7 +165,8 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       // In this order, because the writer may go on between the two reads.
       const recorded = Number(file.meta.get(META.head)?.toString());
       const height = lastHeight(file);
-      if (recorded > height) throw unreadable(dir, `its head says ${recorded}, but its headers end at ${height}`);
+      if (recorded > height)
+        throw unreadable(dir, `its recorded head is ${recorded}, but its headers end at height ${height}`);
       if (height === 0) return { height, hash: genesisHash(about.cluster, about.lane) };
       const header = readHeader(file, height);
       if (header === undefined) throw unreadable(dir, `the header at height ${height} is damaged`);

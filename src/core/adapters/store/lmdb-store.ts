@@ -282,7 +282,7 @@ export class LmdbStore implements ChainStore {
   async rebuildKeys(height: Height): Promise<void> {
     await this.keys.rebuild();
     if (!this.isClosed)
-      this.tellRepaired(height, 'a key was missing, so that all of them were taken from the blocks anew');
+      this.tellRepaired(height, 'an idempotency key was missing, so the key index was rebuilt from the blocks');
   }
 
   retainedFloor(limits: { blocks: number; bytes: number }): Height {

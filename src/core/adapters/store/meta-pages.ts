@@ -53,7 +53,8 @@ export function checkPages(dir: string, path: string, { readOnly, mostPages }: P
     // A read beyond the end of a mapped file is a bus error. Zeros are harmless where the pages are free (LMDB itself
     // may leave free pages off). Where the pages are in use, LMDB reports an error.
     if (needed > size && !readOnly) ftruncateSync(fd, needed);
-    if (needed > size + FREE_TAIL_BYTES && readOnly) throw unreadable(dir, `${path} has ${size} bytes of ${needed}`);
+    if (needed > size + FREE_TAIL_BYTES && readOnly)
+      throw unreadable(dir, `${path} is truncated (${size} of ${needed} bytes)`);
     checkTrees(fd, dir, path, mostPages);
   } finally {
     closeSync(fd);

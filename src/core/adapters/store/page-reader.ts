@@ -70,7 +70,7 @@ class Snapshot {
     if (!isBig) return Buffer.from(data);
     const from = numberAt(data, 0) * this.pageSize + PAGE.header;
     if (from + size > (numberAt(this.meta, META.lastPage) + 1) * this.pageSize)
-      throw new Error(`a value of ${size} bytes lies behind the last page`);
+      throw new Error(`a value of ${size} bytes extends past the last page`);
     return this.bytesAt(from, size);
   }
 
@@ -90,7 +90,7 @@ class Snapshot {
   private *walk(number: number, start: Buffer | undefined, step: 1 | -1, levels: number): Generator<Leaf> {
     const page = this.page(number);
     const kind = page.readUInt16LE(PAGE.flags) & (BRANCH | LEAF);
-    if (levels === 0 || (kind !== BRANCH && kind !== LEAF)) throw new Error(`page ${number} is no page of a tree`);
+    if (levels === 0 || (kind !== BRANCH && kind !== LEAF)) throw new Error(`page ${number} is not a B-tree page`);
     const count = page.readUInt16LE(PAGE.lower) >> 1;
     let at = step === 1 ? 0 : count - 1;
     if (start !== undefined) {
@@ -110,7 +110,7 @@ class Snapshot {
     let page = this.pages.get(number);
     if (page !== undefined) return page;
     page = this.bytesAt(number * this.pageSize, this.pageSize);
-    if (numberAt(page, 0) !== number) throw new Error(`page ${number} says that it is another one`);
+    if (numberAt(page, 0) !== number) throw new Error(`page ${number} has the wrong page number in its header`);
     if (this.pages.size >= CACHED_PAGES) this.pages.clear();
     this.pages.set(number, page);
     return page;
@@ -236,7 +236,7 @@ export class PageReader {
         if (this.isUnchanged(snapshot)) throw error;
       }
     }
-    throw new Error('its writer changes it faster than it can be read');
+    throw new Error('the store is being written faster than it can be read');
   }
 
   private current(): Snapshot {
@@ -257,7 +257,7 @@ export class PageReader {
   }
 
   private metaAt(page: number): Buffer {
-    if (this.fd === undefined) throw new Error('it is closed');
+    if (this.fd === undefined) throw new Error('the store is closed');
     return bytesAt(this.fd, page * this.pageSize, META.bytes);
   }
 }

@@ -12,13 +12,16 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
   // A store may be the only copy of its chain. It is given up only when it is proven damaged.
   const otherwise = isDamaged
     ? [
-        advice('check that the directory is the right one and may be read and written by this user'),
-        advice('if so, move it aside and start again: the chain is fetched from the nodes and a peer'),
+        advice('check that this is the right directory, and that this user can read and write it'),
+        advice(
+          'if so, move it aside and restart; the sequencer fetches the chain again from the nodes and other ' +
+            'sequencers',
+        ),
         // As given, `DIR/` and `.` would name a place inside the store.
         program('mv', resolve(dir), `${resolve(dir)}.damaged`),
       ]
     : [
-        advice('keep the store as it is: nothing shows that it is damaged'),
+        advice('do not delete the store; there is no evidence that it is damaged'),
         advice('run the same command with --trace'),
       ];
   return cannotRead(dir, why, causeOf(cause)?.next(dir) ?? otherwise, cause);
@@ -30,13 +33,13 @@ function cannotRead(dir: string, why: string, next: NextStep[], cause?: unknown)
 }
 
 export function noLocks(dir: string): SeqError {
-  return cannotRead(dir, 'no file can be locked there, so a second writer could not be kept out', [
+  return cannotRead(dir, 'file locking is not available there, so seq cannot prevent a second writer', [
     advice('install the program flock (util-linux or BusyBox), or point --store to a local disk'),
   ]);
 }
 
 export function firstFileGone(dir: string): SeqError {
-  return cannotRead(dir, 'one of its lanes is in chain.mdb, and that file is gone', [
+  return cannotRead(dir, "chain.mdb is missing, and one of the store's lanes is in that file", [
     advice('put chain.mdb back into the directory'),
   ]);
 }
@@ -44,11 +47,9 @@ export function firstFileGone(dir: string): SeqError {
 const mib = (bytes: number): string => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
 
 export function noAddressSpace(dir: string, { needed, left }: { needed: number; left: number }): SeqError {
-  return cannotRead(
-    dir,
-    `it needs ${mib(needed)} of address space, and the limit of this process leaves ${mib(left)}`,
-    [advice('raise the limit of address space (ulimit -v, or LimitAS in a unit), then run the same command again')],
-  );
+  return cannotRead(dir, `it needs ${mib(needed)} of address space, but the process limit leaves only ${mib(left)}`, [
+    advice('raise the address space limit (ulimit -v, or LimitAS in a systemd unit), then run the same command again'),
+  ]);
 }
 
 export function mapIsFull(dir: string, mapBytes: number): SeqError {
@@ -56,10 +57,12 @@ export function mapIsFull(dir: string, mapBytes: number): SeqError {
     code: 'STORE_WRITE_FAILED',
     exit: EXIT.config,
     message: `the store in ${dir} cannot grow any further`,
-    why: `the limit of address space of this process leaves ${mib(mapBytes)} for it; what was acknowledged is safe`,
+    why: `the process's address space limit leaves only ${mib(mapBytes)} for the store; acknowledged blocks are safe`,
     changed: 'nothing',
     next: [
-      advice('raise the limit of address space (ulimit -v, or LimitAS in a unit), then run the same command again'),
+      advice(
+        'raise the address space limit (ulimit -v, or LimitAS in a systemd unit), then run the same command again',
+      ),
     ],
   });
 }
@@ -69,9 +72,9 @@ export function damagedBlock(height: number, dir: string, why = 'its bytes do no
   return new SeqError({
     code: 'STORE_DAMAGED',
     message: `block ${height} in the store in ${dir} is damaged`,
-    why: `${why}, so it is given to nobody; the sequencer of the store repairs it by itself`,
+    why: `${why}, so the block is not served; the store's sequencer repairs it automatically`,
     changed: 'nothing',
-    next: [advice('ask another sequencer, or try again: seq status names what is not repaired yet')],
+    next: [advice('try again later or use another sequencer; seq status lists blocks that are not repaired yet')],
     retryable: true,
   });
 }
@@ -79,7 +82,7 @@ export function damagedBlock(height: number, dir: string, why = 'its bytes do no
 export function cannotBeMade(dir: string, cause: unknown): SeqError {
   return new SeqError({
     code: 'STORE_UNREADABLE',
-    message: `the directory ${dir} of the store cannot be made`,
+    message: `cannot create the store directory ${dir}`,
     why: cause instanceof Error ? cause.message : String(cause),
     changed: 'nothing',
     cause,
@@ -98,8 +101,8 @@ export function lmdbSays(error: unknown): string {
   return (
     causeOf(error)?.means ??
     (DAMAGE.test(textOf(error))
-      ? 'its file is damaged, or is no store'
-      : 'the store library failed for a reason that is not known here (--trace shows what the library says)')
+      ? 'its file is damaged, or is not a seq store'
+      : 'LMDB failed with an unrecognised error (--trace shows it)')
   );
 }
 
@@ -116,21 +119,19 @@ const CAUSES: readonly Cause[] = [
     says: /ENOSPC|EDQUOT|No space left|MDB_MAP_FULL|buffer sizes/i,
     means: 'no space is left on its disk',
     next: (dir) => [
-      advice(`make room on the disk of ${dir}, then run the same command again: its store stays where it is`),
+      advice(`free up disk space for ${dir}, then run the same command again; the store does not need to be moved`),
     ],
   },
   {
     says: /ENOMEM|Cannot allocate memory/i,
-    means: 'this process may not map a file of that size',
-    next: () => [
-      advice('raise the limit of address space of this process (ulimit -v), then run the same command again'),
-    ],
+    means: 'this process cannot memory-map a file of that size',
+    next: () => [advice('raise the address space limit (ulimit -v), then run the same command again')],
   },
   {
     says: /No transaction to renew/,
-    means: 'a process of another container uses it under the same pid, and LMDB cannot tell the two apart',
+    means: 'a process in another container has it open with the same pid, and LMDB cannot tell the two apart',
     next: () => [
-      advice('end that process, which is of an earlier release or another tool, then run the same command again'),
+      advice('stop that process (an older release of seq, or another tool), then run the same command again'),
     ],
   },
   {
@@ -141,16 +142,21 @@ const CAUSES: readonly Cause[] = [
   {
     says: /EIO\b|Input\/output error/i,
     // LMDB says the same of a write of which only a part found room.
-    means: 'its disk reports errors, or is full',
+    means: 'its disk reports I/O errors, or is full',
     next: (dir) => [
       advice(`check the disk of ${dir}, then run the same command again`),
-      advice('point --store to an empty directory on a good disk: the chain is fetched from the nodes and a peer'),
+      advice(
+        'point --store to an empty directory on a healthy disk; the sequencer fetches the chain again from the ' +
+          'nodes and other sequencers',
+      ),
     ],
   },
   {
     says: /EACCES|EPERM|Permission denied/i,
-    means: 'this user may not read and write it',
-    next: (dir) => [advice(`let this user read and write ${dir}, or point --store to another directory`)],
+    means: 'this user lacks read or write permission for it',
+    next: (dir) => [
+      advice(`give this user read and write permission for ${dir}, or point --store to another directory`),
+    ],
   },
 ];
 
@@ -170,8 +176,8 @@ export function readFailed(dir: string, error: unknown): SeqError {
 export function newerFormat(dir: string, format: number, known: number): SeqError {
   return new SeqError({
     code: 'STORE_UNREADABLE',
-    message: `the store in ${dir} has format ${format}; this version knows up to ${known}`,
-    why: 'a newer version of seq has written it',
+    message: `the store in ${dir} has format ${format}, but this version of seq supports only up to ${known}`,
+    why: 'the store was written by a newer version of seq',
     changed: 'nothing',
     next: [advice('run the version that wrote it, or point --store to another directory')],
   });
@@ -181,7 +187,7 @@ export function foreign(dir: string, what: 'cluster' | 'lane', theirs: string, o
   return new SeqError({
     code: 'STORE_FOREIGN',
     message: `the store in ${dir} holds the chain of ${what} '${theirs}', not of '${ours}'`,
-    why: `two ${what}s never share a chain; going on would mix them`,
+    why: `using this store would mix the chains of two ${what}s`,
     changed: 'nothing',
     next: [
       ...(what === 'cluster' && clusterIdOf(theirs) !== clusterIdOf(ours) ? [advice(ifInitialisedByMistake(dir))] : []),
@@ -198,8 +204,8 @@ export function noSuchLane(dir: string, lane: string, held: readonly string[]): 
   const more = held.length > MOST_NAMED ? ` and ${held.length - MOST_NAMED} more` : '';
   return new SeqError({
     code: 'STORE_NOT_FOUND',
-    message: `the store in ${dir} holds no chain of ${named(lane)}`,
-    why: `it holds ${held.slice(0, MOST_NAMED).map(named).join(', ')}${more}`,
+    message: `the store in ${dir} has no chain for ${named(lane)}`,
+    why: `the store contains ${held.slice(0, MOST_NAMED).map(named).join(', ')}${more}`,
     changed: 'nothing',
     next: [advice('name one of these lanes with --lane')],
   });
@@ -216,9 +222,7 @@ export function twoChains(dir: string, lane: string): SeqError {
     next: [
       program('mkdir', aside),
       program('mv', '-n', `${here}/chain.mdb`, aside),
-      advice(
-        'each directory is then a store with one of the chains: point --store to the one that belongs to this cluster',
-      ),
+      advice('each directory then has one of the two chains; point --store to the one that belongs to this cluster'),
     ],
   });
 }
@@ -227,11 +231,13 @@ export function notForEarlier(dir: string, lane: string, first: number): SeqErro
   return new SeqError({
     code: 'STORE_TRIMMED',
     message: `the chain of ${named(lane)} in ${dir} begins at block ${first}`,
-    why: 'release 0.1.0 reads only a store that has every block from 1 on; for release 0.2.0, add --to 0.2.0',
+    why:
+      'release 0.1.0 can only read a store that begins at block 1; to downgrade to release 0.2.0 instead, add ' +
+      '--to 0.2.0',
     changed: 'nothing',
     next: [
       seq('backup restore', blank('TARGET'), { store: `${resolve(dir)}.whole` }),
-      advice('a store that is restored from a backup of the whole chain can be downgraded'),
+      advice('a store restored from a backup of the complete chain can be downgraded'),
     ],
   });
 }
@@ -239,12 +245,15 @@ export function notForEarlier(dir: string, lane: string, first: number): SeqErro
 export function ofFleet(dir: string, lane: string): SeqError {
   return new SeqError({
     code: 'STORE_OF_FLEET',
-    message: `the store in ${dir} belongs to a fleet, so ${named(lane)} is not moved`,
-    why: 'with --lanes, release 0.1.0 reads every lane where it is now, and would not find a moved one',
+    message: `cannot downgrade ${named(lane)} alone, because the store in ${dir} was last used with --lanes`,
+    why: 'release 0.1.0 with --lanes reads every lane from its current file, and would not find a lane that was moved',
     changed: 'nothing',
     next: [
-      advice('to go on as a fleet, run the same command without a lane: it checks that every lane can be read'),
-      advice('to run this lane alone, start this release once on the store with --lane, stop it, and downgrade then'),
+      advice('to keep using --lanes, run the same command without a lane; it checks that every lane can be read'),
+      advice(
+        'to run only this lane, start the current release once on this store with --lane, stop it, and then ' +
+          'downgrade',
+      ),
     ],
   });
 }
@@ -252,8 +261,8 @@ export function ofFleet(dir: string, lane: string): SeqError {
 export function notEmpty(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_NOT_EMPTY',
-    message: `there is a store in ${dir} already`,
-    why: 'a restore never writes over a store: it may hold blocks that the backup lacks',
+    message: `a store already exists in ${dir}`,
+    why: 'a restore never overwrites a store, because it may have blocks that the backup lacks',
     changed: 'nothing',
     next: [advice('name a new directory with --store')],
   });
@@ -262,10 +271,10 @@ export function notEmpty(dir: string): SeqError {
 export function noRoom(dir: string, { needed, free }: { needed: number; free: number }): SeqError {
   return new SeqError({
     code: 'STORE_NO_ROOM',
-    message: `the chain in ${dir} cannot be moved into the other file of its store`,
+    message: `not enough disk space to convert the store in ${dir}`,
     why: `the copy needs ${mib(needed)} until the original is removed, and the disk has ${mib(free)} free`,
     changed: 'nothing',
-    next: [advice(`make room on the disk of ${dir}, then run the same command again`)],
+    next: [advice(`free up disk space for ${dir}, then run the same command again`)],
   });
 }
 
@@ -273,10 +282,10 @@ export function locked(dir: string, lockFile: string, holder: string): SeqError 
   return new SeqError({
     code: 'STORE_LOCKED',
     message: `the store in ${dir} is in use by ${holder}`,
-    why: 'a store has one writer: two would each append their own blocks',
+    why: 'only one process can write to a store at a time',
     changed: 'nothing',
     next: [
-      advice('stop that process, or give this one a --store of its own'),
+      advice('stop that process, or give this one a different --store'),
       advice(`if no such process exists any more, remove ${lockFile}`),
     ],
   });
@@ -288,7 +297,7 @@ export function absent(dir: string): SeqError {
     message: `there is no store in ${dir}`,
     why: 'no sequencer has written a chain there',
     changed: 'nothing',
-    next: [advice('check the directory: it is the --store of a sequencer on this machine')],
+    next: [advice('check the path; it must be the --store directory of a sequencer on this machine')],
   });
 }
 
@@ -296,11 +305,11 @@ export function writeFailed(dir: string, cause: unknown): SeqError {
   if (cause instanceof SeqError && cause.code === 'STORE_WRITE_FAILED') return cause;
   return new SeqError({
     code: 'STORE_WRITE_FAILED',
-    message: `the store in ${dir} could not be written`,
-    why: `${lmdbSays(cause)}; what was acknowledged before is safe, nothing after it is`,
+    message: `cannot write to the store in ${dir}`,
+    why: `${lmdbSays(cause)}; blocks that were already acknowledged are safe, but later ones may not have been saved`,
     changed: 'unknown',
     cause,
-    next: [advice(`make room on the disk of ${dir} and check its health, then run the same command again`)],
+    next: [advice(`check the free space and health of the disk of ${dir}, then run the same command again`)],
   });
 }
 
@@ -310,7 +319,7 @@ export function closed(dir: string): SeqError {
     message: `the store in ${dir} is closed`,
     why: 'this process is stopping',
     changed: 'nothing',
-    next: [advice('start it again')],
+    next: [advice('restart the process')],
     retryable: true,
   });
 }

@@ -38,8 +38,8 @@ export async function takeOverChain(store: ChainStore, options: TakeOverOptions)
     await folder?.close();
   }
   if (why === undefined) return;
-  const text = `${lane || 'the default lane'}: blocks of the store ${dir} are not taken over: ${why}`;
-  log.line('warn', `${text}; it goes on from height ${store.head().height}`, { event: 'store', lane, dir });
+  const text = `${lane || 'the default lane'}: could not import blocks from the store ${dir}: ${why}`;
+  log.line('warn', `${text}; continuing from height ${store.head().height}`, { event: 'store', lane, dir });
 }
 
 /** Returns why it copies nothing; undefined when it has copied, or there is nothing to copy. */
@@ -51,7 +51,7 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   if (chain === undefined || total <= from) return undefined;
   // A recovery may have gone on below that store's head. The first release recorded no generation.
   if (Math.max(1, chain.generation) !== generation)
-    return `its ${total} blocks are from before a recovery; to use them, name it with --store`;
+    return `its ${total} blocks predate a recovery; to use them, pass that directory as --store`;
   if (from === 0 && chain.first() > 1)
     await store.begin(chain.get(chain.first())!, Math.max(chain.head().height, chain.keysWholeAt()));
   const { height: held, hash } = store.head();
@@ -73,7 +73,7 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   } finally {
     await Promise.all(synced);
   }
-  const text = `took over blocks ${Math.max(from + 1, store.first())} to ${store.head().height} from the store ${dir}`;
+  const text = `imported blocks ${Math.max(from + 1, store.first())} to ${store.head().height} from the store ${dir}`;
   log.line('info', `${lane || 'the default lane'}: ${text}`, { event: 'store', lane, dir });
   return undefined;
 }

@@ -47,8 +47,9 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
   const seen = new Set<bigint>();
   const grown = ({ root, depth }: TreeHead): string | undefined => {
     if (root === NO_ROOT) return undefined;
-    if (root < 2n || root > snapshot.lastPage) return `a tree begins at page ${root} of ${snapshot.lastPage}`;
-    if (depth < 1 || depth > DEEPEST) return `a tree of ${depth} levels begins at page ${root}`;
+    if (root < 2n || root > snapshot.lastPage)
+      return `a tree has the invalid root page ${root} (the last page is ${snapshot.lastPage})`;
+    if (depth < 1 || depth > DEEPEST) return `the tree at page ${root} has the invalid depth ${depth}`;
     queue.push({ page: root, levels: depth });
     return undefined;
   };
@@ -59,7 +60,7 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
   const bytes = Buffer.alloc(snapshot.pageSize);
   for (let at = 0; at < queue.length && at < mostPages; at++) {
     const { page, levels } = queue[at]!;
-    if (seen.has(page)) return `page ${page} is in two places`;
+    if (seen.has(page)) return `page ${page} is referenced twice`;
     seen.add(page);
     const wrong =
       pageIsWrong(fd, bytes, queue[at]!, snapshot) ?? nodesAreWrong(bytes, levels, { snapshot, queue, grown });
@@ -69,15 +70,15 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
 }
 
 function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid }: Snapshot): string | undefined {
-  if (readSync(fd, bytes, 0, bytes.length, Number(page) * bytes.length) < bytes.length) return 'it is cut off';
-  if (bytes.readBigUInt64LE(0) !== page) return `it says that it is page ${bytes.readBigUInt64LE(0)}`;
-  if (bytes.readBigUInt64LE(AT.txnid) > txnid) return 'a later transaction wrote it';
+  if (readSync(fd, bytes, 0, bytes.length, Number(page) * bytes.length) < bytes.length) return 'it is truncated';
+  if (bytes.readBigUInt64LE(0) !== page) return `its header has page number ${bytes.readBigUInt64LE(0)}`;
+  if (bytes.readBigUInt64LE(AT.txnid) > txnid) return 'its transaction id is newer than the last commit';
   const kind = bytes.readUInt16LE(AT.flags) & KIND;
-  if (kind !== (levels > 1 ? BRANCH : LEAF)) return `its kind is ${kind}, ${levels} levels above the end of its tree`;
+  if (kind !== (levels > 1 ? BRANCH : LEAF)) return `page type ${kind} is invalid at tree level ${levels}`;
   const lower = bytes.readUInt16LE(AT.lower);
   const upper = bytes.readUInt16LE(AT.upper);
   if (lower % 2 !== 0 || lower === 0 || lower > upper || PAGE_HEADER + upper > bytes.length)
-    return `its free space is from ${lower} to ${upper}`;
+    return `its free-space bounds (${lower} to ${upper}) are invalid`;
   return undefined;
 }
 
@@ -92,11 +93,11 @@ function nodesAreWrong(bytes: Buffer, levels: number, walk: Walk): string | unde
   const spans: { start: number; end: number }[] = [];
   for (let at = 0; at < count; at++) {
     const start = PAGE_HEADER + bytes.readUInt16LE(PAGE_HEADER + 2 * at);
-    if (start + NODE_HEADER > bytes.length) return `node ${at} is outside of it`;
+    if (start + NODE_HEADER > bytes.length) return `entry ${at} lies outside the page`;
     const data = start + NODE_HEADER + bytes.readUInt16LE(start + 6);
-    if (data > bytes.length) return `the key of node ${at} is outside of it`;
+    if (data > bytes.length) return `the key of entry ${at} lies outside the page`;
     const wrong = levels > 1 ? branchIsWrong(bytes, start, levels, walk) : leafIsWrong(bytes, start, data, walk);
-    if (wrong !== undefined) return `node ${at}: ${wrong}`;
+    if (wrong !== undefined) return `entry ${at}: ${wrong}`;
     const end = levels > 1 ? data : data + dataInPage(bytes, start);
     spans.push({ start, end: end + (end % 2) });
   }
@@ -107,10 +108,11 @@ function nodesAreWrong(bytes: Buffer, levels: number, walk: Walk): string | unde
 function gapBetween(spans: { start: number; end: number }[], from: number, to: number): string | undefined {
   let at = from;
   for (const { start, end } of spans.sort((a, b) => a.start - b.start)) {
-    if (start !== at) return `its nodes do not fill it: one begins at ${start}, and the last one ended at ${at}`;
+    if (start !== at)
+      return `its entries are not contiguous (one begins at offset ${start}, and the previous one ends at ${at})`;
     at = end;
   }
-  return at === to ? undefined : `its nodes end at ${at} of ${to}`;
+  return at === to ? undefined : `its entries end at offset ${at} instead of ${to}`;
 }
 
 function dataInPage(bytes: Buffer, start: number): number {
@@ -119,7 +121,8 @@ function dataInPage(bytes: Buffer, start: number): number {
 
 function branchIsWrong(bytes: Buffer, start: number, levels: number, { snapshot, queue }: Walk): string | undefined {
   const child = BigInt(bytes.readUInt32LE(start)) + (BigInt(bytes.readUInt16LE(start + 4)) << 32n);
-  if (child < 2n || child > snapshot.lastPage) return `it leads to page ${child} of ${snapshot.lastPage}`;
+  if (child < 2n || child > snapshot.lastPage)
+    return `it points to the invalid page ${child} (the last page is ${snapshot.lastPage})`;
   queue.push({ page: child, levels: levels - 1 });
   return undefined;
 }
@@ -130,14 +133,15 @@ function leafIsWrong(bytes: Buffer, start: number, data: number, { snapshot, gro
   const room = bytes.length - data;
   if (flags === 0) return size > room ? `its ${size} bytes are outside of the page` : undefined;
   if (flags === SUB_TREE) {
-    if (size !== TREE_BYTES || size > room) return 'it is no head of a tree';
+    if (size !== TREE_BYTES || size > room) return 'it is not a valid subtree record';
     return grown({ root: bytes.readBigUInt64LE(data + 40), depth: bytes.readUInt16LE(data + 6) });
   }
-  if (flags !== BIG_DATA) return `its flags are ${flags}`;
-  if (room < BIG_BYTES) return 'it is cut off';
+  if (flags !== BIG_DATA) return `its flags (${flags}) are invalid`;
+  if (room < BIG_BYTES) return 'it is truncated';
   const first = bytes.readBigUInt64LE(data);
   const pages = bytes.readBigUInt64LE(data + 16);
-  if (first < 2n || pages < 1n || first + pages - 1n > snapshot.lastPage) return `its data is at page ${first}`;
+  if (first < 2n || pages < 1n || first + pages - 1n > snapshot.lastPage)
+    return `its data starts at the invalid page ${first}`;
   const needed = BigInt(Math.ceil((PAGE_HEADER + size) / bytes.length));
-  return needed > pages ? `its ${size} bytes are in ${pages} pages` : undefined;
+  return needed > pages ? `its ${size} bytes do not fit in ${pages} pages` : undefined;
 }

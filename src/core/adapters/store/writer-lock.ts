@@ -70,7 +70,7 @@ function openLockFile(dir: string, path: string): number {
   try {
     return openSync(path, constants.O_RDWR | constants.O_CREAT, 0o644);
   } catch (error) {
-    throw unreadable(dir, `a file cannot be written there: ${(error as Error).message}`, error);
+    throw unreadable(dir, `cannot write a file in that directory: ${(error as Error).message}`, error);
   }
 }
 
@@ -106,7 +106,7 @@ function keep(
   } catch (error) {
     rmSync(path, { force: true });
     closeSync(fd);
-    throw unreadable(dir, `a file cannot be written there: ${(error as Error).message}`, error);
+    throw unreadable(dir, `cannot write a file in that directory: ${(error as Error).message}`, error);
   }
   return {
     afterCrash,
@@ -193,5 +193,5 @@ function describe(holder: Holder): string {
     return `process ${holder.pid} on ${where}, which shares this disk`;
   if (holder.pids !== '' && here !== '' && holder.pids !== here)
     return `process ${holder.pid} of another container (host name ${where})`;
-  return holder.pid === process.pid ? `this very process (pid ${holder.pid})` : `process ${holder.pid} on ${where}`;
+  return holder.pid === process.pid ? `this same process (pid ${holder.pid})` : `process ${holder.pid} on ${where}`;
 }

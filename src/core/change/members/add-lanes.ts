@@ -63,7 +63,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   const warnings: string[] = [];
   for (let at = 0; at < rest.length; at += PIECE) {
     const piece = rest.slice(at, at + PIECE);
-    options.step(`making lanes ${at + 1} to ${at + piece.length} of ${rest.length}`);
+    options.step(`creating lanes ${at + 1} to ${at + piece.length} of ${rest.length}`);
     const made = await inTurns(piece, AT_ONCE, async (name) => ({
       name,
       ...(await makeLane(name, registry, options)),
@@ -81,11 +81,12 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
         const version = Math.max(nextVersion(registry, name), isAnew ? Math.floor(atMs / 1000) : 0);
         return { name, version, state: 'open', writer, by: operator.by, atMs };
       });
-    options.step('listing them on the nodes');
+    options.step('registering the lanes on the nodes');
     options.changing('unknown', []);
     const { stored, failed } = await changeLanes(options, registry, entries, [command]);
     options.changing('some', stored);
-    for (const { node, why } of failed) if (at === 0) warnings.push(`${node} does not list them yet: ${why}`);
+    for (const { node, why } of failed)
+      if (at === 0) warnings.push(`the lanes are not registered on ${node} yet: ${why}`);
   }
   const lanes = names.map((name) => ({ name, how: done.get(name)! }));
   const changed = lanes.filter(({ how }) => how !== 'listed');
@@ -114,7 +115,9 @@ async function missedChange(lane: string, options: AddLanesOptions): Promise<str
       .sort()
       .join(', ');
   if (home.configuration === null || ids(home) === ids(own)) return [];
-  return [`${lane} has the nodes ${ids(own)}, and the default lane has ${ids(home)} now: repeat seq cluster resize`];
+  return [
+    `lane ${lane} uses nodes ${ids(own)}, but the default lane now uses ${ids(home)}; run seq cluster resize again`,
+  ];
 }
 
 /** The registry as it is read, or as an operator says that it goes on. */
@@ -138,8 +141,10 @@ function cautions(made: readonly (MadeLane & { name: string })[]): string[] {
   const absent = [...new Set(made.flatMap((one) => one.absent))];
   return [
     anew.length > 0 &&
-      `${namesText(anew)}: a new chain with a cluster id of its own, because an earlier lane of this name cannot be ` +
-        'ruled out; no receipt, cursor or store of such a lane fits it, and processes of release 0.1.0 do not run it',
-    absent.length > 0 && `made without ${absent.join(', ')}: the leader of each lane admits a node when it is back`,
+      `${namesText(anew)}: started as a new chain with its own cluster id, because a lane of this name may ` +
+        'have existed before. Receipts, cursors and stores of an earlier lane are not valid for it, and ' +
+        'sequencers of release 0.1.0 do not run it',
+    absent.length > 0 &&
+      `created without ${absent.join(', ')}; each lane's leader admits a missing node when it returns`,
   ].filter((text) => text !== false);
 }

@@ -79,7 +79,7 @@ export async function scopeOf(cluster: OpenCluster, flags: LaneFlags): Promise<L
     return { ...scope, names };
   } catch (error) {
     if (pattern !== undefined || !(error instanceof SeqError)) throw error;
-    return { ...scope, warnings: [`other lanes, if there are any, are left out: ${error.message}`] };
+    return { ...scope, warnings: [`could not list the other lanes, so they are skipped: ${error.message}`] };
   }
 }
 
@@ -109,7 +109,7 @@ export async function changeCluster<Done extends { warnings: string[] }>(
     ...inEach,
     plan: async (found, before) =>
       skipsHome && found.lane === DEFAULT_LANE
-        ? { state: 'left', text: 'the pattern leaves it out' }
+        ? { state: 'left', text: 'not matched by --lanes' }
         : change.isOfOneCluster && isOfOtherCluster(found, cluster.identity.cluster)
           ? null
           : inEach.plan(found, before),
@@ -214,13 +214,13 @@ export function nextAfter(
 ): NextStep[] {
   if (node === undefined) return [seq('status')];
   if (lanes.some(({ state }) => state === 'left'))
-    return [advice("keep every server running: --lanes '*' changes the other lanes")];
+    return [advice("keep every server running, and use --lanes '*' to change the remaining lanes")];
   const list = members.map(({ id, url }) => `${id}=${url}`);
   return [
     ...(context === null
       ? [seq('status', { node: list })]
       : [seq('context set', context, { node: list }), seq('status')]),
-    ...(node.isNew ? [] : [advice(`stop the old server of ${node.id}: no lane counts it`)]),
+    ...(node.isNew ? [] : [advice(`stop the old server of ${node.id}, which no lane uses any more`)]),
     advice(`give every sequencer --node ${list.join(' --node ')} before its next start`),
   ];
 }

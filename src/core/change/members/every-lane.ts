@@ -99,7 +99,7 @@ async function changeLateLanes<Result>(
   const known = new Set(done.map(({ lane }) => lane));
   const names = ((await options.relist?.()) ?? []).filter((lane) => !known.has(lane));
   if (names.length === 0) return { lanes: [], warnings: [] };
-  options.step(`${namesText(names)}: added meanwhile`);
+  options.step(`also changing lanes that were added in the meantime: ${namesText(names)}`);
   const late = await inTurns(names, LANES_AT_ONCE, (lane) => planLane(options, lane, []));
   const plan = [...late, done.at(-1)!];
   const warnings = (await options.review?.(plan)) ?? [];
@@ -159,7 +159,7 @@ async function planLane<Result>(
     (error: unknown): LaneOutcome<Result> => ({ lane, ...refusal(error, signal) }),
   );
   const isLeft = lane !== home && !wanted(lane) && outcome.state !== 'not-needed';
-  return isLeft ? { ...outcome, state: 'left', text: 'the pattern leaves it out', doubts: [] } : outcome;
+  return isLeft ? { ...outcome, state: 'left', text: 'not matched by --lanes', doubts: [] } : outcome;
 }
 
 function heldBack<Result>(
@@ -171,7 +171,7 @@ function heldBack<Result>(
     (one) => (one.state === 'left' || one.state === 'refused') && change.holdsHome?.(one) !== false,
   );
   if (leavesLanes || home.state !== 'planned' || awaited.length === 0) return home;
-  return { ...home, state: 'left', text: `it goes last, after ${laneNamesText(awaited)}` };
+  return { ...home, state: 'left', text: `must be changed last, after ${laneNamesText(awaited)}` };
 }
 
 /** One lane's trouble is its own. An interrupt and a bug concern all lanes. */

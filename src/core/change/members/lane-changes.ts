@@ -92,14 +92,14 @@ export function replacing(to: NodeAt, oldIsGone: boolean): LaneUseCase<ReplaceDo
     text: ({ plan }) => {
       const old =
         plan.old === 'done'
-          ? 'the old server is out already'
+          ? 'the old server is already retired'
           : `${plan.from} is ${plan.old === 'gone' ? 'gone' : 'retired'}`;
-      return `${old}; margin ${plan.margin}, ${plan.marginMeanwhile} meanwhile`;
+      return `${old}; node failures tolerated: ${plan.margin} now, ${plan.marginMeanwhile} during the replacement`;
     },
   };
 }
 
-const STALE = 'a plan is carried out only on what it was made from';
+const STALE = 'a plan is applied only if the cluster has not changed since the plan was made';
 
 /** `url`: of the server that is added; null: the node is removed. `former`: its server, if it is no member any more. */
 export function resizing(id: string, url: string | null, former: NodePort | null): LaneUseCase<ChangeDone> {
@@ -116,7 +116,7 @@ export function resizing(id: string, url: string | null, former: NodePort | null
       }),
     text: ({ plan }) => {
       const [before, after] = [plan.before, plan.after].map(({ quorum, members }) => `${quorum} of ${members.length}`);
-      return `quorum ${before} → ${after}; margin ${plan.before.margin} → ${plan.after.margin}`;
+      return `quorum ${before} → ${after}; node failures tolerated ${plan.before.margin} → ${plan.after.margin}`;
     },
   };
 }
@@ -126,7 +126,7 @@ export function changingSettings(settings: SettingsChange): LaneUseCase<ChangeDo
   return {
     isDone: (found) => isAgreed(found, (known) => isNoted(known, wanted)),
     run: (options) => changeMembers({ ...options, wanted, confirm: async () => undefined }),
-    text: () => 'its leader notes the settings',
+    text: () => "the lane's leader records the settings",
   };
 }
 

@@ -126,7 +126,10 @@ function aboutLane(name: string, error: unknown, command: GivenStep): unknown {
     retryable,
     next,
     cause: error,
-    why: code === 'NODE_UNREACHABLE' ? 'a silent node may hold the last copy of a chain of this name' : why,
+    why:
+      code === 'NODE_UNREACHABLE'
+        ? 'an unreachable node may hold the last copy of an earlier lane with this name'
+        : why,
     message: `lane ${name}: ${message}`,
   });
 }
@@ -134,8 +137,8 @@ function aboutLane(name: string, error: unknown, command: GivenStep): unknown {
 export function laneRemoved(names: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_REMOVED',
-    message: `${namesText(names)}: there was a lane of this name, and it was removed`,
-    why: 'stores of sequencers may hold its chain, and would put those blocks into a new lane of the same name',
+    message: `${namesText(names)}: the name of a removed lane cannot be reused`,
+    why: "sequencers' stores may still hold the removed lane's chain, and would copy its blocks into the new lane",
     changed: 'nothing',
     next: [advice('choose another name')],
   });
@@ -145,12 +148,14 @@ function otherCluster(name: string, clusters: string[], own: string): SeqError {
   const others = [...new Set(clusters.filter((cluster) => cluster !== ''))];
   return new SeqError({
     code: 'LANE_OTHER_CLUSTER',
-    message: `lane ${name} of these nodes belongs to cluster ${others.join(', ')}, not to ${own}`,
-    why: 'seq cluster init --lane made it a cluster of its own; listed lanes share the cluster of the default lane',
+    message: `lane ${name} on these nodes belongs to cluster ${others.join(', ')}, not to ${own}`,
+    why:
+      'seq cluster init --lane created the lane as a separate cluster, but registered lanes must share the ' +
+      'cluster of the default lane',
     changed: 'nothing',
     next: [
       seq('status', { lane: name }),
-      advice('run it as a lane of its own, with seq run --lane, or choose another name'),
+      advice('run it as a standalone lane with seq run --lane, or choose another name'),
     ],
   });
 }

@@ -46,7 +46,7 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   refuseNewerEntries(registry, names);
   const unknown = names.filter((name) => !lanes.has(name));
   if (unknown.length > 0) throw laneNotFound(unknown);
-  options.step('asking every node what it holds of them');
+  options.step('reading the state of the lanes from every node');
   const probes = await inTurns(names, AT_ONCE, (name) => findLane(options, name));
   const plan = planOf(names, lanes, probes, options.cluster);
   if (options.dryRun) return { plan, removed: null, warnings: [] };
@@ -119,7 +119,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
   const endAt = clock.now() + timeoutMs;
   let open = [...names];
   for (;;) {
-    options.step(`waiting until no sequencer announces itself in ${namesText(open)}`);
+    options.step(`waiting for all sequencers to leave ${namesText(open)}`);
     const present = await inTurns(open, AT_ONCE, async (name) => {
       const views = memberViews(await findLane(options, name));
       // A sequencer that is stopping has released its lock, and does not lead again.
@@ -132,8 +132,8 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
       const [{ name, ids }] = inUse as [(typeof inUse)[number]];
       throw new SeqError({
         code: 'LANE_IN_USE',
-        message: `${inUse.length} of ${names.length} lanes are still in use: ${ids.join(', ')} in lane ${name}`,
-        why: 'the lanes are closed now; a sequencer that was started for one lane alone does not read that',
+        message: `${inUse.length} of ${names.length} lanes are still in use (lane ${name} by ${ids.join(', ')})`,
+        why: 'the lanes are now closed, but a sequencer started with --lane does not stop by itself',
         changed: 'some',
         changedNodes: options.nodes.map(({ id }) => id),
         next: [advice(`stop ${ids.join(', ')}`), command],
@@ -148,8 +148,8 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
 export function laneNotFound(names: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_NOT_FOUND',
-    message: `${namesText(names)}: the cluster has no lane of this name`,
-    why: 'lanes are those that seq lane add has listed',
+    message: `no such lane: ${namesText(names)}`,
+    why: 'only lanes created with seq lane add are registered in the cluster',
     changed: 'nothing',
     next: [seq('lane ls')],
   });

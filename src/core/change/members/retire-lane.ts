@@ -22,8 +22,8 @@ export async function retireLane(options: Options, lane: string): Promise<string
     const failed = members.flatMap(({ id }, at) => (whyNot[at] === undefined ? [] : [`${id}: ${whyNot[at]}`]));
     throw new SeqError({
       code: 'PARTIAL',
-      message: `lane ${lane} is gone from ${retired.length} of ${members.length} nodes: ${failed.join('; ')}`,
-      why: 'a lane is removed when a quorum of its nodes has given it up',
+      message: `lane ${lane} was removed from only ${retired.length} of ${members.length} nodes (${failed.join('; ')})`,
+      why: 'a lane must be removed from a quorum of its nodes',
       changed: 'some',
       changedNodes: retired,
       next: [options.command],
@@ -33,10 +33,10 @@ export async function retireLane(options: Options, lane: string): Promise<string
   const left = await Promise.all(
     members.map(async (member, at) => {
       const why = whyNot[at] ?? (await callOn(options, lane, member, { script: 'forget_lane' }));
-      return why === undefined ? [] : [`${member.id} still holds what it has of these lanes: ${why}`];
+      return why === undefined ? [] : [`${member.id} still has data of the removed lanes: ${why}`];
     }),
   );
-  const unseen = `no node held anything of lane ${lane}: if it was left on other servers, it goes on there`;
+  const unseen = `no node had any data of lane ${lane}; if the lane was left on other servers, it still exists there`;
   return [...left.flat(), ...(found.cluster === '' ? [unseen] : [])];
 }
 
@@ -51,7 +51,8 @@ async function retire(
   const view = reply.value;
   const agreed = memberOf(configuration, id)?.url ?? url;
   // An empty server at another address is not the one that has the vote.
-  if (view.cluster === '') return agreed === url ? undefined : `${url} is empty, and the lane has ${id} at ${agreed}`;
+  if (view.cluster === '')
+    return agreed === url ? undefined : `${url} is empty, and the lane expects ${id} at ${agreed}`;
   const own = clusterNamed(view.cluster);
   if (clusterIdOf(own) !== clusterIdOf(options.cluster)) return `it belongs to cluster ${own}`;
   if (isRetired(view)) return undefined;

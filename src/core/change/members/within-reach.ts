@@ -34,12 +34,12 @@ export function requireWithinReach(
   throw new SeqError({
     code: 'LANE_OUT_OF_REACH',
     message:
-      `${away(after).sort().join(', ')} would be a quorum of the lane on servers ` +
-      `that the default lane does not have`,
-    why: 'a lane is found through the servers of the default lane',
+      `the lane would have a quorum (${away(after).sort().join(', ')}) ` +
+      `on servers that the default lane does not use`,
+    why: 'seq finds each lane through the servers of the default lane',
     changed: 'nothing',
     next: [
-      advice("first make the lane's earlier change in all lanes, with --lanes '*'"),
+      advice("first apply this lane's earlier membership change to all lanes, with --lanes '*'"),
       seq('explain', 'LANE_OUT_OF_REACH'),
     ],
   });
@@ -60,6 +60,8 @@ export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string
 }
 
 export function lanesLeft(message: string, next: NextStep[]): SeqError {
-  const why = 'lanes are found through the nodes of the default lane, so the default lane leaves a server last';
+  const why =
+    'seq finds each lane through the nodes of the default lane, so the default lane must be the last to leave a ' +
+    'server';
   return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
 }

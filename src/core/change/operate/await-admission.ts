@@ -50,8 +50,8 @@ export async function awaitAdmission(
       if (row.state === 'FOREIGN')
         throw refused(
           'NODE_FOREIGN',
-          `${row.id} (${row.url}) is never admitted here: ${row.note}`,
-          'a node of another cluster or another id is never taken over',
+          `${row.id} (${row.url}) cannot be admitted to this cluster: ${row.note}`,
+          'seq never takes over a server that belongs to another cluster or has another node id',
           [advice('check the address of this node'), seq('node list')],
         );
       if (row.admitted && !done.has(row.id))
@@ -73,26 +73,26 @@ export async function awaitAdmission(
     ) {
       throw refused(
         'NO_QUORUM',
-        `fewer than ${view.quorum} of ${view.configured} nodes are admitted: no leader can prove itself ` +
-          `to admit ${open.map((row) => row.id).join(', ')}`,
-        'below a quorum nothing automatic is safe',
+        `cannot admit ${open.map((row) => row.id).join(', ')}, because fewer than ${view.quorum} of ` +
+          `${view.configured} nodes are admitted`,
+        'only a leader can admit a node, and electing a leader needs a quorum of admitted nodes',
         [seq('cluster recover', { 'dry-run': true })],
       );
     }
     const why = open.map((row) => `${row.id}: ${row.note}`).join('; ');
-    step(`waiting for the leader to admit: ${why}`);
+    step(`waiting for the leader to admit the nodes (${why})`);
     if (clock.now() - startedAt >= limitMs) {
       const nobody = view.leader === null;
       throw new SeqError({
         code: nobody ? 'NO_LEADER' : 'NOT_ADMITTED_YET',
         exit: EXIT.tryAgain,
-        message: `not admitted within ${limitMs} ms: ${why}`,
+        message: `admission did not finish within ${limitMs} ms (${why})`,
         why: nobody
-          ? `only a leader admits, and ${view.reason}`
-          : `${view.leader!.id} leads; it may run with --no-readmit, or not reach the node`,
+          ? `only a leader can admit a node, and there is none (${view.reason})`
+          : `the leader ${view.leader!.id} may be running with --no-readmit, or may be unable to reach the node`,
         changed: 'nothing',
         // The reason why nobody leads comes first: without a leader, waiting longer does not help.
-        next: nobody ? view.next : [seq('status'), advice("look at the leader's log for this node")],
+        next: nobody ? view.next : [seq('status'), advice("search the leader's log for this node")],
         retryable: true,
       });
     }

@@ -49,10 +49,10 @@ export function requireNewName(lane: string): void {
   if (!lane.startsWith('-')) return;
   throw new SeqError({
     code: 'BAD_LANE',
-    message: `'${lane}' cannot be the name of a new lane: it looks like a flag`,
-    why: 'the name of a new lane begins with a letter or a digit',
+    message: `'${lane}' is not a valid name for a new lane, because it looks like a flag`,
+    why: 'a new lane name must begin with a letter or a digit',
     changed: 'nothing',
-    next: [advice('choose another name, or take the flag out of the list of names')],
+    next: [advice('choose another name, or remove the flag from the list of names')],
   });
 }
 
@@ -66,11 +66,11 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
   if (foreign.length > 0) {
     throw refuse(
       'WRONG_CLUSTER',
-      `${names(foreign)} already ${foreign.length === 1 ? 'belongs' : 'belong'} to something else: ` +
-        `${foreign.map(({ port, view }) => `${port.id}: ${view.admissionWhy || view.cluster}`).join('; ')}`,
-      'a node serves one cluster under one id and is never taken over',
+      `${names(foreign)} already ${foreign.length === 1 ? 'belongs' : 'belong'} to another cluster or node id ` +
+        `(${foreign.map(({ port, view }) => `${port.id}: ${view.admissionWhy || view.cluster}`).join('; ')})`,
+      'seq never takes over a server that belongs to another cluster or has another node id',
       [
-        advice('leave that node out, or name it by the id it was given'),
+        advice('leave that node out, or use its original node id'),
         seq('status', { node: foreign.map(({ port }) => port.url) }),
       ],
     );
@@ -79,8 +79,8 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
   if (admitted.length === seen.length && admitted.length > 0) {
     throw refuse(
       'ALREADY_INITIALISED',
-      `${seen.length === 1 ? `${names(seen)} is` : `all ${seen.length} nodes are`} admitted ` +
-        `to cluster ${admitted[0]?.view.cluster}`,
+      `${seen.length === 1 ? `${names(seen)} is` : `all ${seen.length} nodes are`} already admitted to cluster ` +
+        `${admitted[0]?.view.cluster}`,
       'there is nothing left to initialise',
       [seq('status')],
     );
@@ -97,7 +97,7 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
         other
           .map(({ port, view: { admission, admissionWhy: why } }) => `${port.id} is ${admission}${why && ` (${why})`}`)
           .join('; '),
-      'a node that held data may have promised something; only a leader or a recovery may judge that',
+      'a node that has held data may have voted for blocks, so only a leader or a recovery can safely admit it',
       [seq('status'), seq('cluster recover', { 'dry-run': true })],
     );
   }
@@ -107,16 +107,16 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
     const few = admitted.length < quorum;
     throw refuse(
       'ALREADY_INITIALISED',
-      `cluster ${admitted[0]?.view.cluster} exists: ${names(admitted)} ` +
-        `${admitted.length === 1 ? 'is' : 'are'} admitted, ` +
-        `${names(seen.filter((s) => !admitted.includes(s)))} not`,
+      `cluster ${admitted[0]?.view.cluster} already exists (${names(admitted)} ` +
+        `${admitted.length === 1 ? 'is' : 'are'} admitted; not admitted: ` +
+        `${names(seen.filter((s) => !admitted.includes(s)))})`,
       few
-        ? `${admitted.length} of the ${quorum} nodes needed count, so no leader can admit the others; ` +
-            'whether one ever did, and what they forgot since, a recovery judges'
+        ? `the quorum is ${quorum} and the number of admitted nodes is ${admitted.length}, so no leader can be ` +
+            'elected to admit the others; a recovery checks whether they have lost data'
         : begun.length > 0
-          ? `the cluster is in use, so ${names(begun)} cannot be initialised any more: the leader admits ` +
-            'it, as it admits any empty node'
-          : 'a node that lost its data is re-admitted by the leader, never initialised again',
+          ? `the cluster is already in use, so ${names(begun)} can no longer be initialised; the leader admits ` +
+            'empty nodes automatically'
+          : 'a node that lost its data must be re-admitted by the leader, not initialised again',
       few ? [seq('cluster recover', { 'dry-run': true }), seq('status')] : [seq('status')],
     );
   }
@@ -125,11 +125,11 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
   if (nonces.size > 1) {
     throw refuse(
       'BOOTSTRAP_MIXED',
-      'two bootstraps met: ' +
+      'two runs of seq cluster init conflicted: ' +
         [...nonces]
-          .map((nonce) => `${names(seen.filter(({ view }) => nonceOf(markOf(view)) === nonce))} show ${nonce}`)
+          .map((nonce) => `nonce ${nonce} is on ${names(seen.filter(({ view }) => nonceOf(markOf(view)) === nonce))}`)
           .join('; '),
-      'neither can be finished, and neither has admitted every node',
+      "neither run admitted every node, and neither can finish while the other's records remain",
       begun
         .filter(({ view }) => nonceOf(markOf(view)) !== [...nonces][0])
         .map(({ port }) => forgetRecord(port.url, port.lane ?? DEFAULT_LANE)),
@@ -148,7 +148,9 @@ function refuseLiving(seen: readonly Seen[]): void {
     for (const { id, height, url } of view.sequencers)
       if (height > (blocks.get(id)?.height ?? 0)) blocks.set(id, { height, url });
   if (blocks.size === 0) return;
-  const who = [...blocks].map(([id, { height, url }]) => `${id}${url && ` (${url})`} runs with ${height} blocks`);
+  const who = [...blocks].map(
+    ([id, { height, url }]) => `sequencer ${id}${url && ` (${url})`} is running with ${height} blocks`,
+  );
   throw chainExists([...blocks.keys()], who.join(', '));
 }
 
@@ -156,11 +158,11 @@ function chainExists(ids: readonly string[], who: string): SeqError {
   return new SeqError({
     code: 'CHAIN_EXISTS',
     message: `the nodes are empty, but ${who}`,
-    why: 'the nodes have lost their data: a new cluster on them would be another chain beside the old one',
+    why: 'the nodes have lost their data, and initialising them would start a second chain beside the existing one',
     changed: 'nothing',
     next: [
       seq('cluster recover', { 'dry-run': true }),
-      advice(`or stop ${ids.join(', ')} and try again, when the old chain is not wanted any more`),
+      advice(`or, if you no longer want the existing chain, stop ${ids.join(', ')} and try again`),
     ],
   });
 }
@@ -176,10 +178,11 @@ async function refuseFleet({ nodes, limitMs, clock }: NewChain): Promise<void> {
   const records = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
   // The id of an operator's order begins with `!`.
   const ids = [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' || id.startsWith('!') ? [] : id)))];
-  if (ids.length > 0) throw chainExists(ids, `${ids.join(', ')} runs lanes on them`);
+  if (ids.length > 0) throw chainExists(ids, `sequencer ${ids.join(', ')} is running lanes on them`);
   // A lane that was given up for a recovery does not announce itself, but its store still posts.
   const waiting = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name);
-  if (waiting.length > 0) throw chainExists(waiting, `${waiting.join(', ')} waits for their recovery`);
+  if (waiting.length > 0)
+    throw chainExists(waiting, `sequencer ${waiting.join(', ')} is waiting for them to be recovered`);
 }
 
 /** A further lane may take the name of a cluster whose default lane stands on these nodes. */
@@ -209,12 +212,17 @@ async function refuseFormerLane(lane: string, { nodes, cluster, limitMs }: NewCh
 export function laneLost(name: string): SeqError {
   return new SeqError({
     code: 'LANE_LOST',
-    message: `lane ${name} is or may have been listed, and no node holds anything of it`,
-    why: 'its chain is in the stores of its sequencers; an empty lane of this name would sequence its keys again',
+    message: `lane ${name} exists or may have existed, but no node has any of its data`,
+    why:
+      "its chain is in its sequencers' stores, and an empty lane with the same name would sequence the same " +
+      'idempotency keys again',
     changed: 'nothing',
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
-      advice('only if no store and no backup has its chain, begin a new one', seq('lane add', name, { anew: true })),
+      advice(
+        "only if no store or backup has the lane's chain, start a new chain",
+        seq('lane add', name, { anew: true }),
+      ),
     ],
   });
 }
@@ -232,12 +240,16 @@ export function nonceOf(mark: string): string {
 function nameIsUsed(cluster: string): SeqError {
   return new SeqError({
     code: 'ALREADY_INITIALISED',
-    message: `the nodes are empty, but the context names the cluster ${cluster}`,
-    why: 'its chain may be in the stores of its sequencers, and a new cluster of that name would pass for it',
+    message: `the nodes are empty, but the context refers to the existing cluster ${cluster}`,
+    why:
+      "that cluster's chain may still be in its sequencers' stores, and a new cluster with the same id would be " +
+      'mistaken for it',
     changed: 'nothing',
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
-      advice("for a new cluster, take the name out of the context first: seq context set NAME --cluster ''"),
+      advice(
+        "to create a new cluster, first remove the cluster id from the context: seq context set NAME --cluster ''",
+      ),
     ],
   });
 }

@@ -51,7 +51,7 @@ export interface BootstrapResult {
 
 /** How often a call is made again when no answer came. */
 const ATTEMPTS = 3;
-const PHASES = { 1: 'phase 1 (the nonce on every node)', 2: 'phase 2 (admission)' };
+const PHASES = { 1: 'phase 1 (marking every node)', 2: 'phase 2 (admission)' };
 
 export async function bootstrap(options: BootstrapOptions): Promise<BootstrapResult> {
   const { nodes, cluster, random } = options;
@@ -126,11 +126,11 @@ function quorumIn({ nodes, absent = [] }: BootstrapOptions): number {
 /** Warnings about the number of nodes, before anybody relies on it. */
 export function sizeWarnings(n: number): string[] {
   const q = quorumOf(n);
-  if (n === 1) return ['one node: no failure is survived; three survive one'];
+  if (n === 1) return ['a cluster of one node tolerates no failure; three nodes tolerate one'];
   if (n % 2 === 0)
     return [
-      `${n} nodes need ${q} for a quorum and survive ${n - q} ${n - q === 1 ? 'failure' : 'failures'}: ` +
-        `no more than ${n - 1} nodes do, at the cost of one more server and one more vote a write`,
+      `${n} nodes have a quorum of ${q} and tolerate ${n - q} ${n - q === 1 ? 'failure' : 'failures'}, the ` +
+        `same as ${n - 1} nodes; the extra node only adds cost to each write`,
     ];
   return [];
 }
@@ -161,9 +161,9 @@ function notAnswering(silent: { port: NodePort; reply: NodeReply<unknown> }[], o
     code: denied.length > 0 ? 'NODE_DENIED' : 'NODE_UNREACHABLE',
     exit,
     message:
-      `${silent.length} of ${options.nodes.length} nodes cannot be asked: ` +
+      `cannot query ${silent.length} of ${options.nodes.length} nodes: ` +
       `${silent.map(({ port, reply }) => `${port.id} (${port.url}): ${whyOf(reply)}`).join('; ')}`,
-    why: 'a cluster is made only when every node shows that it is empty',
+    why: 'initialisation needs every node to confirm that it is empty',
     changed: 'nothing',
     next: silent.map(({ port, reply }) => nextForServer(port.url, reply)),
     retryable: exit === EXIT.noQuorum,
@@ -173,8 +173,8 @@ function notAnswering(silent: { port: NodePort; reply: NodeReply<unknown> }[], o
 function whyOf(reply: NodeReply<unknown>): string {
   if (reply.outcome === 'unknown')
     return (
-      `no answer at ${reply.step}${reply.limitMs === undefined ? '' : ` within ${reply.limitMs} ms`}: ` +
-      `${reply.cause}`
+      `no response${reply.limitMs === undefined ? '' : ` within ${reply.limitMs} ms`} ` +
+      `(${reply.step}: ${reply.cause})`
     );
   if (reply.outcome === 'accepted') return '';
   const detail = reply.detail.message ?? reply.detail.why;
@@ -258,12 +258,12 @@ async function phase(
     throw new SeqError({
       code: 'BOOTSTRAP_BROKEN_OFF',
       message:
-        'another bootstrap was first: ' +
-        `${failed.map(({ port, reply }) => `${port.id}: ${whyOf(reply)}`).join('; ')}`,
-      why: 'all nodes were empty a moment ago',
+        'another seq cluster init started first ' +
+        `(${failed.map(({ port, reply }) => `${port.id}: ${whyOf(reply)}`).join('; ')})`,
+      why: 'all nodes were empty when this command checked them, but they then rejected its first write',
       changed: 'nothing',
       retryable: true,
-      next: [advice('try again: what the other one makes can be used, or finished')],
+      next: [advice('run the command again; it finishes the other initialisation if that is incomplete')],
     });
   }
   const done = [
@@ -305,7 +305,7 @@ async function confirm(
     PHASES[now === 'prepared' ? 1 : 2],
     lacking.map(
       ({ port, reply }) =>
-        `${port.id}: ${reply.outcome === 'accepted' ? `it shows ${reply.value.admission}` : whyOf(reply)}`,
+        `${port.id}: ${reply.outcome === 'accepted' ? `its state is ${reply.value.admission}` : whyOf(reply)}`,
     ),
     replies.filter((r) => !lacking.includes(r)).map(({ port }) => port.id),
   );
@@ -315,8 +315,8 @@ function brokenOff(phase: string, reasons: string[], done: string[]): SeqError {
   return new SeqError({
     code: 'BOOTSTRAP_BROKEN_OFF',
     exit: done.length > 0 ? EXIT.partial : EXIT.outcomeUnknown,
-    message: `the bootstrap stopped in ${phase}: ${reasons.join('; ')}`,
-    why: 'every node has to take part in both phases; no data exists yet, so nothing can be lost',
+    message: `initialisation stopped in ${phase}: ${reasons.join('; ')}`,
+    why: 'every node must complete both phases; the cluster has no data yet, so nothing can be lost',
     changed: done.length > 0 ? 'some' : 'unknown',
     changedNodes: done,
     retryable: true,

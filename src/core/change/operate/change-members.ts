@@ -106,12 +106,16 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
   const status = seq('status');
   const { view, configuration, replies } = await probeAll(options, nodes);
   if (!replies.some(({ reply }) => reply.outcome === 'accepted'))
-    throw refused('NODE_UNREACHABLE', 'no node answered in time', 'without an answer nobody knows who the members are');
+    throw refused(
+      'NODE_UNREACHABLE',
+      'no node responded in time',
+      'the current membership must be read from the nodes first',
+    );
   if (configuration === null)
     throw refused(
       'EXPECTATION',
-      'no node knows a configuration of this cluster',
-      'the members are agreed by the nodes, and a change needs what they agreed before',
+      'no node has a membership record for this cluster',
+      'a change must start from the membership that the nodes have agreed on',
     );
   requireExpected(view.leader, options.expect, [status]);
   const members = configuration.members.map(({ id }) => id);
@@ -136,18 +140,20 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
   };
   if (wanted.kind === 'add') refuseMovedMember(configuration, wanted.server, status);
   if (done) return plan;
-  if (next.length === 0) throw refused('QUORUM_AT_RISK', 'it is the last member', 'a cluster needs a node');
+  if (next.length === 0)
+    throw refused('QUORUM_AT_RISK', 'cannot remove the last node of the cluster', 'a cluster needs at least one node');
   if (view.margin < 0 || left < 0)
     throw refused(
       'QUORUM_AT_RISK',
-      `the margin is ${view.margin} now and would be ${left}: ${view.reason}`,
-      'q of the present members and q of the next members must note the change',
+      `too few nodes are available for this change (nodes beyond the quorum: ${view.margin} now, ${left} ` +
+        `afterwards): ${view.reason}`,
+      'the change needs a quorum of both the current and the new members',
     );
   if (view.leader === null)
     throw refused(
       'NO_LEADER',
-      'nobody leads, and only a leader changes the configuration',
-      'a change needs a term whose claim quorum accepted the present configuration',
+      'there is no leader to apply the change',
+      'only a leader elected under the current membership can change the membership or the settings',
     );
   requireNoAdmission(view.nodes.filter(({ id }) => memberOf(configuration, id)));
   if (wanted.kind === 'add') await refuseUnfitServer(options, wanted.server, configuration, replies);
@@ -171,8 +177,8 @@ function refuseMovedMember(configuration: Configuration, server: NodePort, statu
   if (member === undefined || member.url === server.url) return;
   throw refused(
     'EXPECTATION',
-    `${server.id} is a member already, at ${member.url}`,
-    'an id stands for one node; a server takes the place of another one by seq node replace',
+    `${server.id} is already a member, at ${member.url}`,
+    'each node id refers to one server; seq node replace moves an id to a new server',
     [
       advice('give the new server another id'),
       seq('node replace', { on: server.id, to: server.url, 'dry-run': true }),
@@ -196,9 +202,12 @@ async function refuseUnfitServer(
   const own = serverOf(fresh.runId);
   const same = seen.find(({ view }) => own !== '' && serverOf(view.runId) === own);
   if (same)
-    throw refused('SAME_SERVER', `${server.url} is the server of ${same.port.id}`, 'one server must not count twice', [
-      advice('use a server of its own'),
-    ]);
+    throw refused(
+      'SAME_SERVER',
+      `${server.url} is the same server as node ${same.port.id}`,
+      'one server must not vote twice',
+      [advice('use a separate Redis server')],
+    );
   refuseUnfit([...seen, { port: server, view: fresh }]);
   const hasBegun = fresh.cluster === cluster && fresh.node === server.id && fresh.admission !== 'foreign';
   requireEmpty(server, fresh, hasBegun || isLeftOver(server, fresh, cluster, configuration));
@@ -240,11 +249,12 @@ async function untilMade(
       throw refused(
         'REQUEST_REFUSED',
         refusal,
-        'the leader alone changes the configuration, and it says the same each time',
+        'only the leader can make this change, and retrying will not change its answer',
       );
-    const said = asker.waits === undefined ? filled.text : `${filled.text}; ${leader?.id} waits: ${asker.waits}`;
+    const said =
+      asker.waits === undefined ? filled.text : `${filled.text}; the leader ${leader?.id} is waiting: ${asker.waits}`;
     const waitsFor = leader === null && !filled.runs ? view.reason : said;
-    told = noted ? 'noted; waiting for a leader that counts by it' : refusal || waitsFor;
+    told = noted ? 'the nodes have recorded the change; waiting for a leader to start using it' : refusal || waitsFor;
     step(told);
     const again = asker.sinceAskedMs > (asker.taken ? ASK_TAKER_AGAIN_MS : ASK_AGAIN_MS) && !filled.runs;
     return { ask: !noted && (leader?.epoch !== asker.asked.epoch || again) ? leader : null };
@@ -252,8 +262,8 @@ async function untilMade(
   if (made !== undefined) return made;
   throw new SeqError({
     code: 'NOT_ADMITTED_YET',
-    message: `the change is not made yet: ${told}`,
-    why: 'the leader goes on with it while it leads, and the same command goes on with it',
+    message: `the change has not finished yet: ${told}`,
+    why: 'the leader continues the change in the background; run the same command again to resume it',
     changed: 'some',
     changedNodes: change.kind === 'add' ? [change.id] : [],
     next: [seq('history'), seq('status')],
@@ -311,7 +321,7 @@ function requestFor(change: MembersChange): Wish {
 
 /** How far the new server is filled. `runs`: the leader is filling it. */
 async function progressOf({ wanted, limitMs, clock }: ChangeMembersOptions): Promise<{ text: string; runs: boolean }> {
-  if (wanted.kind !== 'add') return { text: 'waiting for the leader to note the change', runs: false };
+  if (wanted.kind !== 'add') return { text: 'waiting for the leader to record the change', runs: false };
   const reply = await inspectNode(wanted.server, { limitMs, clock });
   if (reply.outcome !== 'accepted') return { text: `${wanted.server.id}: ${describeReply(reply)}`, runs: false };
   const { admission, head, pending } = reply.value;

@@ -51,12 +51,12 @@ const COUNTDOWN_SLACK_MS = 50;
 /** Null when no node shows a stuck lock. */
 export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks | null> {
   const { nodes, clock, limitMs } = options;
-  options.step('asking every node for its lock');
+  options.step('reading the lock on every node');
   const first = await readView(options);
   if (stuckRows(first).length === 0) return null;
   const startedAt = clock.now();
   const neededMs = requireTimeToWatch(watchMs(holdersOf(stuckRows(first)), first.sequencers), options);
-  options.step(`watching whether ${holdersOf(stuckRows(first)).join(', ')} still writes`);
+  options.step(`checking whether ${holdersOf(stuckRows(first)).join(', ')} is still writing`);
   await sleep(options, neededMs);
   const view = await readView(options);
   const plan = planFreeing(view, stillStuck(first, view, clock.now() - startedAt));
@@ -67,7 +67,7 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
   const changes: NodeChange[] = [];
   for (const { node: id, owner } of plan.locks) {
     const node = nodes.find((one) => one.id === id) as NodePort;
-    options.step(`freeing the lock of ${id}`);
+    options.step(`releasing the lock on ${id}`);
     options.changing('unknown', landed(changes));
     // The script deletes the lock only while it still has this very owner.
     changes.push(changeOf(id, await bounded(node.call({ script: 'release_lock', owner }, limitMs), limitMs, clock)));
@@ -93,8 +93,8 @@ export function requireTimeToWatch(neededMs: number, { mostWatchMs = Infinity }:
   if (neededMs <= mostWatchMs) return neededMs;
   throw refused(
     'DEADLINE',
-    `the holder of the lock must be watched for ${Math.round(neededMs)} ms, and --timeout is ${mostWatchMs} ms`,
-    'only a renewal that is overdue shows that it does not write',
+    `--timeout is ${mostWatchMs} ms, but checking that the lock holder has stopped takes ${Math.round(neededMs)} ms`,
+    'the holder is considered stopped only after it has missed a lease renewal',
     [seq('stepdown', { revoke: true, timeout: `${Math.ceil(neededMs / 1000) + 10}s` })],
   );
 }
@@ -142,13 +142,15 @@ function refuseUnexpected(options: FreeLocksOptions, plan: FreeLocksPlan, first:
   if (plan.locks.length === 0)
     throw refused(
       'LEADER_ANSWERS',
-      `${holdersOf(first).join(', ')} is alive: its lock was renewed, or its node was written to`,
-      '--revoke frees the locks of holders that do not write',
+      `${holdersOf(first).join(', ')} is still active (its lock was renewed, or the node received a write)`,
+      '--revoke releases a lock only if its holder has stopped writing',
     );
   if (expectLeader !== undefined && !holders.every((one) => one === expectLeader))
-    throw unexpected(`${holders.join(', ')} hold the locks, not ${expectLeader} alone`, [seq('status')]);
+    throw unexpected(`the locks are held by ${holders.join(', ')}, but only ${expectLeader} was expected`, [
+      seq('status'),
+    ]);
   if (expectEpoch !== undefined && expectEpoch !== plan.epoch)
-    throw unexpected(`the epoch is ${plan.epoch}, not ${expectEpoch}`, [seq('status')]);
+    throw unexpected(`the epoch is ${plan.epoch}, but ${expectEpoch} was expected`, [seq('status')]);
 }
 
 function landed(changes: readonly NodeChange[]): string[] {
@@ -174,8 +176,9 @@ function failUnlessAll(changes: readonly NodeChange[]): void {
     code: freed.length > 0 ? 'PARTIAL' : open ? 'OUTCOME_UNKNOWN' : 'CHANGE_REFUSED',
     exit: freed.length > 0 ? EXIT.partial : open ? EXIT.outcomeUnknown : EXIT.precondition,
     message:
-      `${freed.length} of ${changes.length} locks are free; ` + failed.map(({ id, why }) => `${id}: ${why}`).join('; '),
-    why: open ? 'a node did not answer: its lock may be gone' : 'a node refused',
+      `only ${freed.length} of ${changes.length} locks were released; ` +
+      failed.map(({ id, why }) => `${id}: ${why}`).join('; '),
+    why: open ? 'a node did not respond, so its lock may or may not have been released' : 'a node rejected the request',
     changed: open ? 'unknown' : freed.length > 0 ? 'some' : 'nothing',
     changedNodes: freed,
     next: [seq('stepdown', { revoke: true }), seq('status')],

@@ -39,8 +39,8 @@ export function requireAnswer(server: NodePort, reply: NodeReply<NodeView>): Nod
   throw new SeqError({
     code: reply.outcome === 'refused' && /^NO(AUTH|PERM)$/.test(reply.reason) ? 'NODE_DENIED' : 'NODE_UNREACHABLE',
     exit: reply.outcome === 'refused' ? EXIT.denied : EXIT.noQuorum,
-    message: `the new server ${url}: ${describeReply(reply)}`,
-    why: 'nothing is changed before the new server is known to be fit',
+    message: `cannot use the new server ${url}: ${describeReply(reply)}`,
+    why: 'the new server must pass its checks before anything is changed',
     changed: 'nothing',
     next: [nextForServer(url, reply)],
     retryable: true,
@@ -53,8 +53,8 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
   throw refused(
     'NOT_PRISTINE',
     `${url} is not empty: ${admission}${admissionWhy ? ` (${admissionWhy})` : ''}`,
-    'what a server promised under another name must not be forgotten',
-    [advice('use an empty server, or FLUSHALL it if nothing else needs what it holds')],
+    'the server may hold votes or blocks of another node, which must not be overwritten',
+    [advice('use an empty server, or run FLUSHALL on this one if nothing else needs its data')],
   );
 }
 
@@ -84,8 +84,8 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
     if (!(error instanceof SeqError)) throw error;
     throw new SeqError({
       code: 'NOT_ADMITTED_YET',
-      message: `${server.url} could not be moved to the present generation: ${error.message}`,
-      why: 'it was being filled before a recovery; the same command tries again',
+      message: `${server.url} could not be moved to the current generation: ${error.message}`,
+      why: 'a recovery interrupted the backfill of this server; run the same command again to retry',
       changed: error.changed,
       next: [seq('status')],
       retryable: true,
@@ -96,9 +96,12 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
 export function requireNoAdmission(rows: readonly NodeRow[]): void {
   const busy = rows.find(({ admission }) => admission === 'admitting');
   if (busy === undefined) return;
-  throw refused('ONE_AT_A_TIME', `${busy.id} is being admitted`, 'nodes are changed one at a time', [
-    seq('node admit', { on: busy.id }),
-  ]);
+  throw refused(
+    'ONE_AT_A_TIME',
+    `the admission of ${busy.id} is still in progress`,
+    'only one node can be changed at a time',
+    [seq('node admit', { on: busy.id })],
+  );
 }
 
 /**
@@ -122,18 +125,24 @@ export async function requireLeaderReaches(
   if (outcome === undefined)
     throw refused(
       'REQUEST_UNANSWERED',
-      `no leader said within ${options.timeoutMs} ms whether it reaches ${server.url}`,
-      'the old server stays until the leader reaches the new one',
+      `no leader confirmed within ${options.timeoutMs} ms that it can reach ${server.url}`,
+      'the old server is kept until the leader can reach the new one',
     );
   if (outcome.is === 'reached' && outcome.server === own) return [];
   const leader = asker.asked.id;
   if (isRefusal(outcome))
-    return [`${leader} is of an older release, and could not check beforehand that it reaches ${server.url}`];
-  const what = outcome.is === 'reached' ? 'it finds another server there' : answerText(outcome);
+    return [
+      `the leader ${leader} runs an older release and could not check in advance that it can reach ${server.url}`,
+    ];
+  const what = outcome.is === 'reached' ? 'it reaches a different server at that address' : answerText(outcome);
   throw refused(
     'NODE_UNREACHABLE',
-    `this command reaches ${server.url}, and the leader ${leader} does not: ${what}`,
-    'the leader fills the new server, so the old one stays until the leader reaches the new one',
-    [advice(`give --to an address that every sequencer reaches, or open the way from ${leader} to it`)],
+    `the leader ${leader} cannot reach ${server.url}, although this command can: ${what}`,
+    'the leader backfills the new server, so the old one is kept until the leader can reach the new one',
+    [
+      advice(
+        `give --to an address that every sequencer can reach, or allow connections from ${leader} to the new server`,
+      ),
+    ],
   );
 }

@@ -12,7 +12,7 @@ import { type OperatorChange, refused } from './operator-change.js';
 import { leaveRequest, unlessRefused, withdrawRequest } from './ask-leader.js';
 
 const EVERY_MS = 50;
-const WHY = 'a node is set aside only while a quorum of others can do without it';
+const WHY = 'the leader can rebuild an admitted node only while the other nodes form a quorum';
 
 export interface AskReplacementOptions extends OperatorChange<ReplacementPlan> {
   wanted: readonly string[];
@@ -32,7 +32,7 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
   const { view, probes } = await inspectWithProbes({ nodes, limitMs, clock, expectedCluster: options.expectedCluster });
   const { leader } = view;
   requireExpected(leader, options.expect, [status]);
-  if (leader === null) throw refused('NO_LEADER', 'nobody leads, and only a leader sets a node aside', WHY);
+  if (leader === null) throw refused('NO_LEADER', 'there is no leader to rebuild the node', WHY);
   const others = view.nodes.filter((row) => row.admitted && !wanted.includes(row.id)).length;
   const quorum = quorumOf(nodes.length);
   // Nodes are filled one after the other. A node that is repaired counts again while the next one is filled.
@@ -40,7 +40,7 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
   if (short)
     throw refused(
       'QUORUM_AT_RISK',
-      `without ${wanted.join(' or ')} only ${others} of the ${quorum} nodes needed would be left`,
+      `rebuilding ${wanted.join(' or ')} would leave too few admitted nodes (${others}, and the quorum is ${quorum})`,
       WHY,
       [status, seq('node admit')],
     );
@@ -50,16 +50,19 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
     nodes: wanted.map((id) => {
       const reply = probes.find((one) => one.id === id)?.reply;
       if (reply?.outcome !== 'accepted' || reply.value.admission !== 'admitted')
-        throw refused('NOT_ADMITTED', `${id} is not admitted: it has nothing that would have to be set aside`, WHY, [
-          seq('node admit', { on: id }),
-        ]);
+        throw refused(
+          'NOT_ADMITTED',
+          `${id} is not admitted, so it needs a normal admission instead of a rebuild`,
+          WHY,
+          [seq('node admit', { on: id })],
+        );
       return { id, incarnation: reply.value.incarnation };
     }),
   };
   if (options.dryRun) return plan;
   await options.confirm(plan);
   for (const [at, { id, incarnation }] of plan.nodes.entries()) {
-    options.step(`asking ${leader.id} to set ${id} aside and to admit it anew`);
+    options.step(`asking ${leader.id} to rebuild and re-admit ${id}`);
     options.changing('unknown', []);
     const wish = { kind: 'admit', to: id, plan: JSON.stringify({ incarnation, why }) };
     const request = await leaveRequest({ ...options, reason: why }, leader, wish, timeoutMs);
@@ -71,10 +74,10 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
       throw new SeqError({
         code: 'REQUEST_UNANSWERED',
         exit: EXIT.outcomeUnknown,
-        message: `${id} bears its old incarnation still, after ${timeoutMs} ms`,
+        message: `the rebuild of ${id} did not start within ${timeoutMs} ms`,
         why:
-          `${leader.id} sets it aside only when ${quorum} other nodes have everything and answer; the ` +
-          'request was withdrawn, and the leader may have taken it before',
+          `${leader.id} rebuilds a node only when ${quorum} other nodes are reachable and up to date. The ` +
+          'request was withdrawn, but the leader may already have accepted it',
         changed: 'unknown',
         next: [seq('history'), status],
         retryable: true,

@@ -66,7 +66,7 @@ export interface ReplaceDone {
 
 export async function replaceNode(options: ReplaceOptions): Promise<ReplaceDone> {
   const { id, clock, limitMs, timeoutMs } = options;
-  options.step('looking at every node and at the new server');
+  options.step('checking every node and the new server');
   const plan = await planReplace(options);
   if (options.dryRun) return { plan, admitted: null, warnings: [] };
   await options.confirm(plan);
@@ -107,8 +107,8 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
   if (old === undefined || (configuration !== null && !memberOf(configuration, id)))
     throw refused(
       'NOT_MEMBER',
-      `${id} is no member of the cluster`,
-      'a server takes the place of a member; a removed node has no place',
+      `${id} is not a member of the cluster`,
+      'only a current member can be replaced; a removed node must be added again',
       [status, seq('cluster resize', { add: `${id}=${successor.url}`, 'dry-run': true })],
     );
   requireExpected(view.leader, options.expect, [status]);
@@ -182,14 +182,15 @@ function leaderThatAdmits(view: ClusterView, id: string): LeaderRow {
   if (others.length < quorum)
     throw refused(
       'QUORUM_AT_RISK',
-      `without ${id} only ${others.length} of the ${quorum} nodes needed count: ${view.reason}`,
-      'a leader must prove itself on a quorum of others before it admits a node',
+      `cannot replace ${id}, because too few other nodes are admitted (${others.length}, and the quorum is ` +
+        `${quorum}): ${view.reason}`,
+      'the leader needs a quorum of the other nodes to admit the new server',
     );
   if (view.leader === null)
     throw refused(
       'NO_LEADER',
-      'nobody leads, and only a leader fills and admits a node',
-      'a new server is made a node by the leader alone',
+      'there is no leader to replace the node',
+      'only a leader can backfill and admit the new server',
     );
   requireNoAdmission(view.nodes.filter((row) => row.id !== id));
   return view.leader;
@@ -201,16 +202,19 @@ function refuseSameServer(old: NodePort, was: NodeReply<NodeView>, successor: No
   throw refused(
     'SAME_SERVER',
     `${successor.url} and ${old.url} are the same server`,
-    'a server cannot take its own place',
+    'the replacement must be a different server',
   );
 }
 
 function oldIsSilent(old: NodePort, was: NodeReply<NodeView>): SeqError {
   return refused(
     'OLD_SERVER_SILENT',
-    `${old.id} at ${old.url} does not answer, so it cannot be retired: ${describeReply(was)}`,
-    'if it came back, sequencers that still use its address would count two servers as one node',
-    [advice('bring it back, or stop it for good'), advice(`then add --old-server-is-gone`)],
+    `cannot retire ${old.id}, because ${old.url} does not respond: ${describeReply(was)}`,
+    'if the old server came back, sequencers that still use its address would treat two servers as the same node',
+    [
+      advice('bring the old server back, or shut it down permanently'),
+      advice('if it is permanently shut down, add --old-server-is-gone'),
+    ],
   );
 }
 
@@ -239,7 +243,9 @@ async function retire({ nodes, id, limitMs, clock, step }: ReplaceOptions, plan:
   throw new SeqError({
     code: open ? 'OUTCOME_UNKNOWN' : 'EXPECTATION',
     message: `${id} at ${plan.from} was not retired: ${describeReply(reply)}`,
-    why: open ? 'it did not say whether it took the call' : 'it is no longer what the plan was made from',
+    why: open
+      ? 'the server did not respond, so it may or may not have been retired'
+      : 'the server has changed since the plan was made',
     changed: open ? 'unknown' : 'nothing',
     next: [seq('node list')],
     retryable: true,
@@ -285,19 +291,19 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
     told =
       view === null
         ? describeReply(reply)
-        : `${view.admission}, height ${view.head}${admitted ? ', not written to by who leads now' : ''}`;
+        : `${view.admission}, height ${view.head}${admitted ? ', not yet used by the current leader' : ''}`;
     const refusal = view?.admission === 'pristine' ? await asker.readRefusal() : '';
     if (refusal !== '') told += `; ${refusal}`;
-    options.step(`waiting for the leader to fill and admit ${plan.to}: ${told}`);
+    options.step(`waiting for the leader to backfill and admit ${plan.to}: ${told}`);
     return { ask: ask ? leader : null };
   });
   if (counting !== undefined) return counting;
   throw new SeqError({
     code: 'NOT_ADMITTED_YET',
-    message: `${plan.to} does not count as ${id} yet: ${told}`,
+    message: `${plan.to} is not serving as ${id} yet: ${told}`,
     why:
-      'the old server is out; the leader goes on filling the new one if it took the request, and the ' +
-      'same command goes on with it',
+      'the old server is no longer in use. If the leader accepted the request, it continues the backfill; run ' +
+      'the same command again to resume',
     changed: 'some',
     changedNodes: [id],
     next: [seq('history'), seq('status')],

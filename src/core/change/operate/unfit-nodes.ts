@@ -18,9 +18,9 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
     if (other !== undefined) {
       throw unfit(
         'SAME_SERVER',
-        `${other.port.id} (${other.port.url}) and ${port.id} (${port.url}) are one server`,
-        'they show the same run id: its vote would count twice, and a quorum would be a minority',
-        advice('name every server once'),
+        `${other.port.id} (${other.port.url}) and ${port.id} (${port.url}) are the same server`,
+        'both report the same run id, and a server that votes twice would let a minority of servers form a quorum',
+        advice('list each server only once'),
       );
     }
     byRun.set(run, one);
@@ -30,7 +30,7 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
       throw unfit(
         'REDIS_TOO_OLD',
         `${port.id} (${port.url}) is Redis ${version}; ${OLDEST.join('.')} or newer is needed`,
-        'the scripts use commands that it lacks',
+        'the Lua scripts of seq use commands that this version lacks',
         advice('install a newer redis-server there'),
       );
     }
@@ -38,8 +38,8 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
       throw unfit(
         'REDIS_CLUSTER',
         `${port.id} (${port.url}) is part of a Redis Cluster`,
-        'it spreads keys over servers and fails over on its own; the nodes of seq are plain servers',
-        advice('name independent redis-server processes'),
+        'Redis Cluster shards keys and fails over by itself, but seq needs independent standalone servers',
+        advice('use independent redis-server processes'),
       );
     }
     const policy = view.info['maxmemory_policy'];
@@ -47,7 +47,7 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
       throw unfit(
         'EVICTION',
         `${port.id} (${port.url}) has maxmemory-policy ${policy}`,
-        'a server that evicts keys forgets promises, and a node that forgets can fork the chain',
+        'a server that evicts keys can lose its votes, which can fork the chain',
         redisAdmin(port.url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
       );
     }
@@ -55,8 +55,8 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
       throw unfit(
         'REPLICA',
         `${port.id} (${port.url}) is a replica`,
-        'it cannot be written to, and what it holds belongs to its master',
-        advice('name masters that are independent of each other'),
+        'a replica is read-only and holds the data of its primary',
+        advice('use primaries that are independent of each other'),
       );
     }
   }

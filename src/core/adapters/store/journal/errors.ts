@@ -11,24 +11,25 @@ export const acceptLossPath = (dir: string): string => join(dir, 'accept-journal
 export function readerWarning(dir: string): string | undefined {
   const path = acceptLossPath(dir);
   if (!existsSync(path)) return undefined;
-  return `${path} exists: a damaged journal is read up to its damage, so acknowledged blocks may be missing`;
+  return `${path} exists, so a damaged journal is read only up to the damage, and acknowledged blocks may be missing`;
 }
 
 export const lossAcceptedWarning = (dir: string): string =>
-  `the store in ${dir} goes on without its damaged journal, and is a new store to the roster: with automatic ` +
-  'recovery, it may lead only after seq store forget for its old self, which seq status names';
+  `the store in ${dir} continues without its damaged journal, and joins the roster as a new store. With ` +
+  'automatic recovery, it may not be able to lead until you run seq store forget for its old roster entry, ' +
+  'which seq status shows';
 
 export const setAsideWarning = (dir: string, path: string): string =>
-  `the journal in ${dir} does not belong to its lanes.mdb, and is kept as ${path}: if lanes.mdb was removed or ` +
-  'replaced, the store lacks its newest blocks';
+  `the journal in ${dir} does not match lanes.mdb and was moved to ${path}. If lanes.mdb was removed or ` +
+  'replaced, the store is missing its newest blocks';
 
 export function journalAlone(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_NOT_FOUND',
     message: `there is no store in ${dir}`,
-    why: 'a journal is there, but its lanes.mdb is missing, and a journal cannot be read alone',
+    why: 'the directory has a journal, but lanes.mdb is missing, and the journal cannot be read without it',
     changed: 'nothing',
-    next: [advice('if the store was copied or moved, bring lanes.mdb along with the file journal')],
+    next: [advice('if the store was copied or moved, copy lanes.mdb together with the file named journal')],
   });
 }
 
@@ -36,13 +37,13 @@ export function damagedJournal(dir: string, damage: string): SeqError {
   return new SeqError({
     code: 'STORE_UNREADABLE',
     message: `the journal of the store in ${dir} is damaged`,
-    why: `${damage}, so the store may lack acknowledged blocks of its last seconds`,
+    why: `${damage}, so the store may be missing its last few seconds of acknowledged blocks`,
     changed: 'nothing',
     next: [
-      advice('if the store was copied or moved, bring the file journal along with lanes.mdb'),
+      advice('if the store was copied or moved, copy the file named journal together with lanes.mdb'),
       advice(
-        'otherwise check the disk, and accept the loss: the sequencer fetches what the nodes or a peer have, and a ' +
-          'recovery takes those blocks from another store that it is given',
+        'otherwise check the disk and accept the loss. The sequencer then fetches the blocks that the nodes or ' +
+          'other sequencers have, and a recovery can take them from another store that you give it',
       ),
       program('touch', acceptLossPath(resolve(dir))),
     ],
@@ -53,7 +54,7 @@ export function journalOutruns(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_UNREADABLE',
     message: `the journal of the store in ${dir} cannot be read`,
-    why: 'its sequencer writes faster than this process reads; the store is not damaged',
+    why: "the store's sequencer is writing faster than this process can read; the store is not damaged",
     changed: 'nothing',
     next: [advice('run the same command again')],
     retryable: true,

@@ -42,7 +42,7 @@ export class JournalReader implements JournalTail {
     try {
       // Twice, because a writer may begin its journal between two reads.
       const isLost = (): boolean => this.checkpoint() === undefined && journaledChains(environment).length > 0;
-      if (isLost() && isLost()) this.report('lanes.mdb has lost its record of the journal');
+      if (isLost() && isLost()) this.report('lanes.mdb has no checkpoint record for the journal');
       this.readOn();
     } catch (error) {
       this.close();
@@ -88,7 +88,7 @@ export class JournalReader implements JournalTail {
     this.environment.root.resetReadTxn();
     const checkpoint = readCheckpoint(this.environment);
     if (checkpoint !== 'damaged') return checkpoint;
-    this.report('the record of the journal in lanes.mdb is damaged');
+    this.report("the journal's checkpoint record in lanes.mdb is damaged");
     return undefined;
   }
 
@@ -147,8 +147,8 @@ class Frames {
       this.next = frame + count;
     }
     const { size } = fstatSync(fd);
-    if (size !== JOURNAL_BYTES) return `the file has ${size} bytes of ${JOURNAL_BYTES}`;
-    if (this.newest < 0) return 'the file is not the journal of this lanes.mdb';
+    if (size !== JOURNAL_BYTES) return `the file has ${size} bytes instead of ${JOURNAL_BYTES}`;
+    if (this.newest < 0) return 'the journal file does not belong to this lanes.mdb';
     if (this.newest > this.next)
       return `frame ${this.next} cannot be read, and frame ${this.newest} was written after it`;
     return undefined;

@@ -88,7 +88,7 @@ async function replay(
   const { lane } = entries[0]!;
   const file = laneFile(environment, lane);
   const about = readAbout(file, dir);
-  if (about === undefined) throw damagedJournal(dir, 'it has blocks of a lane that lanes.mdb lacks');
+  if (about === undefined) throw damagedJournal(dir, 'the journal has blocks of a lane that is not in lanes.mdb');
   const head = readHeader(file, lastHeight(file));
   const store = new LmdbStore(file, commits, async () => {}, { dir, cluster: about.cluster, lane }, head);
   const appends = entries.map(async ({ block, limits }) => {
