@@ -4,285 +4,330 @@ import type { Code } from './code.js';
 
 const OTHERS = 'Other items of the same request or input may be in the chain.';
 /** The keys of a file, and of a batch under Idempotency-Key, come from its content: an edit changes all of them. */
-const CHANGE_ITEM = 'change the item, and send it without the items that are in the chain';
+const CHANGE_ITEM = 'correct the item and send it again, leaving out the items that are already in the chain';
 
 export const CALLERS = {
   FEED_BROKEN: {
-    meaning: 'A feed of committed blocks ended early.',
-    causes: ['the sequencer ended'],
-    todo: ['run it again'],
+    meaning: 'A feed of committed blocks ended unexpectedly.',
+    causes: ['the sequencer stopped, or rejected the feed'],
+    todo: ['run the command again'],
   },
   TOO_MANY_FEEDS: {
-    meaning: 'The sequencer already serves its maximum number of feeds.',
-    causes: ['many readers'],
+    meaning: 'The sequencer is already serving its maximum number of feeds.',
+    causes: ['too many consumers are connected to this sequencer'],
     todo: ['read from another sequencer'],
   },
   ITEM_REFUSED: {
     meaning:
-      'The child that makes the blocks has refused this item, so it is in no block. The error has its reason. ' +
+      'The application (the exec producer) rejected this item, so it was not committed. The error includes the ' +
+      "application's reason. " +
       OTHERS,
-    causes: ['an item that the application does not accept, or not in its present state'],
+    causes: ['the application does not accept this item, or not in its current state'],
     todo: [
-      `${CHANGE_ITEM}; its key may be used again`,
-      'to have the same item judged anew: another key, or a minute later',
+      CHANGE_ITEM,
+      'the corrected item may use the same key',
+      'to have the unchanged item evaluated again, use another key or wait one minute',
     ],
   },
   NO_STATE_MACHINE: {
-    meaning: 'This sequencer has no child that answers queries.',
-    causes: ['it runs without a command after --', 'its child has not named the feature "query" in its hello'],
-    todo: ['seq run --apply -- CMD', 'let the child say {"type":"hello","protocol":2,"features":["query"]}'],
+    meaning: 'This sequencer cannot answer queries, because it has no child process that supports them.',
+    causes: [
+      'the sequencer was started without a command after --',
+      'the child process did not list the feature "query" in its hello message',
+    ],
+    todo: [
+      'start the sequencer with `seq run --apply -- CMD`',
+      'make the child send {"type":"hello","protocol":2,"features":["query"]}',
+    ],
   },
   STATE_NOT_READY: {
-    meaning: "This sequencer's state cannot answer now: it lacks blocks that the read must see, or its child is down.",
+    meaning:
+      'This sequencer cannot answer the read yet. Either it lacks blocks that the read must see, or its child ' +
+      'process is down.',
     causes: [
-      'a child that is being started, or applies old blocks',
-      'a slow or broken link to the nodes, which also ends a feed of items',
-      'a height above the head',
+      'the child process is starting, or is still applying older blocks',
+      'the link to the nodes is slow or broken, which also ends item feeds',
+      'the requested height is not committed yet',
     ],
-    todo: ['ask another sequencer, or try again', 'seq status'],
+    todo: ['retry, or ask another sequencer', 'run `seq status` to check the sequencers'],
   },
   QUERY_FAILED: {
     meaning:
-      'The child crashed or hung while it worked on this query, and is started again. Clients do not repeat the ' +
-      'query, which would do the same to every replica. After the second time, a sequencer refuses it for a minute.',
-    causes: ['a query that the child does not expect', 'a query that takes more than 5 s'],
-    todo: ['change the query', 'let the child catch its errors, and answer with a value that says so'],
+      'The child process crashed or hung on this query, and is being restarted. Clients do not retry the query, ' +
+      'because it would do the same to every replica. After a second failure, the sequencer rejects the query ' +
+      'for one minute.',
+    causes: ['the child process cannot handle this query', 'the query took more than 5 s'],
+    todo: ['change the query', 'make the child catch its errors and return them as an answer'],
   },
   ANSWER_TOO_LARGE: {
-    meaning: "The child's answer to a query has more than 4 MiB, and is not passed on. The child goes on.",
-    causes: ['a query for the whole state'],
-    todo: ['ask for a part of it'],
+    meaning: 'The answer to the query is larger than 4 MiB, so it was discarded. The child process keeps running.',
+    causes: ['the query asks for too much of the state'],
+    todo: ['query a smaller part of the state'],
   },
   ITEM_SET_ASIDE: {
     meaning:
-      'The exec child failed each time it was offered this item, also when the item was alone. The sequencer no ' +
-      "longer offers it, so that other items are not held up. The message has the child's reason. " +
+      'The exec producer failed every time it was given this item, even on its own. The sequencer now skips the ' +
+      "item so that it does not block others. The error includes the producer's reason. " +
       OTHERS,
-    causes: ['an item that the child cannot take', 'a bug of the child'],
-    todo: [CHANGE_ITEM, 'fix the child and start the sequencers again: they forget what was set aside'],
+    causes: ['the child process cannot handle this item', 'the child process has a bug'],
+    todo: [CHANGE_ITEM, 'or fix the child and restart the sequencers, which clears their list of skipped items'],
   },
   ITEM_TOO_LARGE: {
-    meaning: `One item does not fit into one block. ${OTHERS}`,
-    causes: ["a line or frame above the lane's limit of a block"],
+    meaning: 'The item does not fit into one block. ' + OTHERS,
+    causes: ["a line or frame is larger than the lane's maximum block size"],
     todo: [
-      'split it',
+      'split the item',
       RAISE_BLOCK_LIMIT,
-      'then go on with seq submit --resume: without it, an edited file has new keys',
+      'then continue with `seq submit --resume`; without --resume, every line of an edited file gets a new key',
     ],
   },
   BATCH_TOO_LARGE: {
-    meaning: 'One request has more items than a sequencer accepts at once.',
-    causes: ['a large batch'],
+    meaning: 'The request has more items than a sequencer accepts at once.',
+    causes: ['the batch is too large'],
     todo: ['send fewer items per request'],
   },
   BODY_TOO_LARGE: {
-    meaning: 'The request is larger than a sequencer keeps in memory.',
-    causes: ['a large batch', 'a proxy in front of the sequencers has a lower limit'],
-    todo: ['send smaller requests', 'raise the limit of the proxy'],
+    meaning: 'The request body exceeds the size limit.',
+    causes: ['the batch is too large', 'a proxy in front of the sequencers has a lower limit'],
+    todo: ['send smaller requests', "or raise the proxy's limit"],
   },
   KEYS_MISSING: {
     meaning:
-      'A chain begins so shortly below its last block that keys of the de-duplication window may lie in blocks that ' +
-      'were trimmed. An item that is sent again under such a key would be sequenced twice.',
+      'The restored or recovered chain has too few old blocks to cover the de-duplication window. An item that ' +
+      'is sent again under a key from a missing block would be committed twice.',
     causes: [
-      'a restore to a height below the one at which a trimmed store was first saved',
+      'the backup is of a trimmed store, and the restore ends below the height at which that store was first ' +
+        'backed up',
       'the first backup of a trimmed store was interrupted',
-      'a recovery from a store that had not caught up yet',
+      'a recovery used a store that had not caught up yet',
     ],
     todo: [
-      'restore a later height, or complete the backup with seq backup create',
-      'otherwise restore with --accept-missing-keys, and send no item again that is older than the first block',
+      'restore to a later height, or complete the backup with `seq backup create`',
+      'otherwise restore with --accept-missing-keys, and do not resend items that are older than the first ' +
+        'restored block',
     ],
   },
   KEY_CONFLICT: {
-    meaning: `The key of this item was used before for other bytes, so the item is refused. ${OTHERS}`,
-    causes: ['one key for two contents', 'a file changed between two submissions'],
+    meaning: 'The item was rejected because its idempotency key was already used for different content. ' + OTHERS,
+    causes: ['two different items have the same key', 'the input file changed between two submissions'],
     todo: [
-      'give only this item a new key; the others keep theirs',
-      'after seq submit, seq stream tail --items shows what the chain has',
+      'give this item a new key, and keep the keys of the other items',
+      'run `seq stream tail --items` to see which items are in the chain',
       SUBMIT_MISSING_LINES,
     ],
   },
   FILE_UNREADABLE: {
-    meaning: 'The input file cannot be read.',
-    causes: ['permissions', 'a directory'],
-    todo: ['ls -l FILE'],
+    meaning: 'The input file could not be read.',
+    causes: ['this user may not read the file', 'the path is a directory'],
+    todo: ['check the file with `ls -l FILE`'],
   },
   FRAME_TRUNCATED: {
-    meaning: 'The input ends inside a frame.',
-    causes: ['a truncated file'],
-    todo: ['give the whole file; --resume goes on from there'],
+    meaning: 'The binary input ends in the middle of a frame.',
+    causes: ['the file is truncated'],
+    todo: ['submit the complete file with --resume, which continues after the last receipt'],
   },
   NOT_TEXT: {
-    meaning: 'With --text, the input begins like UTF-16, but is not valid UTF-16.',
-    causes: ['a file in another encoding', 'binary data'],
-    todo: ['leave out --text: then the bytes are sequenced as they are', 'convert the file to UTF-8 first'],
+    meaning: 'The input could not be converted by --text. It starts like UTF-16, but is not valid UTF-16.',
+    causes: ['the file has another encoding', 'the file is binary data'],
+    todo: ['omit --text to submit the bytes unchanged', 'or convert the file to UTF-8 first'],
   },
   INPUT_CHANGED: {
-    meaning: 'The input is not the one that was submitted before, so --resume cannot go on.',
-    causes: ['the file was changed'],
-    todo: ['restore the beginning of the input, and --resume again', SUBMIT_MISSING_LINES],
+    meaning: 'The submission cannot be resumed, because the part of the input that was already submitted has changed.',
+    causes: ['the file was edited after the first run'],
+    todo: ['restore the beginning of the file, and use --resume again', SUBMIT_MISSING_LINES],
   },
   RESUME_UNSAFE: {
-    meaning: 'The input was submitted before, and --resume cannot tell which of its items are in the chain.',
-    causes: ['a damaged state file', 'other flags than in the first run', 'a recovery, after which the keys are gone'],
-    todo: ['use the flags of the first run', SUBMIT_MISSING_LINES],
+    meaning:
+      'The submission cannot be resumed, because it is not possible to tell which of its items are already in ' +
+      'the chain.',
+    causes: [
+      'the resume state file is damaged',
+      'the flags differ from those of the first run',
+      'the cluster was recovered, and no longer has the keys',
+    ],
+    todo: ['use the same flags as in the first run', SUBMIT_MISSING_LINES],
   },
   OUT_OF_ORDER: {
-    meaning: `An item was sequenced before an earlier item of the same input. Both are in the chain. ${OTHERS}`,
+    meaning: 'An item was committed before an earlier item of the same input. Both are in the chain. ' + OTHERS,
     causes: [
-      'the producer refused the earlier item, the answer was lost, and the next leader took it',
-      'its key was used by another submission before',
-      'a bug',
+      'the producer rejected the earlier item, that reply was lost, and the next leader accepted the retry',
+      "another submission had already used the item's key",
+      'a bug in seq',
     ],
     todo: [
-      'seq stream tail --items shows what the chain has',
+      'run `seq stream tail --items` to see which items are in the chain',
       SUBMIT_MISSING_LINES,
-      'if neither of the first two causes fits, report it with --trace',
+      'if neither of the first two causes applies, report it with the output of --trace',
     ],
   },
   OUTCOME_UNKNOWN: {
-    meaning: 'The request was sent, and it is not known whether it took effect.',
-    causes: ['leadership was lost before the commit was established', 'no node confirmed or refused a change in time'],
+    meaning: 'The request was sent, but it is not known whether it took effect.',
+    causes: [
+      'the leader lost its lease before it could confirm the commit',
+      'the nodes neither confirmed nor rejected a change in time',
+    ],
     todo: [
-      'send it again with the same key: it is sequenced once',
-      'seq submit --resume',
-      'without a key, or from a pipe without --key-prefix: look for it in the chain before you send it again',
-      'after a command that changes the cluster: seq status',
+      'send the item again under the same key, which is safe because it is committed only once',
+      'for a file, run `seq submit --resume`',
+      'if the item had no key, or came from a pipe without --key-prefix, look for it in the chain before you ' +
+        'resend it',
+      'after a command that changes the cluster, run `seq status` to see its effect',
     ],
   },
   SHORT_ANSWER: {
-    meaning: 'The sequencer answered for fewer items than were sent.',
-    causes: ['it ended meanwhile', 'a proxy cut the answer'],
-    todo: ['run it again with --resume'],
+    meaning: "The sequencer's response covers fewer items than were sent.",
+    causes: ['the sequencer stopped while it was responding', 'a proxy truncated the response'],
+    todo: ['run the command again with --resume'],
   },
   REFUSED: {
-    meaning: 'The sequencer refused the request.',
-    causes: ['see the message'],
-    todo: ['use one version of seq everywhere'],
+    meaning: 'The sequencer rejected the request.',
+    causes: ["the error message has the sequencer's reason"],
+    todo: ['check that the client and the sequencers run the same release'],
   },
   NOT_LEADER: {
-    meaning: 'This sequencer does not lead and knows no leader to forward the request to.',
-    causes: ['leadership is moving'],
-    todo: ['send the refused items again, under the same keys: in a batch, each line has its own outcome'],
+    meaning: 'This sequencer is not the leader, and could not forward the request to one.',
+    causes: ['the leader is changing'],
+    todo: ['send the rejected items again under the same keys; in a batch, check the outcome of each line'],
   },
   STOPPING: {
-    meaning: 'The sequencer is stopping and accepts no new items.',
-    causes: ['SIGTERM'],
-    todo: ['send the refused items to another one, under the same keys: in a batch, each line has its own outcome'],
+    meaning: 'The sequencer is shutting down, and accepts no new items.',
+    causes: ['it received SIGTERM'],
+    todo: [
+      'send the rejected items to another sequencer under the same keys; in a batch, check the outcome of each line',
+    ],
   },
   NO_SEQUENCER: {
-    meaning: 'No sequencer answered.',
-    causes: ['none runs', 'wrong addresses'],
-    todo: ['seq status', 'name a sequencer: --http URL'],
+    meaning: 'No sequencer responded.',
+    causes: ['no sequencer is running', 'the sequencer addresses are wrong'],
+    todo: [
+      'run `seq status` to see the sequencers and their addresses',
+      "or give a sequencer's address with --http URL",
+    ],
   },
   NO_PROGRESS: {
-    meaning: 'Sequencers answer, but nothing was sequenced within the limit.',
-    causes: ['no leader', 'no quorum'],
-    todo: ['seq status', 'run it again with --resume'],
+    meaning: 'The sequencers respond, but no item was committed before the time limit.',
+    causes: ['there is no leader', 'there is no quorum'],
+    todo: ['run `seq status` to find the cause', 'then run the command again with --resume'],
   },
   TOKEN_NEEDED: {
-    meaning: 'The HTTP server wants a bearer token.',
-    causes: ['it runs with --http-token-file'],
-    todo: ['--http-token-file FILE, or Authorization: Bearer TOKEN'],
+    meaning: 'The sequencer requires a bearer token, and the request had none or a wrong one.',
+    causes: ['the sequencer runs with --http-token-file'],
+    todo: ['pass --http-token-file FILE, or send the header Authorization: Bearer TOKEN'],
   },
   CERTIFICATE_NEEDED: {
-    meaning: 'The HTTP server serves only callers with a certificate of its authority.',
-    causes: ['it runs with --http-client-ca', 'a certificate of another authority, or one that is no longer valid'],
-    todo: ['--http-cert FILE --http-key FILE'],
+    meaning: 'The sequencer requires a client certificate that is signed by its certificate authority.',
+    causes: [
+      'the sequencer runs with --http-client-ca, and the client sent no certificate',
+      "the client's certificate is from another authority, or has expired",
+    ],
+    todo: ['pass --http-cert FILE and --http-key FILE'],
   },
   FORWARD_DENIED: {
-    meaning: 'The leader refused a request that a follower forwarded.',
-    causes: ['different tokens on the sequencers', 'certificates of different authorities'],
-    todo: ['use one token file, and certificates of one authority, for all of them'],
+    meaning: 'The leader denied access to a request that a follower forwarded.',
+    causes: ['the sequencers have different tokens', "the sequencers' certificates are from different authorities"],
+    todo: ['give all sequencers the same token file, and certificates from the same authority'],
   },
   BROWSER_REFUSED: {
-    meaning: 'Requests from web pages are refused without a token.',
-    causes: ['a page in a browser'],
-    todo: ['run with --http-token-file and send the token'],
+    meaning: 'The sequencer rejects requests from web pages unless it is protected by a token.',
+    causes: ['the request came from a browser (it has an Origin header)'],
+    todo: ['start the sequencer with --http-token-file, and send the token'],
   },
   DUPLICATE_ID: {
     meaning:
-      'Another process runs as a sequencer under the same id. The one that leads stays; if neither leads, the ' +
-      'older one stays.',
-    causes: ['two start commands with one --id', 'a cloned machine: the default id is the host name'],
-    todo: ['give every sequencer an --id of its own'],
+      'Another running sequencer has the same id. The leader keeps running, or the older process if neither is ' +
+      'the leader.',
+    causes: [
+      'two sequencers were started with the same --id',
+      'a machine was cloned, and the default id is the host name',
+    ],
+    todo: ['give every sequencer a unique --id'],
   },
   LEADER_ADDRESS: {
-    meaning: 'Another server answers at the address that the leader announces. No item was accepted.',
+    meaning:
+      "A follower could not forward the request, because a different server responds at the leader's advertised " +
+      'address. No item was accepted.',
     causes: [
-      'the leader announces an address that means another machine from here, such as 127.0.0.1',
-      'two sequencers announce one address',
-      'a proxy or load balancer answers at that address',
+      'the leader advertises an address, such as 127.0.0.1, that points to another machine from here',
+      'two sequencers advertise the same address',
+      'a proxy or load balancer responds at that address',
     ],
-    todo: ['start the leader with --advertise http://HOST:PORT, an address that every sequencer reaches'],
+    todo: ['restart the leader with --advertise http://HOST:PORT, using an address that every sequencer can reach'],
   },
   TOKEN_SCOPE: {
-    meaning: 'The token is known, but its scopes do not cover this route or this lane.',
-    causes: ['its line in the file of --http-token-file names other scopes, or a pattern that the lane does not fit'],
+    meaning: 'The token is valid, but its scopes do not allow this route or this lane.',
+    causes: ["the token's line in the token file has other scopes, or a pattern that does not match the lane"],
     todo: [
-      'send another token',
-      'add the scope (submit, read, metrics, or one for lanes such as read:t-*) to its line',
+      'use another token',
+      "or add the scope to the token's line: submit, read, metrics, or a lane scope such as read:t-*",
     ],
   },
   HOST_REFUSED: {
-    meaning: 'Without a token and without TLS, the server accepts only requests whose Host header names loopback.',
-    causes: [
-      'a web page whose host name resolves to 127.0.0.1 (DNS rebinding)',
-      'a proxy that passes its own host name on',
+    meaning:
+      'The sequencer has neither a token nor TLS, so it accepts only requests whose Host header is a loopback name.',
+    causes: ["a web page's host name resolves to 127.0.0.1 (DNS rebinding)", 'a proxy forwards its own host name'],
+    todo: [
+      'use 127.0.0.1 or localhost in the request',
+      'or start the sequencer with --http-token-file, and send the token',
     ],
-    todo: ['name 127.0.0.1 or localhost in the request', 'run with --http-token-file and send the token'],
   },
   BAD_REQUEST: {
-    meaning: 'The request does not follow HTTP or this API.',
-    causes: ['a wrong header or path'],
-    todo: ['see the message'],
+    meaning: 'The HTTP request is not valid for this API.',
+    causes: ['a header or the path is wrong'],
+    todo: ['correct the request as the error message says (docs/HTTP.md)'],
   },
   MALFORMED: {
-    meaning: 'The body cannot be read.',
-    causes: ['not NDJSON of {key?, data|base64}'],
-    todo: ['see the message for the line'],
+    meaning: 'The request could not be parsed.',
+    causes: [
+      'a line of a batch is not a JSON object with "data" or "base64" and an optional "key"',
+      'a query is not valid JSON, or a parameter is not valid',
+    ],
+    todo: ['correct the part that the error message names (docs/HTTP.md)'],
   },
   ENCODED_BODY: {
-    meaning: 'Compressed request bodies are not accepted.',
-    causes: ['Content-Encoding'],
-    todo: ['send it uncompressed'],
+    meaning: 'The sequencer does not accept compressed request bodies.',
+    causes: ['the request has a Content-Encoding header'],
+    todo: ['send the body uncompressed'],
   },
-  NO_ROUTE: { meaning: 'There is no such path or method.', causes: ['a typo'], todo: ['GET /v1/status'] },
+  NO_ROUTE: {
+    meaning: 'The HTTP API has no route with this method and path.',
+    causes: ['the method or the path is mistyped'],
+    todo: ['see docs/HTTP.md, or GET /v1/openapi.json, for the routes'],
+  },
   REQUEST_TIMEOUT: {
-    meaning: 'The request was not complete in time.',
-    causes: ['a slow or broken client', 'the sequencer was paused before it had read the request'],
-    todo: ['send it again'],
+    meaning: 'The sequencer did not receive the complete request in time.',
+    causes: ['the client or its connection is too slow', 'the sequencer was paused before it had read the request'],
+    todo: ['send the request again'],
   },
   HEADERS_TOO_LARGE: {
-    meaning: "The request's headers are too large.",
-    causes: ['a proxy that adds headers'],
-    todo: ['send fewer headers'],
+    meaning: 'The request headers exceed the size limit.',
+    causes: ['a proxy adds too many headers'],
+    todo: ['send fewer or smaller headers'],
   },
   HTTP_ADDRESS: {
     meaning:
-      'The value of --http cannot be used: it must be HOST:PORT, and the host must be an address of this machine.',
-    causes: ['a typo', 'an address of another machine'],
-    todo: ['--http 127.0.0.1:PORT'],
+      'The sequencer cannot listen on the given address. It must be HOST:PORT, where HOST is an address of this ' +
+      'machine.',
+    causes: ['the address is mistyped', 'the address belongs to another machine'],
+    todo: ['use a local address, such as --http 127.0.0.1:7070'],
   },
   HTTP_NOT_LOOPBACK: {
-    meaning: 'Listening beyond loopback needs a token or TLS.',
-    causes: ['--http 0.0.0.0:PORT'],
-    todo: ['--http-token-file FILE, or a loopback address'],
+    meaning: 'The sequencer refuses to listen on a non-loopback address without a token or TLS.',
+    causes: ['--http has an address such as 0.0.0.0:PORT'],
+    todo: ['add --http-token-file FILE, or listen on a loopback address'],
   },
   HTTP_TOKEN_FILE: {
-    meaning: 'The token file cannot be used.',
-    causes: ['missing, empty, or readable by everybody'],
-    todo: ['write a long random token to it, mode 0600'],
+    meaning: 'The HTTP token file cannot be used. A running sequencer keeps its previous tokens.',
+    causes: ['the file is missing, unreadable, empty or malformed'],
+    todo: ['write a long random token to the file, and set its mode to 0600'],
   },
   PORT_IN_USE: {
-    meaning: 'Another process listens on that port.',
-    causes: ['a sequencer that still runs'],
-    todo: ['choose another port'],
+    meaning: 'Another process is already listening on this port.',
+    causes: ['an earlier sequencer is still running'],
+    todo: ['stop that process, or choose another port'],
   },
   NOT_FOUND: {
-    meaning: 'The requested object does not exist.',
-    causes: ['a height below the first block of a store'],
-    todo: ['see the message for where it begins'],
+    meaning: 'The requested object, such as a snapshot, does not exist on this sequencer.',
+    causes: ['newer snapshots have replaced it, or its state may have diverged'],
+    todo: ['list the available snapshots with GET /v1/snapshots'],
   },
 } satisfies Record<string, Code>;

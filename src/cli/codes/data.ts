@@ -3,274 +3,321 @@ import type { Code } from './code.js';
 
 export const DATA = {
   STORE_UNREADABLE: {
-    meaning: 'The store cannot be read.',
+    meaning: "The sequencer's store could not be opened or read.",
     causes: [
-      'permissions',
-      'a damaged file, or a file of another program',
-      'its journal is damaged or missing',
-      'a later release wrote it',
+      'this user may not read the directory',
+      'a file is damaged, or belongs to another program',
+      'the journal (write-ahead log) is damaged or missing',
+      'a newer release wrote the store',
     ],
     todo: [
-      'check the folder of --store, and keep it: it may hold acknowledged blocks that nobody else has',
-      'for a store of a later release: run that release, or its seq store downgrade',
-      'for a damaged journal: touch DIR/accept-journal-loss keeps what lies before the damage (docs/DISK.md)',
-      'otherwise start with an empty store in another folder: it is filled from nodes and peers',
+      'check the --store directory, and do not delete it: it may hold acknowledged blocks that exist nowhere else',
+      'if a newer release wrote it, run that release, or use its `seq store downgrade`',
+      'if the journal is damaged, `touch DIR/accept-journal-loss` keeps the blocks before the damage (docs/DISK.md)',
+      'otherwise start with an empty store in another directory, which is filled from the nodes and other ' +
+        'sequencers',
     ],
   },
   STORE_DAMAGED: {
     meaning:
-      "A block in a sequencer's store does not match its hash. No node, feed, child or peer gets it. The sequencer " +
-      'fetches the right bytes from the nodes and from peers, and checks them against the chain.',
-    causes: ['a disk or memory that changed bits', 'a file changed by hand'],
-    todo: ['check the disk', 'start a sequencer that has the block, with --http: the store is repaired from it'],
+      "A block in a sequencer's store does not match its hash. The sequencer never serves that block, and " +
+      'fetches a valid copy from the nodes or other sequencers.',
+    causes: ['the disk or memory corrupted the data', 'a store file was edited by hand'],
+    todo: ['check the disk', 'if no valid copy is found, start a sequencer that has the block, with --http'],
   },
   STORE_FOREIGN: {
     meaning: 'The store holds the chain of another cluster or lane.',
-    causes: ['a wrong --store', 'the cluster was made anew'],
+    causes: ['--store names the wrong directory', 'the cluster was initialised again'],
     todo: [
-      'give each cluster and lane its own store',
-      'after seq cluster init on nodes that had lost their data: empty them, and give the store to seq cluster recover',
+      'use a separate store for each cluster and lane',
+      'if `seq cluster init` was run on nodes that had lost their data, empty them and run `seq cluster ' +
+        'recover` with this store',
     ],
   },
   STORE_LOCKED: {
-    meaning: 'Another process is using this store for writing.',
-    causes: ['a sequencer with the same --store runs, here or in another container'],
-    todo: ['stop it, or choose another --store'],
+    meaning: 'The store is in use by another process.',
+    causes: ['a sequencer with the same --store is running, possibly in another container'],
+    todo: ['stop that sequencer, or choose another --store'],
   },
   STORE_NOT_EMPTY: {
-    meaning: 'A restore was asked to write into a directory that holds a store.',
-    causes: ['--store names the store of a sequencer', 'the restore has been done already'],
-    todo: ['name a new directory: the store that is there may hold blocks that the backup lacks'],
+    meaning: 'The restore was refused because the directory already contains a store.',
+    causes: ['--store names the store of an existing sequencer', 'the restore has already been done'],
+    todo: ['restore into a new directory, because the existing store may hold blocks that the backup lacks'],
   },
   STORE_TRIMMED: {
-    meaning: 'The store begins above block 1, so release 0.1.0 cannot read it.',
-    causes: ['its sequencer ran with --keep', 'it joined from a snapshot, or from peers that were trimmed'],
-    todo: ['restore a backup of the whole chain into a new directory, and downgrade that store'],
+    meaning: 'The store cannot be downgraded to release 0.1.0, which needs every block from block 1 on.',
+    causes: [
+      'its sequencer ran with --keep',
+      'its sequencer started from a snapshot, or from sequencers with trimmed stores',
+    ],
+    todo: ['restore a backup of the complete chain into a new directory, and downgrade that store'],
   },
   STORE_OF_FLEET: {
-    meaning: 'One lane of the store of a fleet was to be downgraded. The fleet could not read that lane afterwards.',
-    causes: ['a sequencer with --lanes used the store last, and --lane or the context names a lane'],
+    meaning:
+      "A single lane of a fleet's store cannot be downgraded, because the fleet could not read that lane " +
+      'afterwards.',
+    causes: ['the store was last used with --lanes, and --lane or the context selects one lane'],
     todo: [
-      'to go on as a fleet, leave the lane out: the command then checks that release 0.1.0 can read every lane',
-      'to run this lane alone, start this release once on the store with --lane, stop it, and downgrade then',
+      'to continue as a fleet, omit the lane; the command then checks that release 0.1.0 can read every lane',
+      'to run this lane alone, start this release once on the store with --lane, stop it, and then downgrade',
     ],
   },
   STORE_OVER_BOUND: {
-    meaning: 'A store holds more than --keep allows, because its older blocks are still needed. Commits continue.',
+    meaning: 'A store is larger than --keep allows, because its older blocks are still needed. Commits continue.',
     causes: [
-      'the nodes retain them (--retain-blocks, --retain-bytes)',
-      'their keys are remembered (seq cluster set --dedup-window, --dedup-items)',
-      'a child needs them, because it has no newer snapshot',
-      'the backup does not hold them yet',
+      'the nodes still retain those blocks (--retain-blocks, --retain-bytes)',
+      'their idempotency keys are still within the de-duplication window (--dedup-window and --dedup-items of ' +
+        '`seq cluster set`)',
+      'a child process needs them, because it has no newer snapshot',
+      'they have not been backed up yet',
     ],
-    todo: ['remove the cause that seq status names, or raise --keep (docs/DISK.md)'],
+    todo: ['fix the cause that `seq status` names, or raise --keep (docs/DISK.md)'],
   },
   BLOCK_TRIMMED: {
-    meaning: 'The block was committed, and has been removed since. The message says where the chain now begins.',
+    meaning:
+      'The block was committed, but retention has since deleted it. The error message gives the first block ' +
+      'that is still available.',
     causes: ['the sequencers run with --keep, and have no --backup that holds the block'],
     todo: [
-      'seq stream tail --backup TARGET reads it from a backup',
-      'or continue at the first block, without the older ones',
+      'read it from a backup with `seq stream tail --backup TARGET`',
+      'or skip the older blocks, and continue from the first available one',
     ],
   },
   BACKUP_BEHIND: {
     meaning:
-      'A sequencer with --backup has not completed a round for three times --backup-every, or the backup has lost ' +
-      'blocks that its store no longer has, or it belongs to another chain. Commits continue.',
-    causes: ['the target cannot be written, or belongs to another chain', 'the first backup of a long chain'],
-    todo: ['remove the cause that seq status and the log name: the backup then continues by itself'],
+      'The continuous backup is not up to date. It has not succeeded for three --backup-every intervals, has ' +
+      'lost blocks that the store no longer has, or belongs to another chain. Commits continue.',
+    causes: [
+      'the backup target is not writable, or belongs to another chain',
+      'the first backup of a long chain is still running',
+    ],
+    todo: ['fix the cause that `seq status` and the log name; the backup then continues automatically'],
   },
   BACKUP_DAMAGED: {
-    meaning: 'A file of the backup does not match its digest, or a range of blocks is missing.',
-    causes: ['a disk that changed bits', 'an incomplete copy', 'a file that was removed'],
+    meaning: 'A backup file does not match its checksum, or a range of blocks is missing from the backup.',
+    causes: ['the disk corrupted the file', 'the backup was copied incompletely', 'a file was deleted'],
     todo: [
-      'seq backup verify TARGET names each range and file',
-      'move damaged files away; seq backup create then writes what is missing',
-      'seq backup restore --to-height restores what lies below the damage, and --lanes the other lanes',
+      'run `seq backup verify TARGET` to list the affected ranges and files',
+      'move the damaged files out of the target, then run `seq backup create` to write the missing blocks again',
+      'to restore without a repair, use --to-height for the blocks below the damage, or --lanes for the ' +
+        'undamaged lanes',
     ],
   },
   BACKUP_FOREIGN: {
-    meaning: 'The backup holds another cluster, or other blocks at the same heights.',
-    causes: ['a wrong target', 'a recovery lost blocks that the backup has, and the chain went on differently'],
-    todo: ['keep that backup, and name a new target'],
+    meaning:
+      'The backup belongs to another chain. It is from another cluster, or has different blocks at the same ' +
+      'heights.',
+    causes: [
+      'the target is wrong',
+      'a recovery lost blocks that the backup has, and the chain then continued with different blocks',
+    ],
+    todo: ['keep that backup, and use a new target'],
   },
   BACKUP_NOT_FOUND: {
-    meaning: 'The target holds no backup, or not the lane or height that was asked for.',
-    causes: ['a wrong target or --lane', 'a disk that is not mounted'],
-    todo: ['seq backup ls TARGET shows what it holds'],
+    meaning: 'The target contains no backup, or the backup lacks the requested lane or height.',
+    causes: ['the target or --lane is wrong', 'the backup disk is not mounted', 'the blocks were pruned'],
+    todo: ['run `seq backup ls TARGET` to see what it contains'],
   },
   BACKUP_UNREACHABLE: {
-    meaning: 'The directory or bucket of a backup could not be read or written.',
+    meaning: 'The backup directory or bucket could not be read or written.',
     causes: [
-      'permissions or credentials',
-      'a full or unmounted disk',
-      'a bucket that does not exist, or an unreachable server',
+      'permissions or credentials are missing',
+      'the disk is full or not mounted',
+      'the bucket does not exist, or its server is unreachable',
     ],
-    todo: ['remove the cause and run the command again: the files that are there stay valid'],
+    todo: ['fix the cause and run the command again; the existing backup files remain valid'],
   },
   STORE_NO_ROOM: {
-    meaning: 'A chain must be copied into the other file of its store, and the disk has no room for the copy.',
-    causes: ['the first start on a store of release 0.1.0', 'seq store downgrade'],
-    todo: ['make room on the disk and run the command again: the original is removed once the copy is whole'],
+    meaning:
+      'There is not enough disk space to convert the store to another format, which needs a temporary copy of ' +
+      'the chain.',
+    causes: ['this is the first start on a store of release 0.1.0', '`seq store downgrade` is converting the store'],
+    todo: ['free some space and run the command again; the original is deleted once the copy is complete'],
   },
   STORE_ON_NETWORK: {
-    meaning: 'The store lies on a network disk. LMDB is made for disks of one machine.',
-    causes: ['--store names a directory of NFS, SMB, CephFS or the like'],
-    todo: ['put the store on a disk of this machine: a new one is filled from nodes and peers'],
+    meaning: 'The store is on a network file system, which its database (LMDB) does not support.',
+    causes: ['--store names a directory on NFS, SMB, CephFS or a similar file system'],
+    todo: ['use a directory on a local disk; a new store is filled from the nodes and other sequencers'],
   },
   LOG_LINES_LOST: {
-    meaning: 'Nothing read the log for a while. Its buffer filled up, and further lines were dropped.',
-    causes: ['the reader of the pipe stalled', 'a terminal was stopped (Ctrl-S)', 'the disk of the log was full'],
-    todo: ['look at what reads the log', 'the log is complete again after this line'],
+    meaning: 'Log lines were dropped, because the log output was blocked and its buffer filled up.',
+    causes: [
+      'the program that reads the log stalled',
+      'the terminal was paused with Ctrl-S',
+      "the log's disk was full",
+    ],
+    todo: ['check the program or file that receives the log; logging is complete again from this line on'],
   },
   STORE_NOT_FOUND: {
-    meaning: 'There is no store in that folder.',
-    causes: ['a wrong path', 'no sequencer ran there yet'],
-    todo: ['check --store'],
+    meaning: 'The store was not found, or it holds no chain of this lane.',
+    causes: ['the path or the store name is wrong', 'no sequencer has run this lane in that directory yet'],
+    todo: ['check --store and --lane'],
   },
   STORE_WRITE_FAILED: {
-    meaning: 'A committed block could not be written to the store; no receipt was given for it.',
-    causes: ['the disk is full or read-only', 'the store has outgrown the limit of address space (ulimit -v)'],
-    todo: ['repair the disk or raise the limit, and start the sequencer again'],
+    meaning: 'A write to the store failed. If it was a committed block, this sequencer sent no receipts for it.',
+    causes: ['the disk is full or read-only', "the store has outgrown the process's address space limit (ulimit -v)"],
+    todo: ['fix the disk or raise the limit, then restart the sequencer'],
   },
   STORE_CLOSED: {
-    meaning: 'The store was closed while a command still needed it.',
-    causes: ['the process is stopping'],
-    todo: ['start it again'],
+    meaning: 'The store was closed while an operation still needed it.',
+    causes: ['the process is shutting down'],
+    todo: ['start the process again'],
   },
   HEIGHT_NOT_FOUND: {
-    meaning: 'That height is not committed yet.',
-    causes: ['a height above the head'],
-    todo: ['seq stream tail --follow waits for it'],
+    meaning: 'No block is known to be committed at this height yet.',
+    causes: ['the height is above the newest committed block'],
+    todo: ['use `seq stream tail --follow` to wait for it'],
   },
   BELOW_FLOOR: {
-    meaning: 'The nodes no longer keep that height, and nobody else offered it.',
-    causes: ['older than the retained blocks'],
-    todo: ['name a sequencer (--peer URL) or a store (--store DIR) that has it', 'start at the floor in the message'],
+    meaning: 'The nodes have trimmed this height, and no sequencer or store supplied it.',
+    causes: ['the block is older than the blocks that the nodes retain'],
+    todo: [
+      'name a sequencer (--peer URL) or a store (--store DIR) that has the block',
+      'or start from the first retained height, which the error message gives',
+    ],
   },
   BLOCK_UNREADABLE: {
-    meaning: 'The block is committed, but no node gave it in time, or its data cannot be cut into items.',
-    causes: ['nodes silent or slow, or their copies are damaged', 'a later release wrote the block'],
+    meaning: 'The block is committed, but no node returned it in time, or its data could not be split into items.',
+    causes: ['the nodes are slow or unreachable, or their copies are damaged', 'a newer release wrote the block'],
     todo: [
-      'if no node gave it: run it again, or raise --node-timeout',
-      'otherwise read blocks instead of items, or use the release that wrote it',
+      'if no node returned it, run the command again or raise --node-timeout',
+      'otherwise read blocks instead of items, or use the release that wrote the block',
     ],
   },
   ARCHIVE_CHANGED: {
-    meaning: 'A feed or store gave different blocks the second time.',
-    causes: ['it was replaced while it was read'],
-    todo: ['run it again'],
+    meaning: 'A feed or store returned different blocks when it was read a second time.',
+    causes: ['it was replaced or stopped while it was being read'],
+    todo: ['run the command again'],
   },
   NO_BLOCK: {
-    meaning: 'The sequencer has no block at that height.',
-    causes: ['not committed yet'],
-    todo: ['GET /v1/head', 'seq stream tail'],
+    meaning: 'The sequencer has no block at this height.',
+    causes: [
+      'the block is not committed yet',
+      'the position is from another cluster or lane, or was lost in a recovery',
+    ],
+    todo: ['get the newest committed height with GET /v1/head or `seq stream tail`'],
   },
   CURSOR_LOST: {
     meaning:
-      "The confirmed chain does not have the block of a consumer's cursor. Continuing would skip new items and " +
-      'keep lost ones.',
-    causes: ['a recovery or a restore that left out blocks', 'a cursor of another cluster or lane'],
-    todo: ['seq history', 'undo the effects of the lost items, and continue from an older cursor'],
+      "The block that the consumer's cursor points to is not in the chain. Continuing from it would skip new " +
+      'items and keep the effects of lost ones.',
+    causes: ['a recovery or a restore dropped that block', 'the cursor is from another cluster or lane'],
+    todo: [
+      'run `seq history` to look for a recovery',
+      'undo the effects of the lost items, and continue from an older cursor',
+    ],
   },
   PEER_URL: {
-    meaning: 'A peer is the HTTP address of a sequencer.',
-    causes: ['a typo'],
-    todo: ['--peer http://HOST:PORT'],
+    meaning: 'The value of --peer is not the HTTP address of a sequencer.',
+    causes: ['the URL is mistyped'],
+    todo: ['write it as --peer http://HOST:PORT'],
   },
   PEER_UNREACHABLE: {
-    meaning: 'The peer did not answer, or wants a token.',
-    causes: ['it is down', 'it runs with --http-token-file'],
-    todo: ['check the address', '--http-token-file FILE'],
+    meaning: 'Another sequencer (a peer) did not respond, or it requires a token.',
+    causes: ['the peer is down, or the connection was lost', 'the peer runs with --http-token-file'],
+    todo: ["check the peer's address", 'pass the token with --http-token-file FILE'],
   },
   PEER_LACKS_BLOCKS: {
-    meaning: 'The peer does not have the blocks that are needed.',
-    causes: ['its store begins above them'],
-    todo: ['name another peer'],
+    meaning: 'Another sequencer (a peer) does not have the requested blocks.',
+    causes: ['its store starts at a later height'],
+    todo: ['use a peer that has the older blocks'],
   },
   PEER_SPOKE_GARBAGE: {
-    meaning: 'The data that the peer sent cannot be read or does not match its hashes. None of it was used.',
-    causes: ['not a sequencer', 'another version'],
-    todo: ['check the address'],
+    meaning:
+      'Another sequencer (a peer) sent data that could not be parsed or does not match its hashes. None of that ' +
+      'data was used.',
+    causes: ['the server at that address is not a sequencer', 'the peer runs an incompatible release'],
+    todo: ["check the peer's address"],
   },
   RANGE_TOO_LONG: {
-    meaning: 'The range has too many blocks to verify at once.',
-    causes: ['a store very far behind'],
-    todo: ['copy the store of a sequencer that has them'],
+    meaning: 'The range has too many blocks to verify in one pass.',
+    causes: ['the store is very far behind'],
+    todo: ['copy the store of a sequencer that has those blocks, while that sequencer is stopped'],
   },
   MALFORMED_BLOCK: {
-    meaning: 'A block holds no items that this version can read.',
-    causes: ['made by --producer exec', 'made by a newer version'],
-    todo: ['read it without --items'],
+    meaning: 'The block contains no items in a format that this release can read.',
+    causes: ['an exec producer (--producer exec) built the block', 'a newer release wrote the block'],
+    todo: ['read the block without --items'],
   },
   DOCUMENT_TOO_LARGE: {
-    meaning: 'The answer is too long for one document.',
-    causes: ['-o json or yaml over a long range'],
-    todo: ['-o ndjson', 'a shorter range'],
+    meaning: 'The output is too large for a format that must be built in memory.',
+    causes: ['-o json or -o yaml was used for a long range of blocks'],
+    todo: ['use -o ndjson, which streams the output', 'or select a shorter range'],
   },
   BOOTSTRAP_BROKEN_OFF: {
-    meaning: 'The initialisation of the nodes (cluster init) did not finish.',
-    causes: ['a node was lost in the middle', 'Ctrl-C'],
-    todo: ['seq cluster init again: it finishes what was begun'],
+    meaning: 'The initialisation of the cluster did not finish.',
+    causes: ['a node became unreachable during it', 'Ctrl-C was pressed'],
+    todo: ['run `seq cluster init` again to finish it'],
   },
   NO_PEER: {
-    meaning: 'Blocks are needed that the nodes no longer keep, and no peer was named that could give them.',
-    causes: ['a store whose head is below the retained blocks', 'an empty store beside an older chain'],
-    todo: ['run with --peer URL of a sequencer that has them'],
+    meaning: 'The nodes have trimmed blocks that are needed, and no other sequencer (peer) supplied them.',
+    causes: [
+      'the store ends below the blocks that the nodes retain',
+      'the store is empty, and the nodes no longer have the start of the chain',
+    ],
+    todo: ['add --peer URL, naming a sequencer that has the blocks'],
   },
   RECOVERY_BROKEN_OFF: {
     meaning:
-      'A recovery did not finish. A node that the recovery marked does not take part until it has the ' +
-      'whole chain.',
-    causes: ['a node was lost in the middle', 'Ctrl-C'],
-    todo: ['seq cluster recover again: it makes a new plan from the present state and continues'],
+      'The recovery did not finish. The nodes that it had started to rebuild have no vote until it is completed.',
+    causes: ['a node became unreachable during it', 'Ctrl-C was pressed'],
+    todo: ['run `seq cluster recover` again, which makes a new plan from the current state'],
   },
   NOTHING_TO_RECOVER_FROM: {
-    meaning: "Neither a node nor a reachable sequencer's store holds a chain that can be verified.",
-    causes: ['every node was wiped and no sequencer runs'],
+    meaning: 'The recovery found no valid chain on any node or in any store that it could read.',
+    causes: ['every node lost its data, and no sequencer is running'],
     todo: [
-      'start a sequencer with its store, or name one: --peer URL',
-      'give the store of a sequencer that does not run: --store DIR',
-      'only if no store and no backup has the chain of a lane: seq lane add NAME --anew',
+      'start a sequencer with its store, or name a running one with --peer URL',
+      'name the store of a stopped sequencer with --store DIR',
+      "only if no store and no backup has a lane's chain, start it again from empty with `seq lane add NAME --anew`",
     ],
   },
   CLUSTER_RECOVERED: {
     meaning:
-      'The cluster was recovered under a new generation while this sequencer ran. Processes of the old ' +
-      'generation must not write any more.',
-    causes: ['seq cluster recover'],
-    todo: ['start the sequencer again: its store is unchanged'],
+      'The sequencer exited because the cluster was recovered while it was running. A process from before the ' +
+      'recovery must not write to the new generation.',
+    causes: ['an operator ran `seq cluster recover`'],
+    todo: ['restart the sequencer with the same store, which is unchanged'],
   },
   NOT_A_BUNDLE: {
-    meaning: 'The file given as --from-bundle is not one that `seq stream export` wrote.',
-    causes: ['a wrong path', 'a directory, a pipe or a device'],
-    todo: ['seq stream export'],
+    meaning: 'The file given to --from-bundle was not written by `seq stream export`.',
+    causes: ['the path is wrong', 'the path is a directory, a pipe or a device'],
+    todo: ['create a bundle with `seq stream export`'],
   },
   BUNDLE_VERSION: {
-    meaning: 'The bundle was written in a form that this version does not read.',
-    causes: ['it was made by another version of seq'],
-    todo: ['use the version that wrote it: head -c 100 FILE names it'],
+    meaning: 'The bundle has a format version that this release cannot read.',
+    causes: ['another release wrote it'],
+    todo: ['use the release that wrote it; `head -c 100 FILE` shows its version'],
   },
   BUNDLE_DAMAGED: {
     meaning:
-      'The bundle was cut short or changed: a line is malformed, or the content does not match the ' +
-      'digest in the bundle. Nothing of it is shown.',
-    causes: ['an incomplete copy', 'changed with an editor'],
-    todo: ['copy it again', 'seq stream export'],
+      'The bundle is truncated or was modified, so none of it is used. A line is malformed, or the content does ' +
+      'not match its checksum.',
+    causes: ['the file was copied incompletely', 'the file was edited'],
+    todo: ['copy the file again', 'or create a new bundle with `seq stream export`'],
   },
   BUNDLE_TOO_LARGE: {
-    meaning: 'The bundle is larger than the limit for files from elsewhere.',
-    causes: ['very long streams or blocks', 'not a bundle at all'],
-    todo: ['seq stream export --from HEIGHT --to HEIGHT', 'seq stream export --no-payloads'],
+    meaning: 'The bundle exceeds the size limits for reading.',
+    causes: ['the streams or the blocks are very large', 'the file is not a bundle'],
+    todo: [
+      'export a shorter range with `seq stream export --from HEIGHT --to HEIGHT`',
+      'or omit the item data with `seq stream export --no-payloads`',
+    ],
   },
   NOT_ADMITTED_YET: {
-    meaning: 'The leader has not admitted the node within the limit.',
-    causes: ['it runs with --no-readmit', 'it does not reach the node', 'the node needs many blocks first'],
-    todo: ['seq node admit --on ID --timeout 2m', "read the leader's log"],
+    meaning: 'The node was not re-admitted before the timeout.',
+    causes: [
+      'there is no leader, or the leader runs with --no-readmit',
+      'the leader cannot reach the node',
+      'the node still needs many blocks',
+    ],
+    todo: ['wait longer with `seq node admit --on ID --timeout 2m`', "read the leader's log"],
   },
   STORE_FAILED: {
-    meaning: 'The sequencer stopped: its store did not take a committed block. The block is safe on a quorum of nodes.',
-    causes: ['the disk is full, read-only or broken'],
-    todo: ['repair the disk and start the sequencer again', 'keep the store directory'],
+    meaning:
+      'The sequencer stopped because it could not write a committed block to its store. The block is safe on a ' +
+      'quorum of nodes.',
+    causes: ['the disk is full, read-only or faulty'],
+    todo: ['fix the disk, then restart the sequencer', 'do not delete the store directory'],
   },
 } satisfies Record<string, Code>;

@@ -3,167 +3,194 @@
 import type { Code } from './code.js';
 
 const INSPECT = 'seq stream inspect --dialect fuel --lease-key KEY';
+const INSPECT_HEIGHT = `${INSPECT} --height HEIGHT`;
 const STATUS = 'seq status --dialect fuel --lease-key KEY';
 
 export const FUEL = {
   READ_ONLY_DIALECT: {
     meaning:
-      "A command that changes something was given --dialect fuel: those keys are another program's and " +
-      'are only read. Nothing was sent.',
-    causes: ['--dialect, SEQ_DIALECT or a context made for reading'],
-    todo: [STATUS, 'leave --dialect out to act on a cluster of seq'],
+      'This command makes changes, and --dialect fuel is read-only because the keys belong to fuel-core. ' +
+      'Nothing was sent.',
+    causes: ['--dialect, SEQ_DIALECT or the context selects the fuel dialect'],
+    todo: [STATUS, 'to change a `seq` cluster, omit --dialect'],
   },
   DIALECT_NOT_READ: {
-    meaning: 'The command reads data that the other dialect does not have.',
-    causes: ['--dialect fuel on a command other than status, stream inspect, verify, diff and check'],
+    meaning:
+      'This command is not available with --dialect fuel, because fuel-core does not store the data that it reads.',
+    causes: ['the command is not one of status, stream inspect, stream verify, stream diff and check'],
     todo: [STATUS],
   },
   NO_SUCH_KEYS: {
-    meaning: 'The nodes answer, and hold no key under that lease key.',
-    causes: ['a mistyped --lease-key', 'another database number', 'servers of another cluster, or wiped ones'],
+    meaning: 'The nodes respond, but have no keys under this lease key.',
+    causes: [
+      '--lease-key is mistyped',
+      'the database number is wrong',
+      'the servers belong to another cluster, or have lost their data',
+    ],
     todo: ['check --lease-key', "redis-cli --scan --pattern '*:block:stream'"],
   },
   REPAIRABLE: {
-    meaning: 'One block at this height is below the quorum, and empty nodes can still take it.',
-    causes: ['a leader that died in the middle of a publish', 'a write under way'],
-    todo: ['nothing while a leader runs: it repairs the height', INSPECT],
+    meaning:
+      'The block at this height is on fewer than a quorum of nodes, but it can still reach a quorum on the ' +
+      'nodes that have no block there.',
+    causes: ['a leader died while it was publishing the block', 'the write is still in progress'],
+    todo: ['if there is a leader, no action is needed: it repairs the height', INSPECT],
   },
   WINNABLE_CONFLICT: {
-    meaning: 'At one height the bytes differ between nodes, and one of the blocks can still reach the quorum.',
-    causes: ['two leaders that each reached a part of the nodes', 'one block signed twice'],
-    todo: ['nothing while a leader runs: it repairs the height', INSPECT],
+    meaning: 'The nodes hold different blocks at one height, and one of those blocks can still reach a quorum.',
+    causes: ['two leaders each wrote to some of the nodes', 'the same block was signed twice'],
+    todo: ['if there is a leader, no action is needed: it repairs the height', INSPECT],
   },
   UNWINNABLE_CONFLICT: {
     meaning:
-      'At one height the bytes differ and no block can reach the quorum any more (or two have): ' +
-      'nothing is produced until a person decides.',
-    causes: ['a repair that used up the last free node', 'two leaders at one height', 'one block signed twice'],
-    todo: [
-      `${INSPECT} --height HEIGHT`,
-      'decide with the operators of the chain which block is kept, and repair it with their tools',
+      'The nodes hold different blocks at one height, and either none of them can reach a quorum or two of them ' +
+      'have. Block production is stopped until an operator decides.',
+    causes: [
+      'a repair wrote to the last node that had no block at that height',
+      'two leaders wrote at the same height',
+      'the same block was signed twice',
     ],
+    todo: [INSPECT_HEIGHT, "agree with the chain's operators on which block to keep, and repair it with their tools"],
   },
   SHADOWED: {
     meaning:
-      'The height is committed, and a node holds other bytes under a higher epoch: a reconciler that ' +
-      'goes by epochs may prefer them.',
-    causes: [
-      'promotions that reached one node only and raised its counter',
-      'a leader that wrote there and nowhere else',
-    ],
-    todo: [`${INSPECT} --height HEIGHT`, 'keep that node away from a reconciling leader until it is repaired'],
+      'A block is committed at this height, but one node holds a different block with a higher epoch. A leader ' +
+      'that reconciles by epoch may prefer the wrong block.',
+    causes: ['failed elections reached only that node, and raised its epoch', 'a leader wrote to that node only'],
+    todo: [INSPECT_HEIGHT, 'keep reconciling leaders away from that node until it is repaired'],
   },
   DUPLICATE: {
-    meaning: 'One node holds two entries at one height whose bytes differ. It is one node, not two votes.',
-    causes: ['a scan that stopped early over an unordered stream', 'a height missing in the index'],
-    todo: [`${INSPECT} --height HEIGHT`],
+    meaning: 'One node holds two different entries at the same height. The node still counts as only one vote.',
+    causes: ['a scan of an unordered stream stopped early', 'the height is missing from the height index'],
+    todo: [INSPECT_HEIGHT],
   },
   INDEX_MISMATCH: {
     meaning:
-      'The index of heights and the stream disagree: a height that is only in the index is refused as ' +
-      'HEIGHT_EXISTS although nothing is there; one that is only in the stream can be written again.',
-    causes: ['a rolling upgrade', 'a partial restore', 'entries deleted by hand'],
+      'The height index and the stream disagree. A height that is only in the index is rejected with ' +
+      'HEIGHT_EXISTS although it has no block. A height that is only in the stream can be written a second ' +
+      'time.',
+    causes: ['a rolling upgrade is in progress', 'the data was only partly restored', 'entries were deleted by hand'],
     todo: ['seq stream verify --dialect fuel --lease-key KEY'],
   },
   BYTES_DIFFER: {
     meaning:
-      'Two entries at one height are not the same bytes. The payload is not decoded, so it may be one ' +
-      'block signed twice.',
-    causes: ['two leaders', 'one block signed twice'],
+      'Two entries at one height have different bytes. The payload is not decoded, so they may be the same ' +
+      'block with two signatures.',
+    causes: ['two leaders wrote at the same height', 'the same block was signed twice'],
     todo: [INSPECT],
   },
   UNREADABLE_ENTRY: {
-    meaning: 'An entry without height or data, or with a height that is no whole number: its readers skip it.',
-    causes: ['written by hand', 'another writer on the same key'],
+    meaning: 'A stream entry has no height or no data, or its height is not an integer. Readers skip it.',
+    causes: ['the entry was written by hand', 'another program writes to the same key'],
     todo: ['redis-cli XRANGE KEY:block:stream ID ID'],
   },
   UNREADABLE_FIELD: {
-    meaning: 'An entry whose epoch is no whole number; it is read as 0.',
-    causes: ['written by hand'],
+    meaning: 'The epoch of a stream entry is not an integer, so it is read as 0.',
+    causes: ['the entry was written by hand'],
     todo: ['redis-cli XRANGE KEY:block:stream ID ID'],
   },
   EPOCH_ABOVE_COUNTER: {
-    meaning: "A node holds an entry of a higher epoch than the node's own epoch counter.",
-    causes: ['the counter was lost in a restart or restore', 'changed by hand'],
-    todo: [STATUS, 'treat the node as one that lost its data'],
+    meaning: "A node holds an entry whose epoch is higher than the node's own epoch counter.",
+    causes: ['the counter was lost in a restart or a restore', 'the data was edited by hand'],
+    todo: [STATUS, 'treat the node as one that has lost its data'],
   },
   WRONG_KEY: {
-    meaning: 'One of the keys has the wrong type or form.',
-    causes: ['another program on the same key', 'a lock without a time to live'],
+    meaning: 'One of the Redis keys has the wrong type or format.',
+    causes: ['another program uses the same key', 'the lock has no expiry'],
     todo: ['redis-cli TYPE KEY'],
   },
   FUEL_NOT_ENOUGH_NODES: {
     meaning:
-      '"only x/N Redis nodes responded": the read for reconciliation had fewer answers than the ' +
-      'quorum, so nothing was imported or produced.',
+      'fuel-core logged "only x/N Redis nodes responded". Fewer than a quorum of nodes answered its ' +
+      'reconciliation read, so it imported and produced nothing.',
     causes: [
-      'nodes down or silent',
-      'a node that accepts connections and never answers',
-      'a quorum budget above what is left',
+      'nodes are down or unreachable',
+      'a node accepts connections but never responds',
+      'the quorum budget requires more nodes than are available',
     ],
-    todo: [STATUS, 'bring the silent nodes back'],
+    todo: [STATUS, 'bring the unreachable nodes back'],
   },
   FUEL_NO_ENTRIES_AT_NEXT_HEIGHT: {
-    meaning: '"Backlog unresolved at height H": entries above the next height exist, and none at it.',
+    meaning:
+      'fuel-core logged "Backlog unresolved at height H". It found entries above the next height, but none at ' +
+      'that height.',
     causes: [
-      'the height was trimmed: this node is older than every stream',
-      'the only copies are on nodes that did not answer',
+      'the height was trimmed from every stream, because this fuel-core instance is too far behind',
+      'the only copies are on nodes that did not respond',
     ],
-    todo: [`${INSPECT} --height H`, 'when it is trimmed: synchronise the node from its peers first'],
+    todo: [INSPECT_HEIGHT, 'if the height was trimmed, first synchronise the fuel-core instance from its peers'],
   },
   FUEL_REPAIR_BELOW_QUORUM: {
-    meaning: '"Backlog unresolved at height H": the repair of the height did not reach the quorum.',
-    causes: ['nodes that hold other bytes there refuse it', 'nodes down or slow', 'a height that is only in an index'],
-    todo: [`${INSPECT} --height H`],
+    meaning: 'fuel-core logged "Backlog unresolved at height H". Its repair of that height did not reach a quorum.',
+    causes: [
+      'nodes that hold a different block at that height reject the repair',
+      'nodes are down or slow',
+      "the height is in a node's index, but not in its stream",
+    ],
+    todo: [INSPECT_HEIGHT],
   },
   FUEL_REPAIR_ERROR: {
     meaning:
-      '"Backlog unresolved at height H": the repair of the height ended in an error before its outcome was known.',
-    causes: ['a lost connection', 'a timeout', 'one FENCING_ERROR that ended the whole repair'],
-    todo: [STATUS, `${INSPECT} --height H`],
+      'fuel-core logged "Backlog unresolved at height H". Its repair of that height failed with an error, and ' +
+      'the outcome is unknown.',
+    causes: ['a connection was lost', 'a request timed out', 'a single FENCING_ERROR aborted the whole repair'],
+    todo: [STATUS, INSPECT_HEIGHT],
   },
   FUEL_NO_WINNING_CANDIDATE: {
-    meaning: '"Backlog unresolved at height H": several blocks are there and none can reach the quorum.',
-    causes: ['an unwinnable conflict'],
-    todo: [`${INSPECT} --height H`, 'seq explain UNWINNABLE_CONFLICT'],
+    meaning:
+      'fuel-core logged "Backlog unresolved at height H". There are several blocks at that height, and none can ' +
+      'reach a quorum.',
+    causes: ['the nodes have an unwinnable conflict'],
+    todo: [INSPECT_HEIGHT, 'seq explain UNWINNABLE_CONFLICT'],
   },
   FUEL_BACKLOG_UNRESOLVED: {
-    meaning: '"Backlog unresolved at height H": the next height could not be settled, so nothing is produced.',
-    causes: ['see the rest of the message'],
-    todo: [`${INSPECT} --height H`],
+    meaning:
+      'fuel-core logged "Backlog unresolved at height H". It could not decide the block at the next height, so ' +
+      'it produces nothing.',
+    causes: ['the rest of the log message has the reason'],
+    todo: [INSPECT_HEIGHT],
   },
   FUEL_PUBLISH_FAILED: {
     meaning:
-      '"Failed to publish block to redis quorum with fencing checks": fewer nodes than the quorum took ' +
-      'the block; some may hold it now.',
+      'fuel-core logged "Failed to publish block to redis quorum with fencing checks". Fewer than a quorum of ' +
+      'nodes accepted the block, but some nodes may now hold it.',
     causes: [
-      'another leader (FENCING_ERROR)',
-      'the height exists (HEIGHT_EXISTS)',
-      'nodes slow or down; a write that timed out may still have been applied',
+      'there is another leader (FENCING_ERROR)',
+      'a block already exists at that height (HEIGHT_EXISTS)',
+      'nodes are slow or down; a write that timed out may still have been applied',
     ],
     todo: [STATUS, INSPECT],
   },
   FUEL_TOKEN_MISSING: {
     meaning:
-      '"fencing token is not initialized": a block was to be published before a promotion gave the process its epoch.',
-    causes: ['the lease was taken without a promotion', 'leadership was lost before the block was published'],
+      'fuel-core logged "fencing token is not initialized". It tried to publish a block before an election had ' +
+      'given it an epoch.',
+    causes: ['it acquired the lease without a promotion', 'it lost leadership before it published the block'],
     todo: [STATUS],
   },
   FUEL_LOCK_LOST: {
-    meaning: '"Lost lock during repair": while a backlog was being repaired the lease ended or somebody else took it.',
-    causes: ['a long backlog: only an accepted write renews the lease', 'slow nodes', 'another sequencer'],
+    meaning:
+      'fuel-core logged "Lost lock during repair". Its lease expired, or another instance took it, while it was ' +
+      'repairing a backlog.',
+    causes: [
+      'the backlog is long, and only accepted writes renew the lease',
+      'the nodes are slow',
+      'another sequencer took over',
+    ],
     todo: [STATUS],
   },
   FUEL_RELEASE_FAILED: {
     meaning:
-      '"Failed to release lease on quorum": the lock could not be deleted on enough nodes; the others ' +
-      'wait until it ends by itself.',
-    causes: ['nodes down or slow', 'the lease had been lost already'],
+      'fuel-core logged "Failed to release lease on quorum". It could not delete its lock on enough nodes, so ' +
+      'other instances must wait until the lock expires.',
+    causes: ['nodes are down or slow', 'the lease had already been lost'],
     todo: [STATUS],
   },
   FUEL_CONNECT_TIMEOUT: {
-    meaning: '"Timed out while connecting to redis leader-lock node": a node did not finish the handshake in time.',
-    causes: ['the server hangs or is overloaded', 'a wrong address, TLS on one side only'],
+    meaning:
+      'fuel-core logged "Timed out while connecting to redis leader-lock node". A node did not complete the ' +
+      'connection handshake in time.',
+    causes: ['the server is hanging or overloaded', 'the address is wrong, or only one side uses TLS'],
     todo: [STATUS, 'redis-cli -u URL ping'],
   },
 } satisfies Record<string, Code>;

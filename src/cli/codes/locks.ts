@@ -3,36 +3,45 @@ import type { Code } from './code.js';
 
 export const LOCKS = {
   BAD_LOCK_NAME: {
-    meaning: 'The name of a lock has 1 to 128 of A-Z, a-z, 0-9 and . _ : / -, and begins with a letter or a digit.',
-    causes: ['a blank or another character in the name', 'a shell variable that is empty'],
-    todo: ['choose another name'],
+    meaning:
+      'The lock name is not valid. A name has 1 to 128 characters from A-Z, a-z, 0-9 and . _ : / -, and begins ' +
+      'with a letter or digit.',
+    causes: ['the name contains a space or another character', 'the name comes from an empty shell variable'],
+    todo: ['choose a valid name'],
   },
   LOCK_BUSY: {
-    meaning: 'Somebody else holds the lock, and the time to wait for it is over. The command was not started.',
-    causes: ['another command runs under this lock', 'its holder died less than a lease ago'],
-    todo: ['seq status shows the holder', 'wait longer with --wait'],
+    meaning:
+      'Another process holds the lock, and did not release it within the wait time. Your command was not started.',
+    causes: ['another command is running under this lock', 'the holder died, and its lease has not expired yet'],
+    todo: ['run `seq status` to see the holder', 'wait longer with --wait'],
   },
   LOCK_LOST: {
     meaning:
-      'The lease of a lock could not be renewed, so its command was ended before another could get the lock. The ' +
-      'command may have done a part of its work, or all of it.',
+      "The lock's lease could not be renewed, so your command was terminated to keep it from overlapping with " +
+      'the next holder. It may have done some or all of its work.',
     causes: [
-      'no quorum of nodes was reached',
+      'a quorum of nodes could not be reached',
       'the process was stopped, or its machine was paused',
-      'a recovery of the cluster',
+      'the cluster was recovered',
     ],
-    todo: ['seq status', 'run the command again, if it can be repeated', 'raise --ttl where short outages are common'],
+    todo: [
+      'run `seq status` to check the nodes',
+      'run the command again, if it is safe to repeat',
+      'if short outages are common, raise --ttl',
+    ],
   },
   LOCK_NESTED: {
-    meaning: 'The command of seq lock asked for the lock that it runs under. The inner command was not started.',
-    causes: ['a script takes its own lock, and was started under that lock', 'two scripts use one name'],
-    todo: ['take the lock in one place only', 'give the inner lock another name'],
+    meaning:
+      'A command that runs under `seq lock` asked for the same lock again, which would deadlock. The inner ' +
+      'command was not started.',
+    causes: ['a script takes a lock, and was itself started under that lock', 'two scripts use the same lock name'],
+    todo: ['take the lock in only one place', 'or give the inner lock another name'],
   },
   LOCKS_PAUSED: {
     meaning:
-      'No new lock is granted, because the nodes cannot rule out a lease that they do not know. That ends by itself ' +
-      'within a minute, which is the longest lease.',
-    causes: ['a recovery of the cluster', 'several nodes were re-admitted or removed in quick succession'],
-    todo: ['wait: without --no-wait, seq lock does'],
+      'New locks are temporarily refused, because the nodes may have lost the record of a lock that is still ' +
+      'held. The pause ends within one minute, which is the maximum lease.',
+    causes: ['the cluster was recovered', 'several nodes were re-admitted or removed in quick succession'],
+    todo: ['wait; `seq lock` does so automatically unless --no-wait is given'],
   },
 } satisfies Record<string, Code>;

@@ -3,361 +3,482 @@ import type { Code } from './code.js';
 
 export const OPERATOR = {
   PLAN_STALE: {
-    meaning: 'The given digest is not the digest of the present plan. Nothing was changed.',
-    causes: ['the cluster changed since the plan was shown', 'a mistyped digest'],
-    todo: ['run it with --dry-run and read the plan again'],
+    meaning: 'The digest given to --confirm does not match the current plan. Nothing was changed.',
+    causes: ['the cluster changed after the plan was shown', 'the digest is mistyped'],
+    todo: ['run the command with --dry-run, and review the new plan'],
   },
   CANDIDATE_NOT_FOUND: {
-    meaning: 'No sequencer with that id is announced on the nodes, so leadership cannot be handed over to it.',
-    causes: ['a typo', 'it does not run, or reaches no node'],
-    todo: ['seq status'],
+    meaning: 'No running sequencer has this id. The nodes have no heartbeat from it.',
+    causes: ['the id is mistyped', 'the sequencer is not running, or cannot reach any node'],
+    todo: ['run `seq status` to list the sequencers'],
   },
   CANDIDATE_NOT_READY: {
-    meaning: 'The named sequencer cannot take over now; the message says why. The leader still holds its lock.',
-    causes: ['it is behind', 'its producer is not ready', 'it runs with another list of nodes', 'it has gone silent'],
-    todo: ['seq status -o wide', 'name another one'],
+    meaning:
+      'The named sequencer cannot take over now, for the reason in the error message. The current leader keeps ' +
+      'its lease.',
+    causes: [
+      'its store is behind',
+      'its producer is not ready',
+      'it runs with a different node list',
+      'its heartbeats have stopped',
+    ],
+    todo: ['run `seq status -o wide` to see which sequencers are ready', 'choose another sequencer'],
   },
   BENCH_NO_QUORUM: {
-    meaning: 'A measurement stopped because fewer nodes than a quorum took a block of its lane. The lane was removed.',
-    causes: ['nodes that fail or are slow', 'a --node-timeout too short for these servers'],
-    todo: ['seq status', 'seq doctor', 'seq bench --node-timeout 1s'],
+    meaning:
+      'The benchmark stopped because fewer than a quorum of nodes accepted one of its blocks. Its temporary ' +
+      'lane was removed.',
+    causes: ['nodes are failing or slow', '--node-timeout is too short for these servers'],
+    todo: ['run `seq status` and `seq doctor` to check the nodes', 'retry with `seq bench --node-timeout 1s`'],
   },
   REQUEST_REFUSED: {
-    meaning: 'Every node refused the request before anything was written, or the leader refused it again and again.',
-    causes: ['too few admitted nodes', 'nodes loading or read-only', 'what the leader says in the message'],
-    todo: ['seq status', 'try again'],
+    meaning: 'The request was rejected, either by every node before anything was written, or repeatedly by the leader.',
+    causes: [
+      'too few nodes are admitted',
+      'the nodes are loading their data or are read-only',
+      'the leader has a reason, which the error message quotes',
+    ],
+    todo: ['run `seq status` to find the cause, then try again'],
   },
   LANE_LOST: {
     meaning:
-      'The lane was listed, but no node holds any of its data. An empty lane with the same name would be a ' +
-      'second chain.',
-    causes: ['the nodes lost their data, and the recovery was given no store of this lane'],
+      'The lane was registered, but no node has any of its data. It is not recreated automatically, because an ' +
+      'empty lane with the same name would be a second chain.',
+    causes: ['the nodes lost their data, and the recovery had no store of this lane'],
     todo: [
-      'seq cluster recover --store DIR --dry-run, with the store of a process that ran the lane',
-      'if no store has it: seq lane add LANE --anew begins a new chain, with a cluster id of its own',
+      'run `seq cluster recover --store DIR --dry-run` with the store of a process that ran the lane',
+      'only if no store has the lane, run `seq lane add LANE --anew`, which starts a new chain with its own ' +
+        'cluster id',
     ],
   },
   LANES_FORGOTTEN: {
     meaning:
-      'Fewer than a quorum of nodes remember the list of lanes. The lanes keep running, but the list cannot be ' +
-      'changed, because it is unknown which lanes were open, and which names were used.',
+      'Fewer than a quorum of nodes still have the lane registry (the list of lanes). The lanes keep running, ' +
+      'but the registry cannot be read or changed, because it is unknown which lanes were open and which names ' +
+      'were used.',
     causes: [
-      'nodes lost their data one after the other, each before it was given the list again',
-      'nodes were recovered below a quorum',
-      'there never were lanes, and the nodes lost their data under an older version',
+      'nodes lost their data one after another, before the registry was copied back to them',
+      'the cluster was recovered after it lost its quorum',
+      'the cluster never had lanes, and its nodes lost their data under an older release',
     ],
     todo: [
-      'bring back nodes that are silent and have kept their data',
-      'seq cluster recover restores the list, also from the copy in a store (--store DIR)',
-      'seq lane ls shows nothing until then; the logs of processes with --lanes name their lanes',
-      'seq lane add --from-file lanes.txt --list-was-lost: what the nodes still list counts from then on, with ' +
-        'the lanes that are named. Do not name a lane that was removed: stores may hold its chain',
+      'bring back any unreachable nodes that still have their data',
+      'run `seq cluster recover`, which can also restore the registry from a store (--store DIR)',
+      "until then `seq lane ls` does not work, but the logs of the fleet's processes name their lanes",
+      'or run `seq lane add --from-file lanes.txt --list-was-lost`, which rebuilds the registry from what the ' +
+        'nodes still have plus the lanes in the file; do not list a removed lane, because stores may still hold ' +
+        'its chain',
     ],
   },
   LANE_REMOVED: {
-    meaning: 'A lane of this name was removed. A name is used once: stores may still hold its chain.',
-    causes: ['seq lane rm removed it, and retired its data on the nodes: nobody can lead it any more'],
-    todo: ['name another lane: seq lane ls', 'for a new lane: choose another name'],
+    meaning:
+      'This lane has been closed or removed. Its name cannot be reused, because stores may still hold its chain.',
+    causes: ['an operator ran `seq lane rm`'],
+    todo: ['run `seq lane ls` to see the open lanes', 'for a new lane, choose another name'],
   },
   LANE_NOT_FOUND: {
-    meaning: 'The cluster lists no lane of this name.',
-    causes: ['a typo', 'it was never added: seq run --lane and seq cluster init --lane list nothing'],
-    todo: ['seq lane ls', 'seq lane add LANE'],
+    meaning: 'The cluster has no registered lane with this name, or the sequencer that was asked does not run it.',
+    causes: [
+      'the name or pattern is mistyped',
+      'the lane was not created with `seq lane add`, which is the only command that registers a new lane',
+    ],
+    todo: ['run `seq lane ls` to list the lanes', 'create the lane with `seq lane add LANE`'],
   },
   LANE_OTHER_CLUSTER: {
-    meaning: 'A lane of this name is on the servers already, under a cluster id of its own.',
-    causes: ['it was made by seq cluster init --lane, which makes a cluster of its own'],
-    todo: ['run it as a lane of its own, with seq run --lane', 'choose another name'],
+    meaning: 'A lane with this name already exists on these servers, but it has a different cluster id.',
+    causes: ['it was created by `seq cluster init --lane`, which creates a separate cluster'],
+    todo: ['run that lane on its own with `seq run --lane`', 'or choose another name'],
   },
   DRAINING: {
-    meaning: 'A process of the fleet hands its lanes to the others, and then ends. It takes no new lane.',
-    causes: ['seq lane drain', 'SIGTERM', 'a lane that no other process can lead holds the drain up'],
-    todo: ['seq lane drain ID --wait', 'start another process, or cancel the drain: seq lane drain ID --undo'],
+    meaning:
+      'A fleet process is handing its lanes over to the other processes, and will then exit. It accepts no new ' +
+      'lanes.',
+    causes: [
+      'an operator ran `seq lane drain`',
+      'the process received SIGTERM',
+      'the drain is stuck, because no other process can lead one of its lanes',
+    ],
+    todo: [
+      'wait for it with `seq lane drain ID --wait`',
+      'if it is stuck, start another process, or cancel it with `seq lane drain ID --undo`',
+    ],
   },
   LANE_IN_USE: {
     meaning:
-      'Sequencers still announce themselves in a lane that is to be removed. It is closed, and its data is there.',
-    causes: ['a sequencer that was started for that lane alone', 'one that stopped seconds ago'],
-    todo: ['stop it', 'run the same command again'],
+      'The lane cannot be removed yet, because a sequencer is still running it. The lane is now closed, and its ' +
+      'data has not been deleted.',
+    causes: [
+      'a sequencer was started for this lane with --lane',
+      'a sequencer stopped a few seconds ago, and its heartbeat has not expired yet',
+    ],
+    todo: ['stop that sequencer, then run the command again'],
   },
   LANE_MOVED: {
-    meaning: 'This process is being drained, and another one leads the lane now. No item of the request was accepted.',
-    causes: ['seq lane drain', 'SIGTERM'],
-    todo: ['send the same request to the address in the answer, or to another process'],
+    meaning:
+      'This process is being drained, and another process now leads the lane. No item of the request was accepted.',
+    causes: ['an operator ran `seq lane drain`', 'the process received SIGTERM'],
+    todo: ['send the same request to the address in the response, or to another process'],
   },
   LANE_PINNED: {
-    meaning: 'The lane is pinned to another process, so it is not moved.',
-    causes: ['seq lane pin'],
-    todo: ['pin it to the new process with seq lane pin, or remove the pin with seq lane unpin'],
+    meaning: 'The lane was not moved, because it is pinned to another process.',
+    causes: ['an operator ran `seq lane pin`'],
+    todo: ['pin it to the new process with `seq lane pin`, or remove the pin with `seq lane unpin`'],
   },
   LANES_NOT_MOVED: {
-    meaning: 'Some lanes have not reached their new process in time. The fleet continues the moves by itself.',
+    meaning: 'Some lanes did not move to their new process before the timeout. The fleet keeps trying to move them.',
     causes: [
-      'the new process is still catching up, or has gone',
-      'the lane is on hold, or a node is being admitted',
-      'the lane is not moved for a while after a change of leader',
+      'the new process is still catching up, or has stopped',
+      'the lane is on hold, or one of its nodes is being re-admitted',
+      'the lane changed its leader recently, which delays the next move',
     ],
-    todo: ['seq lane ls', 'run the same command again: it continues to wait'],
+    todo: ['run `seq lane ls` to see the current leaders', 'run the same command again to keep waiting'],
   },
   NODE_MOVED: {
-    meaning: 'The command names a node by an old address. The server at that address is not that node any more.',
-    causes: ['the node was moved with seq node replace'],
-    todo: ['name it by its new address: in the context, or --node ID=URL', 'seq history'],
+    meaning: "The command used a node's old address. The node has since moved to another server.",
+    causes: ['an operator ran `seq node replace`'],
+    todo: ['update the address in the context, or pass --node ID=URL', 'run `seq history` to see the change'],
   },
   ONE_AT_A_TIME: {
-    meaning: 'Another node is being changed at this moment; nodes are changed one after the other.',
-    causes: ['a re-admission or replacement is under way'],
-    todo: ['seq node admit: wait until it counts', 'then ask again'],
+    meaning: 'Another node is being changed. Only one node can be changed at a time.',
+    causes: ['a re-admission or a replacement is in progress'],
+    todo: ['wait for it with `seq node admit`, then run the command again'],
   },
   LANES_LEFT: {
     meaning:
-      'The default lane is to leave a server that other lanes still count. Lanes are found through the nodes of the ' +
-      'default lane. A lane that shares no server with it cannot be found, and its name could be used twice.',
+      'The change would remove a server from the default lane while other lanes still use it. Lanes are ' +
+      "discovered through the default lane's nodes, so a lane that shares no server with it could not be found, " +
+      'and its name could be reused by mistake.',
     causes: [
-      'the command was given without --lanes',
-      'a lane was added meanwhile',
-      'a lane has other ids for these servers',
+      'the command was run without --lanes',
+      'a lane was added in the meantime',
+      'a lane uses different node ids for these servers',
     ],
     todo: [
-      "give the same command with --lanes '*': it changes the lanes first, and the default lane last",
-      'start a sequencer for a lane that nobody leads, or remove the lane',
-      '--leave-lanes changes the default lane all the same: keep the server, and move the lanes before the next change',
+      "run the same command with --lanes '*', which changes the other lanes first and the default lane last",
+      'if a lane has no leader, start a sequencer for it or remove the lane',
+      'to change only the default lane, add --leave-lanes; keep the old server running, and move the other ' +
+        'lanes before the next change',
     ],
   },
   LANE_OUT_OF_REACH: {
     meaning:
-      'After this change a quorum of the lane would share no server with the default lane, through which it is found.',
-    causes: ['a second node of this lane is moved, and the other lanes have not followed the first'],
+      'The change would put a quorum of this lane on servers that the default lane does not use. The lane might ' +
+      "then not be found, because lanes are discovered through the default lane's nodes.",
+    causes: ['a second node of this lane is being moved, but the first move was not applied to the other lanes'],
     todo: [
-      "make each change in all lanes before the next one: --lanes '*'",
-      '--leave-lanes makes the change all the same',
+      "apply each change to all lanes with --lanes '*' before you make the next one",
+      'to skip this check, add --leave-lanes',
     ],
   },
   LANES_UNKNOWN: {
-    meaning: 'Fewer than a quorum of nodes reported which lanes have keys on them.',
-    causes: ['nodes do not answer', 'the user lacks the right +scan'],
-    todo: ['seq status', 'seq doctor --acl', 'where the servers hold the default lane alone, add --leave-lanes'],
+    meaning:
+      'The command could not find out which lanes use these servers, because fewer than a quorum of nodes could ' +
+      'be scanned.',
+    causes: ['some nodes did not respond', 'the Redis user lacks the ACL permission +scan'],
+    todo: [
+      'run `seq status` to check the nodes',
+      'run `seq doctor --acl` to print the required ACL rule',
+      'if the servers hold only the default lane, add --leave-lanes',
+    ],
   },
   STILL_LED: {
     meaning:
-      'A recovery was asked for, but a quorum has just confirmed a leader. A recovery would make a second chain.',
-    causes: ['the listed servers were restored from before they were replaced', 'the nodes are not reached from here'],
-    todo: ['name the nodes that the leader uses: its log has their addresses'],
+      'The recovery was refused because a leader is still running on a quorum of nodes. Recovering now would ' +
+      'create a second chain.',
+    causes: [
+      'the listed servers are restored copies of nodes that were since replaced',
+      "the leader's nodes cannot be reached from this host",
+    ],
+    todo: ['use the node addresses that the leader uses, which are in its log'],
   },
   FORMAT_NEWER: {
     meaning:
-      'A later release of seq has written this: the format level of a lane, its configuration, or its entry in the ' +
-      'list of lanes. This release cannot read it, and leaves it as it is.',
+      "A newer release wrote this data, such as a lane's configuration, a registry entry, a backup or the " +
+      'config file. This release cannot read it, and leaves it unchanged.',
     causes: [
-      'the cluster was upgraded, and this host still has an older seq',
-      'somebody wrote the text by hand: then only that node shows it, and the other nodes have the right one',
+      'the cluster was upgraded, but this host still has an older release',
+      'the data was edited by hand; in that case only one node reports the error',
     ],
-    todo: ['install the release that the sequencers of the cluster run'],
+    todo: ["install the release that the cluster's sequencers run"],
   },
   FORMAT_TOO_LOW: {
-    meaning: 'A feature writes something that older releases cannot read, and the cluster still lets them lead.',
-    causes: ['the cluster was made by an older release, and its format level was never raised'],
-    todo: ['seq cluster upgrade --dry-run', 'seq cluster upgrade'],
+    meaning:
+      'This feature needs a higher format level, because it writes data that older releases cannot read. At the ' +
+      'current level, those releases can still lead the cluster.',
+    causes: ['an older release created the cluster, and its format level was never raised'],
+    todo: ['run `seq cluster upgrade --dry-run` to see what would change', 'then run `seq cluster upgrade`'],
   },
   OLDER_SEQUENCER: {
-    meaning: 'The format level is not raised while a sequencer runs that does not know the new level.',
-    causes: ['a host was not upgraded yet', 'it was stopped a moment ago: its record lasts some seconds'],
-    todo: ['start that sequencer again with this release, or stop it', 'seq cluster upgrade --dry-run'],
+    meaning: 'The format level cannot be raised, because a running sequencer is too old to support the new level.',
+    causes: [
+      'a host has not been upgraded yet',
+      'the sequencer stopped a few seconds ago, and its heartbeat has not expired yet',
+    ],
+    todo: [
+      'upgrade or stop that sequencer',
+      'run `seq cluster upgrade --dry-run` to see the release of each sequencer',
+    ],
   },
   OLD_SERVER_SILENT: {
     meaning:
-      'A server that counted as a node does not answer, and another server is to take its place. A replacement ' +
-      'cannot retire the silent server, and a recovery cannot end its generation. Old servers that are only cut ' +
-      'off would continue the chain.',
+      'A server that was a member does not respond, so it cannot be retired before another server takes its ' +
+      'place. If it is only cut off by the network, it could keep voting and cause a split-brain.',
     causes: [
-      'it is switched off or cut off',
-      'the list names an empty server or a copy',
-      'the agreed address is not reached from here',
+      'the old server is switched off or unreachable',
+      'the node list names an empty server or a copy instead of the member',
+      "the member's recorded address cannot be reached from this host",
     ],
     todo: [
-      'bring it back, or name it by the address that the cluster has',
-      'or make sure that no other server runs for this node, and say so with --old-server-is-gone',
+      'bring the old server back, or use the address that the cluster has recorded for it',
+      'or make sure that it is permanently stopped, and confirm that with --old-server-is-gone',
     ],
   },
   QUORUM_AT_RISK: {
-    meaning: 'The change would leave fewer voting nodes than a quorum.',
-    causes: ['another node is not admitted, or its admission is under way'],
-    todo: ['seq status', 'seq node admit: wait until the others count', 'then ask again'],
+    meaning: 'The change was refused because it would leave fewer voting nodes than a quorum.',
+    causes: ['another node is unreachable, is not admitted, or is still being re-admitted'],
+    todo: [
+      'run `seq status` to check the other nodes',
+      'wait for them with `seq node admit`, then run the command again',
+    ],
   },
   REQUEST_UNANSWERED: {
-    meaning: 'The leader did not act on the request in time. It still leads, and the request was withdrawn.',
-    causes: ['a leader that reaches too few of the nodes', 'a --timeout too short'],
-    todo: ['seq stepdown', 'seq stepdown --revoke when it does not write at all'],
+    meaning:
+      'The leader did not act on the request before the timeout. It is still the leader, and the request was ' +
+      'withdrawn.',
+    causes: ['the leader can reach too few nodes', '--timeout is too short'],
+    todo: [
+      'run the command again with a longer --timeout, or change the leader with `seq stepdown`',
+      'if the leader has stopped writing altogether, run `seq stepdown --revoke`',
+    ],
   },
   HANDOVER_UNKNOWN: {
     meaning:
-      'The request was sent, and no successor was seen to commit in time. The hand-over may have happened or ' +
-      'may still happen.',
-    causes: ['the successor is slow', 'nodes or network failed meanwhile'],
-    todo: ['seq status', 'seq history'],
+      'The stepdown was requested, but no new leader committed a block before the timeout. The handover may ' +
+      'have happened, or may still happen.',
+    causes: ['the successor is slow', 'nodes or the network failed during the handover'],
+    todo: ['run `seq status` to see the current leader', 'run `seq history` to see whether the leader changed'],
   },
   WRONG_SUCCESSOR: {
-    meaning: 'Leadership moved, but not to the sequencer that was named.',
-    causes: ['it failed while taking over', 'it did not take over within the time reserved for it'],
-    todo: ['seq status', 'seq stepdown --to ID'],
+    meaning: 'The leader stepped down, but a different sequencer took over than the one you named.',
+    causes: [
+      'the named sequencer failed while taking over',
+      'the named sequencer did not take over within the time reserved for it',
+    ],
+    todo: ['run `seq status` to check that it is ready', 'then run `seq stepdown --to ID` again'],
   },
   LEADER_ANSWERS: {
-    meaning: 'The leader still writes, so its lock is not revoked.',
-    causes: ['--revoke on a healthy leader'],
-    todo: ['seq stepdown'],
+    meaning: 'The lease was not revoked, because the leader is still writing.',
+    causes: ['--revoke was used on a healthy leader'],
+    todo: ['run `seq stepdown` without --revoke'],
   },
   PARTIAL: {
-    meaning: 'Some nodes took the change and some did not; the output lists each node.',
-    causes: ['nodes silent or not admitted', 'leadership moved during the change'],
-    todo: ['seq status', 'run it again: it finishes what was begun'],
+    meaning: 'The change was only partly applied. The output lists the nodes or lanes that have it.',
+    causes: ['some nodes are unreachable or not admitted', 'the leader changed during the operation'],
+    todo: ['run `seq status` to find the cause', 'then run the command again to finish the change'],
   },
   CHANGE_REFUSED: {
-    meaning: 'Every node refused the change before anything was written.',
-    causes: ['nodes not admitted', 'nodes loading or read-only'],
-    todo: ['seq status'],
+    meaning: 'Every node rejected the change. Nothing was written.',
+    causes: ['the nodes are not admitted', 'the nodes are loading their data or are read-only'],
+    todo: ['run `seq status` to check the nodes'],
   },
   EPOCH_BEHIND: {
-    meaning: "A node promised a lower epoch than the leader's.",
-    causes: ['it was away when the leader was promoted'],
-    todo: ['nothing while a leader runs: it claims the node', 'seq epoch heal'],
+    meaning: "A node's epoch is lower than the cluster's current epoch.",
+    causes: ['the node was unreachable during the last election'],
+    todo: ["if there is a leader, no action is needed: it raises the node's epoch", 'otherwise run `seq epoch heal`'],
   },
   UNDER_REPLICATED: {
-    meaning: 'A committed block is not on every node that should hold it.',
-    causes: ['a node was away or is slow'],
-    todo: ['nothing while a leader runs: it backfills the node', 'seq stream diff --on ID'],
+    meaning: 'A committed block is missing from one or more nodes.',
+    causes: ['a node was unreachable, or is slow'],
+    todo: [
+      'if there is a leader, no action is needed: it backfills the node',
+      'run `seq stream diff --on ID` to see which blocks are missing',
+    ],
   },
   NOT_COMPARED: {
-    meaning: 'It is not known whether the node agrees with the committed chain, or the two nodes with each other.',
-    causes: ['a node did not answer, or stopped answering while it was read', 'no block is proven at those heights'],
-    todo: ['seq status', 'the same command with a longer --node-timeout'],
+    meaning: 'The comparison is incomplete, so it is not known whether the streams match.',
+    causes: [
+      'a node did not respond, or stopped responding while it was being read',
+      'no block is known to be committed at those heights',
+    ],
+    todo: ['run `seq status` to check the nodes', 'run the command again with a longer --node-timeout'],
   },
   DIFFERENT: {
-    meaning: 'The node differs from the committed chain, or the two nodes differ from each other.',
-    causes: ['a node that is behind', 'an orphan at its head', 'changed by hand'],
-    todo: ['seq stream inspect', 'seq stream verify'],
+    meaning: "The node's stream differs from the committed chain, or from the other node in the comparison.",
+    causes: ['the node is lagging', "the node's newest block is an orphan", 'the stream was edited by hand'],
+    todo: [
+      'run `seq stream inspect` to see which blocks differ',
+      'run `seq stream verify` to check for damaged entries',
+    ],
   },
   STRAY: {
     meaning:
-      'A node holds entries outside its record: above its head, beside it, or at or below its floor. Nobody ' +
-      'reads them as blocks, and the node has no vote.',
-    causes: ['written by hand', 'another program that writes to the same key'],
-    todo: ['stop that writer', 'seq stream verify', 'nothing while a leader runs: it re-admits the node'],
+      "A node's stream has unexpected entries: above its recorded head, a second one at the head, or at or " +
+      'below its floor. They are never read as blocks, and the node has no vote.',
+    causes: ['the entries were added by hand', 'another program writes to the same Redis key'],
+    todo: [
+      'stop whatever writes those entries',
+      'run `seq stream verify` to list them',
+      'if there is a leader, it re-admits the node automatically',
+    ],
   },
   FINDINGS: {
-    meaning: 'The doctor found something on a server that needs a change, while the cluster itself is in order.',
-    causes: ['see the finding: each names its fix'],
-    todo: ['seq doctor'],
+    meaning: 'The cluster is working, but `seq doctor` found something on a server that should be changed.',
+    causes: ['each finding describes its cause'],
+    todo: ['run `seq doctor`, and apply the fix that it gives for each finding'],
   },
   VIOLATIONS: {
-    meaning: 'A node holds data that the protocol never writes. Each violation is listed with its witness.',
-    causes: ['changed by hand', 'a partial restore', 'damaged memory or file'],
-    todo: ['seq stream inspect --height HEIGHT', 'seq node admit --on ID'],
+    meaning: 'A node holds data that the protocol never writes. The output lists each violation with its evidence.',
+    causes: [
+      'the data was edited by hand',
+      'the data was only partly restored',
+      "the server's memory or data file is corrupt",
+    ],
+    todo: [
+      'run `seq stream inspect --height HEIGHT` to compare the nodes at that height',
+      'run `seq repair plan` to see how the node can be repaired',
+      "run `seq node admit --on ID` to wait for the node's re-admission",
+    ],
   },
   CLUSTER_MOVES: {
     meaning:
-      'Nobody leads, but the nodes changed each time they were read. No plan can be made until they stop changing.',
-    causes: ['leadership is moving', 'somebody writes by hand'],
-    todo: ['seq status', 'run it again'],
+      'No repair plan could be made, because the nodes kept changing while they were read, although there is no ' +
+      'leader.',
+    causes: ['an election is in progress', 'a person or another program is writing to the nodes'],
+    todo: ['run `seq status` to see whether there is a leader now', 'then run the command again'],
   },
   CHOICE_NEEDED: {
     meaning:
-      'Two blocks conflict at one height, and no rule decides which one was acknowledged. A person has to ' +
-      'choose. Nothing was written.',
-    causes: ['changed by hand', 'a server that lost data without restarting'],
-    todo: ['seq repair plan', 'seq repair plan --choose-block HASH'],
+      'Two blocks conflict at one height, and it cannot be determined which one was acknowledged. An operator ' +
+      'must choose. Nothing was written.',
+    causes: ['a stream was edited by hand', 'a server lost data without restarting'],
+    todo: ['run `seq repair plan` to see both blocks', 'choose one with `seq repair plan --choose-block HASH`'],
   },
   CHOICE_NOT_FOUND: {
-    meaning: 'No height with a conflict has a block with that hash.',
-    causes: ['a typo', 'it was settled meanwhile'],
-    todo: ['seq repair plan'],
+    meaning: 'The hash given to --choose-block does not identify exactly one conflicting block.',
+    causes: ['the hash is mistyped or too short', 'the conflict was resolved in the meantime'],
+    todo: ['run `seq repair plan` to see the current conflicts'],
   },
   CHOICE_REFUSED: {
-    meaning: "A sequencer's store holds the other block as committed, so this one cannot be chosen.",
-    causes: ['a block in a store may have been acknowledged to a client'],
-    todo: ['seq repair plan --choose-block HASH (the block of the store)'],
+    meaning: "This block cannot be chosen, because a sequencer's store holds the other block as committed.",
+    causes: ['a client may already have a receipt for the block in the store'],
+    todo: ['choose the block that the store holds, with `seq repair plan --choose-block HASH`'],
   },
   LOCKS_HELD: {
-    meaning: 'Nobody leads, but too many nodes are still locked, so the repair cannot get a term of its own.',
-    causes: ['a term that ended a moment ago', 'another repair'],
-    todo: ['run it again when the leases have ended'],
+    meaning: 'There is no leader, but the repair cannot take the lease, because too many nodes are still locked.',
+    causes: [
+      'a leader stopped a moment ago, and its lease has not expired yet',
+      'another repair is running, or was interrupted',
+    ],
+    todo: ['wait until the locks expire, then run the command again'],
   },
   REPAIR_NEEDED: {
-    meaning: 'A node lacks blocks, holds others, or lost its data.',
-    causes: ['a node was away', 'changed by hand', 'a partial restore'],
-    todo: ['seq repair plan', 'seq repair'],
+    meaning: 'A node lacks committed blocks, holds different blocks, or has lost its data.',
+    causes: ['the node was unreachable', 'its stream was edited by hand', 'its data was only partly restored'],
+    todo: ['run `seq repair plan` to see what would change', 'run `seq repair` to apply it'],
   },
   UNDECIDABLE: {
-    meaning: 'The content of a node is not known, so the repair decides nothing about that node.',
-    causes: ['it did not answer', 'it belongs to another cluster or program'],
-    todo: ['seq doctor', 'seq repair plan when it is back'],
+    meaning: 'The repair skips a node because its stream could not be read.',
+    causes: ['the node did not respond', 'the server belongs to another cluster or program'],
+    todo: ['run `seq doctor` to check the node', 'when it is back, run `seq repair plan` again'],
   },
   REPAIR_LOST: {
-    meaning:
-      'The repair could not be promoted: somebody else leads or repairs, or a node changed. No block was written.',
-    causes: ['a sequencer took over', 'two operators at once'],
-    todo: ['seq repair plan'],
+    meaning: 'The repair could not acquire the lease, so it wrote no blocks.',
+    causes: [
+      'a sequencer became leader in the meantime',
+      'another operator started a repair at the same time',
+      'a node changed after the plan was made',
+    ],
+    todo: ['run `seq repair plan` to see whether a repair is still needed'],
   },
   REPAIR_UNDER_WAY: {
-    meaning: "The leader is carrying out another operator's repair.",
-    causes: ['two operators at once'],
-    todo: ['seq repair plan, when that one is done'],
+    meaning: "The leader is already carrying out another operator's repair.",
+    causes: ['two repairs were started at the same time'],
+    todo: ['wait until that repair has finished, then run `seq repair plan`'],
   },
   REPAIR_REFUSED: {
-    meaning: 'The leader refused the repair; the message says why. Nothing was changed.',
-    causes: ['a leader of an older version', 'a block was chosen that its chain does not hold'],
-    todo: ['seq repair plan'],
+    meaning: 'The leader refused the repair, for the reason in the error message. Nothing was changed.',
+    causes: ['the leader runs an older release', "the chosen block is not in the leader's chain"],
+    todo: ['run `seq repair plan` to make a new plan'],
   },
   REPAIR_UNANSWERED: {
-    meaning: 'The request was sent, and the leader did not report its outcome.',
-    causes: ['its term ended', 'it reaches too few nodes', 'another request took the place of this one'],
-    todo: ['seq repair plan', 'seq history'],
+    meaning: 'The repair request was sent, but the leader did not report a result before the timeout.',
+    causes: [
+      'the leader is still working on it',
+      "the leader's term ended",
+      'the leader can reach too few nodes',
+      "another operator's request replaced this one",
+    ],
+    todo: [
+      'run `seq repair plan` to see what is left to repair',
+      'run `seq history` to see whether the leader recorded a result',
+    ],
   },
   NOTHING_TO_UNDO: {
-    meaning: 'No repair is recorded on the nodes that answered.',
-    causes: ['none was made', 'its record has been trimmed'],
-    todo: ['seq history'],
+    meaning: 'There is no repair to undo. The nodes that responded have no record of one.',
+    causes: ['no repair was made', 'its record has been trimmed from the audit log'],
+    todo: ['run `seq history` to see the recorded changes'],
   },
   STORE_SILENT: {
-    meaning: 'A store that may hold the block to be set aside did not answer.',
-    causes: ['its sequencer is stopped or hangs', 'it announces no address', 'it wants a token'],
+    meaning:
+      "The repair could not read a sequencer's store. That store may hold, as committed, the block that the " +
+      'repair would discard.',
+    causes: [
+      'the sequencer is stopped or hanging',
+      'the sequencer has no HTTP address',
+      'the sequencer requires a token',
+    ],
     todo: [
-      'start the sequencer, or name its store: --store DIR, --peer URL, --http-token-file FILE',
-      '--without-store ID, when you know what that store holds',
+      'start the sequencer, or give access to its store with --store DIR, --peer URL or --http-token-file FILE',
+      'only if you know what that store holds, skip it with --without-store ID',
     ],
   },
   UNDO_REFUSED: {
-    meaning: 'Somebody may already rely on the result of the repair, so it is not undone.',
-    causes: ['somebody leads, or has led since', 'a node is silent', 'a store holds it'],
-    todo: ['seq stream orphans shows the superseded blocks'],
+    meaning: 'The repair cannot be undone, because a client may already rely on the block that it committed.',
+    causes: [
+      'there is a leader, or there has been one since the repair',
+      'a node did not respond',
+      'a store already holds the block',
+    ],
+    todo: ['run `seq stream orphans` to see the blocks that the repair replaced'],
   },
   REPAIR_UNFINISHED: {
-    meaning: 'Some nodes are repaired and some are not. Every write that was made is complete.',
-    causes: ['a node was lost meanwhile', 'the lease ended'],
-    todo: ['seq repair plan', 'seq repair'],
+    meaning: 'The repair did not finish on every node. It left no partly written blocks, so it is safe to repeat.',
+    causes: ['a node became unreachable during the repair', 'the lease expired'],
+    todo: ['run `seq repair plan` to see what is left', 'run `seq repair` again'],
   },
   MARGIN_LOW: {
-    meaning: 'Fewer nodes may still fail than the check demands.',
-    causes: ['nodes down, not admitted or behind', 'a threshold that so few nodes cannot reach'],
-    todo: ['seq status', 'repair the nodes that are not in order'],
+    meaning: 'The cluster can tolerate fewer node failures than the check requires.',
+    causes: ['nodes are down, not admitted or lagging', 'the threshold is too high for a cluster of this size'],
+    todo: ['run `seq status`, and fix the nodes that are not OK'],
   },
   BOOTSTRAP_MIXED: {
-    meaning: 'Two bootstraps ran at once, and each marked some nodes. Neither can be finished. No block was written.',
-    causes: ['two operators, or two sequencers with different node lists, at the same time'],
-    todo: ['remove the marks of one bootstrap, as the next: lines say', 'seq cluster init'],
+    meaning:
+      'Two initialisations ran at the same time, and each one reserved some of the nodes. Neither can finish. ' +
+      'No block was written.',
+    causes: ['two operators, or two sequencers with different node lists, initialised the cluster at the same time'],
+    todo: [
+      'run the commands printed with the error, which remove the keys of one initialisation',
+      'then run `seq cluster init` again',
+    ],
   },
   REDIS_TOO_OLD: {
-    meaning: 'A server is older than the oldest Redis whose commands the scripts need.',
-    causes: ['an old package on that host'],
-    todo: ['install a newer redis-server there', 'seq doctor'],
+    meaning: 'The Redis server is too old. A node needs Redis 6.2 or newer.',
+    causes: ['the host has an old Redis package'],
+    todo: ['install a newer redis-server on that host', 'run `seq doctor` to check it'],
   },
   EVICTION: {
-    meaning: 'A server may evict keys when its memory is full. A node that forgets its promises can fork the chain.',
-    causes: ['maxmemory-policy is not noeviction'],
-    todo: ['redis-cli -u URL config set maxmemory-policy noeviction', 'write it into redis.conf, too'],
+    meaning:
+      'A Redis server may evict keys when its memory is full. A node that silently loses keys can cause a ' +
+      'split-brain.',
+    causes: ['maxmemory-policy is not set to noeviction'],
+    todo: [
+      'redis-cli -u URL config set maxmemory-policy noeviction',
+      'also set it in redis.conf, so that it survives a restart',
+    ],
   },
   REPLICA: {
-    meaning: 'A server is a replica: it cannot be written to, and its data is that of its master.',
-    causes: ['the address of a replica in --node', 'a server that was demoted by Sentinel'],
-    todo: ['name independent masters as nodes'],
+    meaning: 'The Redis server is a replica, so it cannot be a node. It rejects writes, and only mirrors its primary.',
+    causes: ['--node has the address of a replica', 'Sentinel demoted the server'],
+    todo: ['use independent primary servers as nodes'],
   },
 } satisfies Record<string, Code>;

@@ -4,200 +4,245 @@ import type { Code } from './code.js';
 
 export const REFUSALS: Record<RefusalReason, Code> = {
   LOCK_HELD: {
-    meaning: "The node's lease belongs to another term, so nobody else may promote there.",
-    causes: ['a leader is alive', 'a leader died and its lease has not run out yet'],
-    todo: ['nothing: it is free after the ttl shown', 'seq status'],
+    meaning: 'The leader lock on this node belongs to another term, so no other sequencer can acquire it.',
+    causes: ['a leader is running normally', 'a leader died, and its lease has not expired yet'],
+    todo: [
+      'no action is needed: the lock becomes free after the TTL shown, unless it is renewed',
+      'run `seq status` to see who holds it',
+    ],
   },
   HELD: {
-    meaning: 'An operator has set a hold: nobody may become leader until the hold ends.',
-    causes: ['seq hold'],
-    todo: ['seq status shows who and why', 'seq resume'],
+    meaning: 'An operator has put elections on hold. No sequencer can become leader until the hold ends.',
+    causes: ['an operator ran `seq hold`'],
+    todo: ['run `seq status` to see who set the hold, and why', 'run `seq resume` to lift it'],
   },
   HANDOVER: {
-    meaning: 'Leadership is being handed over, and for one ttl only the named sequencer may promote.',
-    causes: ['seq stepdown --to ID'],
-    todo: ['nothing: it ends by itself after one ttl'],
+    meaning:
+      'A planned leader change is in progress. For one lease period, only the named successor can become leader.',
+    causes: ['an operator ran `seq stepdown --to ID`'],
+    todo: ['no action is needed: the reservation expires after one lease period (--ttl)'],
   },
   CONFIG_STALE: {
     meaning:
-      'The node knows a later configuration of the cluster than the term that asked. The set of incarnations ' +
-      'that count has changed since that term began. Or the node knows another configuration of the same version, ' +
-      'which no term made.',
+      'The node rejected a request because it has a newer cluster membership than the sequencer that sent it. ' +
+      'In rare cases, the node has a different membership with the same version number, which no leader wrote.',
     causes: [
       'another leader re-admitted or replaced a node',
-      'a call that arrived late',
-      'somebody wrote a configuration by hand, or two sequencers adopted different lists',
+      'a request arrived late',
+      'the membership was edited by hand, or two sequencers adopted different node lists',
     ],
     todo: [
-      'nothing for a later one: the sequencer adopts it and tries again',
-      'for another one of the same version: seq status names the node and the command',
-      'seq history',
+      'for a newer membership, no action is needed: the sequencer adopts it and retries',
+      'for a different membership of the same version, `seq status` names the node and the command that fixes it',
+      'run `seq history` to see recent membership changes',
     ],
   },
   NOT_MEMBER: {
     meaning:
-      "The node's incarnation is not the one that counts for its id: another incarnation was admitted in its place. " +
-      'Two servers must never count as one node.',
+      'The node rejected a request because another server, or a later admission of this server, now votes under ' +
+      'its node id. Two servers must never count as one node.',
     causes: [
-      'two servers answer for one node id: an old address, a Sentinel that failed over, an edited context',
-      'a node that was re-admitted elsewhere meanwhile',
+      'two servers respond for one node id, because of an old address, a Sentinel failover or an edited context',
+      'the node was re-admitted at another address in the meantime',
     ],
-    todo: ['seq status shows which server counts', 'stop the other server, or correct its address: --node ID=URL'],
+    todo: [
+      'run `seq status` to see which server is the member',
+      'stop the other server, or correct the address with --node ID=URL',
+    ],
   },
   EPOCH_MOVED: {
-    meaning: "The node's epoch is not the one the promotion was aimed at, so the promotion does not count there.",
-    causes: ['another sequencer was promoted meanwhile', 'a promotion that arrived late'],
-    todo: ['nothing: the next attempt reads the epoch anew'],
+    meaning: "The node rejected a candidate for leader, because the node's epoch changed after the candidate read it.",
+    causes: ['another sequencer was elected in the meantime', 'the request arrived late'],
+    todo: ['no action is needed: the next attempt reads the epoch again'],
   },
   FENCING_ERROR: {
     meaning:
-      'The caller no longer leads on this node: its lock is free or held by another owner, its epoch is above the ' +
-      "caller's, or another term has claimed that epoch there.",
+      "The node rejected a write because the sender is no longer its leader. The node's lock has expired or has " +
+      "another holder, its epoch is higher than the sender's, or another term has claimed the same epoch.",
     causes: [
-      'the lease ran out (a pause, a slow network) and somebody else was promoted',
+      'the lease expired during a pause or a network delay, and another sequencer was elected',
       'the epoch was raised by hand',
     ],
-    todo: ['nothing if it happens once: the sequencer becomes a follower by itself', 'seq history', 'seq epoch show'],
+    todo: [
+      'if it happens once, no action is needed: a leader that has lost its quorum becomes a follower',
+      'run `seq history` to see the leader changes',
+      'run `seq epoch show` to compare the epochs',
+    ],
   },
   HEIGHT_EXISTS: {
-    meaning: 'The node has another block at this height. This refusal names that block, and never counts as a vote.',
-    causes: ['an earlier leader wrote it there and did not reach a quorum'],
-    todo: ['nothing while a leader runs: it settles the height by itself', 'seq stream inspect'],
+    meaning:
+      'The node rejected a block because it already has a different block at that height. The rejection names ' +
+      'that block, and does not count as a vote.',
+    causes: ['an earlier leader wrote a block to this node, but did not reach a quorum'],
+    todo: [
+      'if there is a leader, no action is needed: it resolves the height automatically',
+      'run `seq stream inspect` to compare the nodes',
+    ],
   },
   GAP: {
-    meaning: "The node's head is more than one below the block, so the node lacks the blocks between them.",
-    causes: ['the node was unreachable for a while', 'it was slow'],
-    todo: ['nothing: the leader backfills the node', 'seq check lag'],
+    meaning: 'The node rejected a block because it lacks one or more of the blocks before it.',
+    causes: ['the node was unreachable for a while', 'the node was slow'],
+    todo: ['no action is needed: the leader backfills the node', 'run `seq check lag` to see how far behind it is'],
   },
   PARENT_MISMATCH: {
-    meaning: "The node's head is not the parent of the block: its head is an orphan.",
-    causes: ['an earlier leader wrote a block there that was never committed'],
-    todo: ['nothing while a leader runs: it repairs the node', 'seq stream inspect'],
+    meaning:
+      'The node rejected a block because its newest block is not the parent of that block. Its newest block is ' +
+      'an orphan.',
+    causes: ['an earlier leader wrote a block to this node that was never committed'],
+    todo: [
+      'if there is a leader, no action is needed: it replaces the orphan block',
+      'run `seq stream inspect` to compare the nodes',
+    ],
   },
   TRIMMED: {
-    meaning: "The height lies at or below the node's floor: it was trimmed away.",
-    causes: ['a block below the retained range'],
-    todo: ["read it from a sequencer's feed or store"],
+    meaning: 'The node has already deleted the block at this height, because it keeps only recent blocks.',
+    causes: ["the height is at or below the node's floor"],
+    todo: ["read the block from a sequencer's feed or store"],
   },
   CONFLICT: {
-    meaning: 'Two different blocks claim one height in a way that must never happen.',
-    causes: ['an entry was changed by hand', 'a node lost data and was trusted all the same', 'a bug'],
-    todo: ['seq stream inspect --height H', 'stop writing (seq hold) and keep the evidence', 'seq repair plan'],
-  },
-  NOT_BEHIND: {
-    meaning: "The node's stream reaches into the leader's retained range, so it is not set aside.",
-    causes: ['the node caught up in the meantime'],
-    todo: ['nothing'],
-  },
-  WOULD_DEPOSE: {
-    meaning: "Raising the epoch there would take leadership from the holder of the node's lock.",
-    causes: ['a leader is alive'],
-    todo: ["seq epoch heal raises only to the leader's epoch", 'seq stepdown'],
-  },
-  NOT_ADMITTED: {
-    meaning: 'The node may have forgotten what it promised, so it takes part in nothing until it is admitted again.',
+    meaning: 'Two different blocks exist at one height in a way that the protocol never produces.',
     causes: [
-      'wiped: it has no admission record',
-      'restarted: its run id is not the one at admission',
-      'damaged: its stream and its record disagree',
-      'bootstrap or admission under way',
+      'a stream entry was edited by hand',
+      'a node lost data without being detected, and kept its vote',
+      'a bug in seq',
     ],
     todo: [
-      'nothing while a leader runs: it re-admits the node',
-      'seq node admit --on ID',
-      'with fewer than a quorum admitted: seq cluster recover',
+      'run `seq stream inspect --height H` to see both blocks',
+      "prevent new elections with `seq hold`, and keep the nodes' data and the stores as evidence",
+      'run `seq repair plan` to see the options',
+    ],
+  },
+  NOT_BEHIND: {
+    meaning:
+      'The node rejected a request to set its stream aside, because it is close enough to the leader for a ' +
+      'normal backfill.',
+    causes: ['the node caught up in the meantime'],
+    todo: ['no action is needed'],
+  },
+  WOULD_DEPOSE: {
+    meaning: 'The node refused to raise its epoch, because that would depose the leader that holds its lock.',
+    causes: ['a leader is running'],
+    todo: [
+      "use `seq epoch heal`, which by default raises nodes only to the leader's epoch",
+      'to change the leader, use `seq stepdown`',
+    ],
+  },
+  NOT_ADMITTED: {
+    meaning: 'The node may have lost data, so it has no vote until it is re-admitted.',
+    causes: [
+      'the server restarted, so its run id has changed (shown as restarted)',
+      'the node has no admission record (shown as wiped)',
+      "the node's stream does not match its admission record (shown as damaged)",
+      'the cluster is being initialised, or the node is being re-admitted',
+    ],
+    todo: [
+      'if there is a leader, no action is needed: it re-admits the node',
+      'run `seq node admit --on ID` to wait for the re-admission',
+      'if fewer than a quorum of nodes are admitted, run `seq cluster recover`',
     ],
   },
   WRONG_CLUSTER: {
-    meaning: 'The node, store or sequencer belongs to another cluster, generation or node id than the caller says.',
+    meaning: 'A node, store or sequencer has a different cluster id, generation or node id than expected.',
     causes: [
-      'a wrong address',
-      'an old generation after seq cluster recover',
-      'two nodes swapped in the configuration',
+      'an address is wrong',
+      'the context or client still names the generation from before `seq cluster recover`',
+      'two node addresses are swapped in the configuration',
     ],
-    todo: ['seq config show --origin', 'seq node list'],
+    todo: [
+      'run `seq config show --origin` to check the addresses and the cluster id',
+      'run `seq node list` to see what the nodes report',
+    ],
   },
   NOT_READY: {
-    meaning: 'The node is not ready for this step of its admission.',
-    causes: ['backfill not complete', 'the server restarted again meanwhile'],
-    todo: ['nothing: the leader starts the admission over'],
+    meaning: 'The node is not ready for the next step of its re-admission.',
+    causes: ['the backfill is not complete', 'the server restarted again during the re-admission'],
+    todo: ['no action is needed: the leader starts the re-admission again'],
   },
   STALE_NONCE: {
-    meaning: 'The call belongs to an admission that has ended or was replaced.',
-    causes: ['a call that arrived late', 'another leader started over'],
-    todo: ['nothing'],
+    meaning: 'The node rejected a request from a re-admission that has already ended or was replaced.',
+    causes: ['the request arrived late', 'another leader started the re-admission again'],
+    todo: ['no action is needed'],
   },
   EXPECTATION: {
     meaning:
-      'The cluster is not as you expected when you gave the command (--expect-leader, --expect-epoch, ' +
-      'or what was shown at the prompt).',
-    causes: ['leadership moved in the meantime'],
-    todo: ['seq status, then decide again'],
+      'The change was rejected because the cluster no longer matches --expect-leader, --expect-epoch, or the ' +
+      'state that was shown at the prompt.',
+    causes: ['the leader changed in the meantime'],
+    todo: ['run `seq status`, and repeat the command if it is still needed'],
   },
   NOT_PRISTINE: {
-    meaning: 'The node is not empty, so it cannot be initialised.',
-    causes: ['it is part of a cluster already', 'keys with our prefix are left from earlier'],
-    todo: ['seq status', 'use an empty server or another database'],
+    meaning: 'The node cannot be initialised because it is not empty.',
+    causes: ['it already belongs to a cluster', 'it has leftover keys with the prefix seq:'],
+    todo: ['run `seq status` to see what it holds', 'use an empty server, or another database number'],
   },
   BAD_ARGUMENT: {
-    meaning: 'A script was called with an argument it cannot use.',
-    causes: ['two versions of seq', 'a bug'],
-    todo: ['use one version of seq everywhere'],
+    meaning: 'A Lua script on the node received an invalid argument.',
+    causes: ['different releases of seq are in use', 'a bug in seq'],
+    todo: ['use the same release of seq on all hosts'],
   },
   WRONG_TYPE: {
-    meaning: 'A key of this cluster holds data of another program.',
-    causes: ['another program uses the same database and prefix'],
-    todo: ['give the sequencer a database of its own'],
+    meaning: "A Redis key that this cluster needs holds another program's data.",
+    causes: ['another program uses the same database and key prefix'],
+    todo: ['give the cluster its own Redis database'],
   },
   LOADING: {
-    meaning: 'Redis is still loading its data.',
-    causes: ['it was just started'],
-    todo: ['wait; then run seq status'],
+    meaning: 'The Redis server is still loading its data from disk.',
+    causes: ['the server has just started'],
+    todo: ['wait until it has loaded, then run `seq status`'],
   },
   BUSY: {
     meaning:
-      "The node runs a script for too long, or the sequencer's inbox is full. In a batch, the items before the " +
-      'first refused one may be in the chain.',
-    causes: ['a long script of another client', 'more submissions than blocks can carry'],
-    todo: ['send the refused items again after Retry-After, under the same keys', 'redis-cli slowlog get'],
+      'From a node, this means that Redis is blocked by a long-running script. From a sequencer, it means that ' +
+      'its request queue is full. In a batch, the items before the first rejected one may be in the chain.',
+    causes: ['another Redis client is running a long script', 'items are submitted faster than they can be committed'],
+    todo: [
+      'wait for the Retry-After time, then send the rejected items again under the same keys',
+      'redis-cli slowlog get',
+    ],
   },
   READONLY: {
-    meaning: 'The server is a replica and takes no writes.',
-    causes: ['the address points to a replica', 'a failover of a managed Redis'],
-    todo: ['point the node to the primary'],
+    meaning: 'The Redis server is a replica, so it rejects writes.',
+    causes: ["the node's address points to a replica", 'a managed Redis service has failed over'],
+    todo: ["change the node's address to that of the primary"],
   },
   NOREPLICAS: {
-    meaning: 'Redis refuses writes because too few of its replicas are connected.',
-    causes: ['min-replicas-to-write is set'],
-    todo: ['bring the replicas back, or set min-replicas-to-write 0'],
+    meaning: 'The Redis server rejects writes because too few of its replicas are connected.',
+    causes: ['min-replicas-to-write is set on the server'],
+    todo: ['reconnect the replicas, or set min-replicas-to-write to 0'],
   },
   MISCONF: {
-    meaning: 'Redis refuses writes because it cannot save to disk.',
-    causes: ['the disk is full', 'the folder cannot be written'],
-    todo: ['repair the disk of that node', 'redis-cli info persistence'],
+    meaning: 'The Redis server rejects writes because it cannot save its data to disk.',
+    causes: ['the disk is full', 'the data directory is not writable'],
+    todo: ['free space or fix the permissions on that server', 'redis-cli info persistence'],
   },
   OOM: {
-    meaning: 'Redis refuses writes: maxmemory is reached.',
-    causes: ['maxmemory below the size of the retained blocks', 'other data in the same server'],
-    todo: ['raise maxmemory, or lower --retain-bytes'],
+    meaning: 'The Redis server rejects writes because it has reached maxmemory.',
+    causes: ['maxmemory is smaller than the retained blocks', 'the server also holds other data'],
+    todo: ['raise maxmemory on the server, or lower --retain-bytes on the sequencers'],
   },
   UNSUPPORTED: {
-    meaning: 'The server answers, but it cannot be a node. It has no vote, and waiting does not change that.',
+    meaning: 'The server responds, but lacks a feature that a node needs. It has no vote, and retrying will not help.',
     causes: [
-      'cluster mode',
-      'INFO shows no run_id or master_replid, or is not allowed in scripts',
-      'a missing command',
+      'the server runs in Redis Cluster mode',
+      'INFO lacks run_id or master_replid, or is not allowed in scripts',
+      'a required command is missing',
     ],
-    todo: ['seq explain SERVER_UNSUPPORTED'],
+    todo: ['run `seq explain SERVER_UNSUPPORTED` for the requirements'],
   },
   NOPERM: {
-    meaning: 'The user may not run a command, key or channel that the sequencer needs.',
-    causes: ['the ACL of the user'],
-    todo: ['seq status (it names what is missing, and the command that gives it)', 'seq doctor --acl'],
+    meaning: 'The Redis user lacks permission for a command, key or channel that is needed.',
+    causes: ["the user's ACL is too restrictive"],
+    todo: [
+      'run `seq status`, which names the missing permission and the command that grants it',
+      'run `seq doctor --acl` to print the complete ACL rule',
+    ],
   },
   NOAUTH: {
-    meaning: 'The server needs a password, or the one given is wrong.',
-    causes: ['no password configured', 'it was changed'],
-    todo: ['SEQ_PASSWORD_FILE=FILE seq …', 'seq context set NAME --password-file FILE'],
+    meaning: 'Redis authentication failed. The password is missing or wrong.',
+    causes: ['no password is configured', 'the password was changed on the server'],
+    todo: [
+      'set SEQ_PASSWORD_FILE to a file that contains the password',
+      'or save it in the context with `seq context set NAME --password-file FILE`',
+    ],
   },
 };

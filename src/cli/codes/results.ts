@@ -2,53 +2,63 @@
 import type { ResultCode } from '../../core/base/state-machine.js';
 import type { Code } from './code.js';
 
-const ASK_AGAIN = 'submit the same key again: the item is not sequenced twice';
-const QUERY = 'ask the state with seq query';
+const ASK_AGAIN = 'submit the item again under the same key to get its result; it is not committed twice';
+const QUERY = 'read the current state with `seq query`';
 
 export const RESULTS = {
   RESULT_PENDING: {
-    meaning: "The child has not applied the item's block within 10 s.",
-    causes: ['the child is slow, starting or down'],
-    todo: [ASK_AGAIN, 'seq status says what the child is doing'],
+    meaning: 'The item is committed, but the child process did not apply its block within 10 s.',
+    causes: ['the child process is slow, starting or down'],
+    todo: [ASK_AGAIN, 'run `seq status` to see the state of the child process'],
   },
   RESULT_CUT_OFF: {
-    meaning: 'The answer had no room for this result: it holds at most 8 MiB of them.',
-    causes: ['a batch with many large results'],
+    meaning: 'The item is committed, but its result was omitted, because one response holds at most 8 MiB of results.',
+    causes: ['the batch has many large results'],
     todo: [ASK_AGAIN],
   },
   RESULT_IN_DOUBT: {
-    meaning: "This replica's state differs from that of another, or from the recorded history.",
-    causes: ['see STATE_DIVERGED'],
-    todo: [ASK_AGAIN, 'seq status names the replicas that differ'],
+    meaning:
+      "The item is committed, but its result is withheld, because this replica's state differs from another " +
+      "replica's or from the recorded history.",
+    causes: ['the replicas have diverged (see STATE_DIVERGED)'],
+    todo: [ASK_AGAIN, 'run `seq status` to see which replicas differ'],
   },
   RESULT_REWRITTEN: {
-    meaning: "The child has replayed the item's block to something else than was recorded.",
-    causes: ['a new build whose logic also applies to old items', 'a child that is not deterministic'],
-    todo: ['start the earlier build again, or accept the change with seq run --trust-state'],
+    meaning:
+      'The item is committed, but its result is withheld, because the child process replayed its block with a ' +
+      'different outcome than was recorded.',
+    causes: ['a new build of the child applies new logic to old items', 'the child process is not deterministic'],
+    todo: ['go back to the earlier build, or accept the change with `seq run --trust-state`'],
   },
   RESULT_NOT_KEPT: {
-    meaning: 'This sequencer does not have the result any more, or never had it.',
-    causes: ['its child began from a later snapshot', 'a process keeps only the newest 128 MiB of results'],
+    meaning: 'The item is committed, but this sequencer does not have its result.',
+    causes: [
+      'its child process started from a snapshot that was taken after the item',
+      'the result was evicted, because a process keeps only the newest 128 MiB of results',
+    ],
     todo: [QUERY],
   },
   RESULT_NO_CHILD: {
-    meaning: 'The sequencer runs no child, so nothing gives results.',
-    causes: ['it was started without --apply'],
-    todo: ['start the sequencers with --apply and the command of the application'],
+    meaning: 'The item is committed, but has no result, because the sequencer runs no child process.',
+    causes: ['the sequencer was started without --apply'],
+    todo: ["start the sequencers with --apply and the application's command"],
   },
   RESULT_NOT_GIVEN: {
-    meaning: "The child has acknowledged the item's block without results.",
-    causes: ['its ack has no field "results"'],
-    todo: ['let the child give one result for each item (docs/EXEC.md)'],
+    meaning: 'The item is committed, but the child process acknowledged its block without results.',
+    causes: ['the child\'s ack message has no "results" field'],
+    todo: ['make the child return one result for each item (docs/EXEC.md)'],
   },
   RESULT_MALFORMED: {
-    meaning: "The child's results of this block are no list, are too few or too many, or are not JSON.",
-    causes: ['a bug of the child', "Python's NaN"],
-    todo: ['fix the child: the log of the sequencer names the block'],
+    meaning:
+      'The item is committed, but the child process returned invalid results for its block. They must be a JSON ' +
+      'array with one result for each item.',
+    causes: ['the child process has a bug', "a result contains a value that is not JSON, such as Python's NaN"],
+    todo: ["fix the child; the sequencer's log names the block"],
   },
   RESULT_TOO_LARGE: {
-    meaning: 'A result has more than 64 KiB, or the results of its block have more than 16 MiB together.',
-    causes: ['the child gives a part of its state as a result', 'many large results in one block'],
-    todo: [QUERY, 'let the child give smaller results, or submit fewer such items at once'],
+    meaning:
+      'The item is committed, but its result exceeds 64 KiB, or the results of its block exceed 16 MiB in total.',
+    causes: ['the child process returns a large part of its state as a result', 'one block has many large results'],
+    todo: [QUERY, 'make the child return smaller results, or submit fewer such items at once'],
   },
 } satisfies Record<ResultCode, Code>;

@@ -6,211 +6,257 @@ import type { Code } from './code.js';
 
 export const TERMS = {
   PROMOTION_LOST: {
-    meaning: 'Fewer than a quorum of nodes accepted the promotion.',
-    causes: ['another sequencer was faster', 'nodes silent'],
-    todo: ['nothing: it tries again'],
+    meaning: 'The sequencer lost an election, because fewer than a quorum of nodes gave it their lock.',
+    causes: ['another sequencer was faster', 'some nodes did not respond'],
+    todo: ['no action is needed: the sequencer retries'],
   },
   RECONFIGURED: {
     meaning:
-      "A node knows a later configuration of the cluster than the term's own. The sequencer adopts the later one and " +
-      'tries again.',
-    causes: ['another leader re-admitted or replaced a node meanwhile', 'seq node replace, by another leader'],
-    todo: ['nothing now; before the next start, give a replaced node its new address'],
+      'The term ended because a node has a newer cluster membership. The sequencer adopts that membership and ' +
+      'retries.',
+    causes: ['another leader re-admitted a node in the meantime', 'another leader carried out `seq node replace`'],
+    todo: ['no action is needed now; if a node was replaced, update its address before the next start'],
   },
   CLAIM_LOST: {
-    meaning: 'The promotion succeeded, but fewer than a quorum of nodes accepted the claim of the new epoch.',
-    causes: ['another sequencer claimed a higher epoch', 'a damaged head on too many nodes'],
-    todo: ['nothing if it happens once', 'seq stream verify'],
+    meaning:
+      'The sequencer acquired the lease but lost the election, because fewer than a quorum of nodes accepted ' +
+      'its new epoch.',
+    causes: ['another sequencer claimed a higher epoch', 'the newest block is damaged on too many nodes'],
+    todo: [
+      'if it happens once, no action is needed',
+      'if it repeats, run `seq stream verify` to look for damaged blocks',
+    ],
   },
   FENCED: {
-    meaning: 'Too many nodes refused with FENCING_ERROR for a quorum to be left: another term has taken over.',
-    causes: ['a pause longer than the lease', 'an operator raised the epoch'],
-    todo: ['nothing: it is a follower again', 'seq history'],
+    meaning:
+      'The leader stepped down because so many nodes rejected its writes (FENCING_ERROR) that it had no quorum. ' +
+      'Usually another sequencer has taken over.',
+    causes: ['the process was paused for longer than its lease', 'an operator raised the epoch'],
+    todo: ['no action is needed: the sequencer continues as a follower', 'run `seq history` to see who took over'],
   },
   LEASE_EXPIRED: {
-    meaning: 'No quorum accepted a write before the lease deadline, so the leader stepped down.',
-    causes: ['slow or silent nodes', 'a pause of the process', 'a slow producer'],
-    todo: ['seq check nodes', 'raise --ttl if this repeats'],
+    meaning: 'The leader stepped down because it could not renew its lease on a quorum of nodes in time.',
+    causes: ['nodes were slow or unreachable', 'the process was paused', 'the producer was slow to build a block'],
+    todo: ['run `seq check nodes` to find slow or unreachable nodes', 'if it repeats, raise --ttl'],
   },
   BEHIND: {
-    meaning: "The sequencer's store lacks committed blocks, so it must catch up before it may lead.",
-    causes: ['it was away until the blocks it needs were trimmed'],
-    todo: ['give it --peer URL of a sequencer that has them'],
+    meaning: 'The sequencer cannot lead yet, because its store lacks committed blocks. It must catch up first.',
+    causes: ['it was offline for so long that the nodes have trimmed the blocks it needs'],
+    todo: ['if it does not catch up, restart it with --peer URL, naming a sequencer that has the blocks'],
   },
   CHOICE_OVERTAKEN: {
     meaning:
-      'A person chose between two blocks, but the repair then found another block of a later epoch there. ' +
-      'A leader wrote it since and may have committed it. Nothing was written.',
-    causes: ['a paused leader woke up between the plan and the repair'],
-    todo: ['seq repair plan'],
+      'The repair stopped without writing anything. After you chose a block, a leader wrote another block at ' +
+      'that height under a later epoch, and may have committed it.',
+    causes: ['a paused leader resumed between the plan and the repair'],
+    todo: ['run `seq repair plan` to make a new plan'],
   },
   CHAIN_MISMATCH: {
     meaning:
-      'A chain does not link to the blocks known before it. The sequencer stops with a fatal error ' +
-      'and does not choose.',
-    causes: ['a store from before the cluster was made anew', 'changed data'],
-    todo: ['seq stream verify', 'keep the store; start with an empty one once the cause is known'],
+      'Two copies of the chain disagree: a block does not link to the blocks already known. A sequencer that ' +
+      'finds this exits rather than choosing one of them.',
+    causes: [
+      'the store is from before the cluster was initialised again',
+      'the data in the store or on the nodes was modified',
+    ],
+    todo: [
+      'run `seq stream verify` to check the nodes',
+      'keep the store as evidence; once you know the cause, start the sequencer with an empty store',
+    ],
   },
   BAD_PROPOSAL: {
-    meaning: 'The block proposed does not continue the committed head.',
-    causes: ['a bug, or a producer that answered too late'],
-    todo: ['see the log', 'seq history'],
+    meaning: 'The term ended because the proposed block does not follow the newest committed block.',
+    causes: ['the producer replied too late', 'a bug in seq'],
+    todo: ["read the sequencer's log", 'run `seq history` to see whether it repeats'],
   },
   RENEW: {
-    meaning: 'The leader renewed its term under a higher epoch to regain a node.',
-    causes: ["a node's epoch was above the leader's"],
-    todo: ['nothing'],
+    meaning: 'The leader started a new term under a higher epoch, without giving up the lease.',
+    causes: [
+      "a node's epoch was higher than the leader's, so that node rejected its writes",
+      'the leader changed the membership or the agreed settings',
+    ],
+    todo: ['no action is needed'],
   },
   STORE_AHEAD: {
     meaning:
-      "A sequencer's store has committed blocks that a quorum of nodes no longer has: nodes lost what " +
+      "A sequencer's store has committed blocks that a quorum of nodes no longer has. The nodes lost data that " +
       'they had acknowledged.',
-    causes: ['nodes lost data', 'a restored dump'],
-    todo: ['nothing now: the leader proposes them again', 'find out why the nodes lost data'],
+    causes: ['the nodes lost data', 'the nodes were restored from an old dump'],
+    todo: [
+      'no repair is needed: this sequencer, as leader, writes the blocks back',
+      'find out why the nodes lost data',
+    ],
   },
   STORE_HOLE: {
-    meaning: 'The store lacks a block that it must propose again.',
+    meaning: 'The sequencer cannot lead, because its store lacks a block that it must write back to the nodes.',
     causes: ['blocks were removed from the store'],
-    todo: ['let another sequencer lead', 'start this one with an empty store'],
+    todo: ['let another sequencer lead', 'restart this sequencer with an empty store'],
   },
   LINK_TOO_SLOW: {
     meaning:
-      "A follower's link to the nodes carries fewer bytes than the cluster writes, so it falls behind. It could " +
-      'not take over. The message gives the measured and the required rate.',
-    causes: ['a slow or shared link', 'a proxy or a tunnel that limits the rate'],
+      'A follower is falling behind and cannot take over, because its network link to the nodes is slower than ' +
+      "the cluster's write rate. The message gives the measured and the required rate.",
+    causes: ['the link is slow or shared', 'a proxy or tunnel limits the bandwidth'],
     todo: [
-      'seq status -o wide',
+      'run `seq status -o wide` to see its lag',
       'give this sequencer a faster link to the nodes',
-      'send less: seq status shows the size of blocks',
+      'or submit less data',
     ],
   },
   READS_CUT: {
     meaning:
-      'Something ends the connection in the middle of an answer of a node. Reads are retried with fewer blocks ' +
-      'until they succeed. A single block that is still too large cannot be read from this node.',
-    causes: ["the client-output-buffer-limit of the node's server", 'a proxy with a limit of its own'],
+      'The connection to a node was closed in the middle of a reply. The sequencer retries with fewer blocks ' +
+      'per read. If a single block is still too large, it cannot be read from this node.',
+    causes: ['client-output-buffer-limit is too low on the Redis server', 'a proxy limits the size of replies'],
     todo: [
-      'seq doctor',
+      "run `seq doctor` to check the server's settings",
       "redis-cli config set client-output-buffer-limit 'normal 0 0 0'",
       'check the limits of any proxy in front of the node',
     ],
   },
   STORE_STALLED: {
     meaning:
-      "The disk under the sequencer's store did not sync a block within a lease (at least one second). Receipts wait " +
-      'for that sync, so the sequencer does not lead until a sync is in time again.',
-    causes: ['a disk or a network disk that hangs', 'another program that fills the disk’s queue'],
-    todo: ['nothing now if another sequencer leads', 'seq status -o wide', 'look at the disk: dmesg, iostat -x'],
+      "The sequencer's disk did not sync a block within one lease period (at least 1 s). Receipts wait for that " +
+      'sync, so the sequencer does not lead until the disk is fast enough again.',
+    causes: ['a local or network disk is hanging', 'another program is saturating the disk'],
+    todo: [
+      'run `seq status -o wide` to check that another sequencer has taken over',
+      'check the disk with dmesg and iostat -x',
+    ],
   },
   DAMAGED_HEADS: {
     meaning:
-      'Promotion and claim succeeded, but too few of the claimed nodes hold an undamaged newest block. ' +
-      'The block to continue from cannot be determined.',
-    causes: ['the newest entry was changed or damaged on too many nodes for a quorum to be left'],
+      'The sequencer won the election but cannot lead, because the newest block is damaged on too many nodes. ' +
+      'It cannot determine which block to continue from.',
+    causes: ['the newest stream entry was edited or corrupted on so many nodes that no quorum of valid copies is left'],
     todo: [
-      'seq stream verify',
-      'start a sequencer whose store has that block: it does not need to read it from the nodes',
-      'seq cluster recover --dry-run',
+      'run `seq stream verify` to find the damaged entries',
+      "start a sequencer whose store has that block, because it does not need the nodes' copies",
+      'otherwise run `seq cluster recover --dry-run`',
     ],
   },
   NOT_CONFIGURED: {
     meaning:
-      'No node knows which nodes belong to the cluster, because the first release made it. Nobody leads: two ' +
-      'sequencers with different lists would each lead their own nodes.',
-    causes: ['an upgrade from the first release (docs/UPGRADING.md)'],
-    todo: ['start one sequencer with the list of all nodes and --adopt-nodes, while all nodes answer', 'seq status'],
+      'No sequencer can lead, because the nodes have no record of the cluster membership. Without it, two ' +
+      'sequencers with different node lists could both become leader.',
+    causes: ['the cluster was created by the first release, which did not store the membership (docs/UPGRADING.md)'],
+    todo: [
+      'while all nodes are reachable, start one sequencer with the full node list and --adopt-nodes',
+      'run `seq status` to check the result',
+    ],
   },
   RETRY_BACKOFF: {
     meaning:
-      'Three or more attempts to lead in a row failed for the same reason, and that reason does not go away by ' +
-      'itself. The next attempt waits longer, up to 5 s or two ttl.',
-    causes: ['a producer that fails at once', 'damaged heads on too many nodes'],
-    todo: ['seq status -o wide', 'fix the reason named: after a change on the nodes it tries again at once'],
+      'The sequencer failed to lead three or more times in a row for the same persistent reason. It now waits ' +
+      'longer between attempts, up to 5 s or two lease periods.',
+    causes: ['the producer fails immediately', 'the newest block is damaged on too many nodes'],
+    todo: [
+      'run `seq status -o wide` to see the reason',
+      'fix that reason; after a change on the nodes, the sequencer retries at once',
+    ],
   },
   DAMAGED_ENTRY: {
-    meaning: 'An entry on a node is damaged: it is never adopted, counted or superseded.',
-    causes: ['changed by hand', 'damaged memory or file'],
-    todo: ['seq stream verify', 'seq node admit --on ID --damaged'],
+    meaning:
+      'A stream entry on a node is damaged. It is never used as a block or counted as a vote, and the leader ' +
+      'does not overwrite it in place.',
+    causes: ['the entry was edited by hand', "the server's memory or data file is corrupt"],
+    todo: [
+      'run `seq stream verify` to find all damaged entries',
+      "run `seq node admit --on ID --damaged` to rebuild the node's stream",
+    ],
   },
   EPOCH_ABOVE_FENCE: {
-    meaning: 'An entry has a higher epoch than its node. No regular write does that.',
-    causes: ['changed by hand', 'a partial restore'],
-    todo: ['seq stream verify', 'seq node admit --on ID'],
+    meaning: 'A stream entry has a higher epoch than the node that holds it. No normal write can cause this.',
+    causes: ["the node's data was edited by hand", "the node's data was only partly restored"],
+    todo: [
+      'run `seq stream verify` to check all nodes',
+      "run `seq node admit --on ID` to wait for the node's re-admission",
+    ],
   },
   FLOOR_MISMATCH: {
-    meaning: "The lowest entry does not link to the node's floor.",
-    causes: ['changed by hand', 'a partial restore'],
-    todo: ['seq stream verify', 'seq node admit --on ID'],
+    meaning: 'The hash that a node recorded for its last trimmed block (its floor) does not match the chain.',
+    causes: ["the node's data was edited by hand", "the node's data was only partly restored"],
+    todo: [
+      'run `seq stream verify` to check all nodes',
+      "run `seq node admit --on ID` to wait for the node's re-admission",
+    ],
   },
   AHEAD_OF_LEADER: {
-    meaning: 'A node holds more than the leader has committed.',
-    causes: ['an uncommitted block of an earlier leader'],
-    todo: ['nothing: the leader supersedes it'],
+    meaning: 'A node holds a block at a higher height than the leader has committed.',
+    causes: ['an earlier leader left an uncommitted block there'],
+    todo: ['no action is needed: the leader replaces the block'],
   },
   PRODUCER_FAILED: {
     meaning:
-      'The producer ended, fell silent or sent invalid output. The term ends, and another sequencer may take over.',
-    causes: ['the child process crashed', 'it does not speak the protocol'],
-    todo: ['see its stderr in the log', 'fix it and start the sequencer again'],
+      'The child process exited, stopped responding or sent invalid output. If its sequencer is the leader, it ' +
+      'steps down so that another one can take over.',
+    causes: ['the child process crashed', 'the child process does not follow the exec protocol (docs/EXEC.md)'],
+    todo: ["read the child's stderr in the sequencer's log", 'fix the child, then restart the sequencer'],
   },
   NO_SUCCESSOR: {
-    meaning: 'No other sequencer could take over.',
-    causes: ['only one runs', 'the others are not ready'],
-    todo: ['seq status', 'start another sequencer'],
+    meaning: 'No other sequencer can take over as leader.',
+    causes: ['only one sequencer is running', 'the other sequencers are not ready'],
+    todo: ['run `seq status -o wide` to see why a sequencer is not ready', 'start another sequencer'],
   },
   NOT_CONFIRMED: {
-    meaning: 'The head could not be confirmed on a quorum under this epoch after the request arrived.',
-    causes: ['leadership is moving', 'nodes silent'],
-    todo: ['ask again'],
+    meaning:
+      'A linearizable read failed, because no leader could confirm the newest committed block with a quorum of ' +
+      'nodes.',
+    causes: ['the leader is changing', 'some nodes did not respond'],
+    todo: ['retry the request'],
   },
   BLOCK_TOO_LARGE: {
-    meaning: 'The producer made a block above the limit of the lane, so its term ended.',
-    causes: ['a producer that ignores the limit'],
+    meaning: "The leader stepped down because its producer built a block above the lane's maximum block size.",
+    causes: ['the producer ignores the size limit'],
     todo: ['fix the producer', RAISE_BLOCK_LIMIT],
   },
   RENEWAL_FAILED: {
-    meaning: 'The leader could not renew its term under a higher epoch and stepped down.',
-    causes: ['another sequencer was faster', 'nodes silent'],
-    todo: ['nothing: it is a follower again', 'seq history'],
+    meaning: 'The leader stepped down because it could not renew its term under a higher epoch.',
+    causes: ['another sequencer was faster', 'some nodes did not respond'],
+    todo: ['no action is needed: the sequencer continues as a follower', 'run `seq history` to see who took over'],
   },
   CATCH_UP_FAILED: {
-    meaning: "A sequencer could not fetch the blocks that its store lacks from another sequencer's feed.",
-    causes: ['the other sequencer stopped', 'a slow or broken connection'],
-    todo: ['nothing if it happens once: it tries again', 'seq status -o wide', 'check the addresses given with --peer'],
+    meaning: 'The sequencer could not fetch its missing blocks from another sequencer.',
+    causes: ['the other sequencer stopped', 'the connection is slow or broken'],
+    todo: [
+      'if it happens once, no action is needed: the sequencer retries',
+      'run `seq status -o wide` to see which sequencers are running',
+      'check the addresses given with --peer',
+    ],
   },
   SIGTERM: {
-    meaning: 'The process got the signal SIGTERM: it stepped down, released its locks and ended.',
-    causes: ['systemctl stop, kill, a container that stops'],
-    todo: ['nothing'],
+    meaning: 'The sequencer received SIGTERM. It stepped down, released its lease and exited.',
+    causes: ['it was stopped by systemctl, kill or a container runtime'],
+    todo: ['no action is needed'],
   },
   SIGINT: {
-    meaning: 'The process got the signal SIGINT: it stepped down, released its locks and ended.',
-    causes: ['Ctrl-C'],
-    todo: ['nothing'],
+    meaning: 'The sequencer received SIGINT. It stepped down, released its lease and exited.',
+    causes: ['Ctrl-C was pressed'],
+    todo: ['no action is needed'],
   },
   SIGHUP: {
-    meaning: 'The process got the signal SIGHUP: it stepped down, released its locks and ended.',
+    meaning: 'The sequencer received SIGHUP and had lost its terminal. It stepped down, released its lease and exited.',
     causes: ['its terminal was closed'],
-    todo: ['start it under a service manager, or with nohup'],
+    todo: ['run it under a service manager, or with nohup'],
   },
   STOPPED: {
-    meaning: 'The sequencer was stopped and released its locks.',
-    causes: ['the program that runs the sequencer ended it'],
-    todo: ['nothing'],
+    meaning: 'The sequencer was stopped, and released its lease.',
+    causes: ['the process that runs the sequencer stopped it, for example during a shutdown or before a recovery'],
+    todo: ['no action is needed'],
   },
   REQUESTED: {
-    meaning: 'The leader stepped down because an operator asked for it.',
-    causes: ['seq stepdown'],
-    todo: ['nothing', 'seq history'],
+    meaning: "The leader stepped down at an operator's request.",
+    causes: ['an operator ran `seq stepdown`'],
+    todo: ['no action is needed', 'run `seq history` to see who requested it'],
   },
   REPAIRED: {
-    meaning: 'The term of a repair ended because every node of its plan was in order.',
-    causes: ['seq repair'],
-    todo: ['nothing', 'seq repair verify'],
+    meaning: 'A repair that had taken the lease finished its plan and released the lease.',
+    causes: ['an operator ran `seq repair` while there was no leader'],
+    todo: ['no action is needed', 'run `seq repair verify` to confirm the result'],
   },
   PRODUCER_REVOKED: {
-    meaning: 'The block requested from the producer is no longer needed, because the term has ended.',
-    causes: ['leadership was lost meanwhile'],
-    todo: ['nothing'],
+    meaning: 'A block that was requested from the producer is no longer needed, because the term has ended.',
+    causes: ['the sequencer lost the lease while the block was being built'],
+    todo: ['no action is needed'],
   },
 } satisfies Partial<Record<TermEndCode | AlarmCode, Code>>;
