@@ -18,7 +18,7 @@ import { fetchFromPeer } from '../../src/core/nodes/peer-feed.js';
 import { chooseSequencer } from '../../src/core/nodes/sequencer-client.js';
 import { SeqError } from '../../src/core/base/errors.js';
 import { BodyReader } from '../../src/core/adapters/serve/body.js';
-import { HttpError } from '../../src/core/adapters/serve/envelope.js';
+import { HttpError } from '../../src/core/routing/envelope.js';
 import { blockLine } from '../../src/core/adapters/serve/feed.js';
 import { httpLimits } from '../../src/core/adapters/serve/limits.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';

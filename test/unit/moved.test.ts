@@ -2,7 +2,7 @@
 import type { FastifyRequest } from 'fastify';
 import { expect, test } from 'vitest';
 import type { SequencerApi } from '../../src/core/base/ports.js';
-import type { HttpError } from '../../src/core/adapters/serve/envelope.js';
+import type { HttpError } from '../../src/core/routing/envelope.js';
 import { refuseMoved } from '../../src/core/adapters/serve/moved.js';
 
 const B = { id: 'b', url: 'http://b:7070/lanes/x' };

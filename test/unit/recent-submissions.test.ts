@@ -1,6 +1,6 @@
 // What a port remembers of its submissions, for a trace: each item's way, within a bound.
 import { expect, test } from 'vitest';
-import { HttpError } from '../../src/core/adapters/serve/envelope.js';
+import { HttpError } from '../../src/core/routing/envelope.js';
 import { RecentSubmissions } from '../../src/core/adapters/serve/recent-submissions.js';
 
 const item = (key?: string) => ({ ...(key === undefined ? {} : { key }), data: Buffer.from('x') });

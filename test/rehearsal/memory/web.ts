@@ -4,7 +4,7 @@ import { EventEmitter } from 'node:events';
 import http from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import type { FastifyRequest } from 'fastify';
-import { envelope, failureFrom, unavailable } from '../../../src/core/adapters/serve/envelope.js';
+import { envelope, failureFrom, unavailable } from '../../../src/core/routing/envelope.js';
 import { blockLine } from '../../../src/core/adapters/serve/feed.js';
 import { laneNeeded, laneOf, laneUrl, storedRows } from '../../../src/core/adapters/serve/lanes.js';
 import { listenError, type Listen } from '../../../src/core/adapters/serve/listen.js';

@@ -3,7 +3,7 @@
 // Only bytes that have arrived count: else a few callers who announce large bodies, and send nothing, would lock all
 // others out.
 import type { IncomingMessage } from 'node:http';
-import { HttpError, malformed, unavailable } from './envelope.js';
+import { HttpError, malformed, unavailable } from '../../routing/envelope.js';
 import type { HttpLimits } from './limits.js';
 import type { Pace } from './pace.js';
 import { Shares } from './shares.js';

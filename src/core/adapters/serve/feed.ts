@@ -8,7 +8,7 @@ import { quorumOf } from '../../base/config.js';
 import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { asBuffer } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
-import { envelope, failureFrom, unavailable, type HttpFailure } from './envelope.js';
+import { envelope, failureFrom, unavailable, type HttpFailure } from '../../routing/envelope.js';
 import { movedLine, onMoved } from './moved.js';
 import type { Pace } from './pace.js';
 import { NDJSON } from './routes.js';

@@ -3,7 +3,7 @@
 import type { TLSSocket } from 'node:tls';
 import type { FastifyRequest } from 'fastify';
 import { isLoopback } from '../../base/loopback.js';
-import { HttpError } from './envelope.js';
+import { HttpError } from '../../routing/envelope.js';
 
 const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
 

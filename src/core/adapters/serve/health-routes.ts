@@ -5,7 +5,7 @@ import { quorumOf } from '../../base/config.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { lastingFailure, replayLine, withLastWords } from '../../format/child-report.js';
-import { retryAfter } from './envelope.js';
+import { retryAfter } from '../../routing/envelope.js';
 import { countLanes, type ReadableLanes } from './lanes.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 

@@ -6,7 +6,7 @@ import type { CommittedBlock, Item, SequencerStatus } from '../../base/ports.js'
 import { cursorText, type Cursor } from '../../format/cursor.js';
 import { asBuffer, blockUnreadable, eachItemOf, type TakenItem } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
-import { envelope, stopping, type HttpFailure } from './envelope.js';
+import { envelope, stopping, type HttpFailure } from '../../routing/envelope.js';
 import { PIECE_BYTES, SLICE_BYTES, slicesOf, type FeedForm, type Piece } from './feed.js';
 import { movedFailure } from './moved.js';
 import { EVENT_STREAM, JSON_TYPE, NDJSON } from './routes.js';

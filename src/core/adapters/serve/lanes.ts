@@ -8,7 +8,7 @@ import type { SequencerApi } from '../../base/ports.js';
 import { stepLine } from '../../base/step-lines.js';
 import { seq } from '../../base/steps.js';
 import { HELD_LANE } from '../../format/process-lane.js';
-import { HttpError } from './envelope.js';
+import { HttpError } from '../../routing/envelope.js';
 import { refuseMoved } from './moved.js';
 
 const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;

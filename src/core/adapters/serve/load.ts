@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { MIB } from '../../base/config.js';
 import { paceChunks } from './body.js';
-import { unavailable } from './envelope.js';
+import { unavailable } from '../../routing/envelope.js';
 import { laneInPath } from './lanes.js';
 import type { Pace } from './pace.js';
 import { routeOf } from './routes.js';

@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events';
 import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
-import { envelope, HttpError, type HttpFailure } from './envelope.js';
+import { envelope, HttpError, type HttpFailure } from '../../routing/envelope.js';
 import { HOP_HEADER } from './forward.js';
 
 /** The routes that need the leader, or would keep this process waiting. */

@@ -2,7 +2,7 @@
 // may name its chain in `?chain=CLUSTER/LANE`.
 import type { FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
-import { HttpError } from './envelope.js';
+import { HttpError } from '../../routing/envelope.js';
 
 export function refuseOtherChain(request: FastifyRequest, api: SequencerApi): void {
   const wanted = (request.query as { chain?: unknown }).chain;

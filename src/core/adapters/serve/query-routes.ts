@@ -9,9 +9,9 @@ import { syntaxFaultOf } from '../../format/json-syntax.js';
 import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
 import type { BodyReader } from './body.js';
-import { HttpError, malformed, type HttpFailure } from './envelope.js';
+import { HttpError, malformed, type HttpFailure } from '../../routing/envelope.js';
 import { refuseOtherChain } from './other-chain.js';
-import type { ReadIndex } from './read-index.js';
+import type { ReadIndex } from '../../routing/read-index.js';
 import type { Shares } from './shares.js';
 import { withoutByteOrderMark } from './submission.js';
 

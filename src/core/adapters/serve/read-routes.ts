@@ -2,7 +2,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CommittedBlock, SequencerApi } from '../../base/ports.js';
 import { blockLine } from './feed.js';
-import { failureFrom, HttpError, malformed, unavailable } from './envelope.js';
+import { failureFrom, HttpError, malformed, unavailable } from '../../routing/envelope.js';
 import { maxItemBytes, MAX_KEY_BYTES, type HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
 

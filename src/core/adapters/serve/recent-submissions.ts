@@ -1,7 +1,7 @@
 // Remembers the outcomes of this server's recent submissions, for `seq trace`. Each request is one small record. The
 // oldest records are dropped, so that memory stays bounded.
 import type { Item, SubmitOutcome } from '../../base/ports.js';
-import { failureFrom, failureOf } from './envelope.js';
+import { failureFrom, failureOf } from '../../routing/envelope.js';
 import type { SubmittedItem } from '../../format/trace.js';
 
 /** A record holds the keys of its items, and a key has at most 256 bytes. */

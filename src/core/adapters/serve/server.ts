@@ -13,7 +13,7 @@ import type { SeqEvent } from '../../base/events.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { mostConnections, limitConnections } from './connections.js';
-import { envelope, failureFrom, HttpError, retryAfter } from './envelope.js';
+import { envelope, failureFrom, HttpError, retryAfter } from '../../routing/envelope.js';
 import { ID_HEADER } from './forward.js';
 import { httpLimits, type HttpLimits } from './limits.js';
 import { checkListen, listenError, type Listen } from './listen.js';
@@ -23,7 +23,7 @@ import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.j
 import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies } from './load.js';
 import { openApiText } from './openapi/document.js';
 import { Pace, Rest } from './pace.js';
-import { readIndexes } from './read-index.js';
+import { readIndexes } from '../../routing/read-index.js';
 import { LANE_PREFIX, pathsOf, routeAt, routeOf, ROUTES } from './routes.js';
 import { limitSlowBodies } from './slow-bodies.js';
 import { TokenAccess } from './token-access.js';

@@ -5,7 +5,7 @@ import { EXIT, SeqError } from '../../base/errors.js';
 import type { SequencerApi } from '../../base/ports.js';
 import type { SnapshotApi } from '../../base/snapshots.js';
 import { digestOfSnapshot, heightOfSnapshot, noSnapshots } from '../../format/snapshot.js';
-import { failureFrom, HttpError, unavailable } from './envelope.js';
+import { failureFrom, HttpError, unavailable } from '../../routing/envelope.js';
 
 /** Each download keeps a thread of the process busy now and then, and the store's syncs need those threads. */
 const MOST_DOWNLOADS = 8;

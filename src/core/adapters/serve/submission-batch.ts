@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import type { Interruptible } from '../../base/interruptible.js';
 import type { Item } from '../../base/ports.js';
 import { isJsonSpace } from '../../format/json-syntax.js';
-import { HttpError } from './envelope.js';
+import { HttpError } from '../../routing/envelope.js';
 import type { HttpLimits } from './limits.js';
 import { checkSize, LINES_AT_ONCE, parseLines, withoutByteOrderMark } from './submission.js';
 

@@ -7,7 +7,7 @@ import { RAISE_BLOCK_LIMIT } from '../../base/remedies.js';
 import { excessOf } from '../../format/json-text.js';
 import type { Interruptible } from '../../base/interruptible.js';
 import type { Item, SequencerApi } from '../../base/ports.js';
-import { HttpError, malformed } from './envelope.js';
+import { HttpError, malformed } from '../../routing/envelope.js';
 import { maxItemBytes, type HttpLimits } from './limits.js';
 import { parseObject } from '../../base/http-answer.js';
 

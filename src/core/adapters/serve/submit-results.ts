@@ -12,7 +12,7 @@ import {
   type UnknownResult,
 } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';
-import { malformed } from './envelope.js';
+import { malformed } from '../../routing/envelope.js';
 import type { Pace } from './pace.js';
 
 /** On a forwarded submission, in place of `?wait=`. */

@@ -1,7 +1,7 @@
 // GET /v1/terms?below=H&limit=N tells the terms that this sequencer's store shows, newest first (docs/HTTP.md).
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
-import { malformed } from './envelope.js';
+import { malformed } from '../../routing/envelope.js';
 import { heightOf } from './read-routes.js';
 
 const MOST_TERMS = 100;

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import type { LaneDirectory } from '../../host/directory.js';
-import { HttpError } from './envelope.js';
+import { HttpError } from '../../routing/envelope.js';
 import { laneInPath, type ReadableLanes } from './lanes.js';
 import { routeOf } from './routes.js';
 import type { HttpToken, Scope } from './tokens.js';

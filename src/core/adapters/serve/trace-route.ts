@@ -4,7 +4,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { decodeBlockData, keyProblem } from '../../format/items.js';
 import type { SequencerApi } from '../../base/ports.js';
-import { malformed } from './envelope.js';
+import { malformed } from '../../routing/envelope.js';
 import { heightOf } from './read-routes.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import type { ReadableLanes } from './lanes.js';

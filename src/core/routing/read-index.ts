@@ -1,14 +1,14 @@
 // From which height on is a read linearizable? From the head that the leader confirms on a quorum after the read began
 // (Raft's ReadIndex). No lease is trusted, so a paused or deposed leader cannot answer from an old state: its
 // confirmation fails, and it asks its successor as any follower does. Reads that wait share one confirmation.
-import type { GrowingLimit } from '../../base/growing-limit.js';
-import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
-import { httpCall, type Agents, type ClientTls } from '../../base/http-call.js';
-import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
-import { cursorLost, MOST_AHEAD, type Cursor } from '../../format/cursor.js';
-import type { Hash, Height } from '../../protocol/types.js';
+import type { GrowingLimit } from '../base/growing-limit.js';
+import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
+import { httpCall, type Agents, type ClientTls } from '../base/http-call.js';
+import type { SequencerApi, SequencerStatus } from '../base/ports.js';
+import { cursorLost, MOST_AHEAD, type Cursor } from '../format/cursor.js';
+import type { Hash, Height } from '../protocol/types.js';
 import { failureFrom, HttpError, unavailable } from './envelope.js';
-import { HOP_HEADER } from './forward.js';
+import { HOP_HEADER } from '../adapters/serve/forward.js';
 
 interface ReadIndexOptions {
   /** How long a read waits for a leader, and then for this store. */

@@ -2,12 +2,12 @@
 // submission waits for the next leader, as long as a lease and a takeover last. A submission that certainly was not
 // accepted is offered again. A submission that may have been accepted is offered again only when all its items have
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
-import type { BatchOrder, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../../base/ports.js';
-import type { CallStep, ClientTls, HttpAnswer } from '../../base/http-call.js';
-import type { GrowingLimit } from '../../base/growing-limit.js';
-import type { Answered } from '../../base/http-answer.js';
+import type { BatchOrder, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
+import type { CallStep, ClientTls, HttpAnswer } from '../base/http-call.js';
+import type { GrowingLimit } from '../base/growing-limit.js';
+import type { Answered } from '../base/http-answer.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
-import { forward } from './forward.js';
+import { forward } from '../adapters/serve/forward.js';
 import { readForwarded } from './forwarded-answer.js';
 
 export interface RoutingOptions {

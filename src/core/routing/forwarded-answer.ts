@@ -1,16 +1,16 @@
 // Classifies the answer to a forwarded submission. Only a complete set of receipts or sequencer errors is trusted. A
 // proxy's refusal (3xx or 4xx) proves that nothing was accepted. After any other answer the outcome is unknown, because
 // the request may have reached the leader.
-import type { ErrorCode } from '../../base/error-codes.js';
+import type { ErrorCode } from '../base/error-codes.js';
 import {
   sequencerErrorOf,
   describeForeignAnswer,
   parseObject,
   refusedOnTheWay,
   type Answered,
-} from '../../base/http-answer.js';
+} from '../base/http-answer.js';
 import { HttpError, unavailable } from './envelope.js';
-import { ID_HEADER } from './forward.js';
+import { ID_HEADER } from '../adapters/serve/forward.js';
 
 export type ForwardedAnswer =
   /** The caller gets it as it is. */
