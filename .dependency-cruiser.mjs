@@ -42,7 +42,12 @@ const packages = Object.entries(PACKAGES).map(([name, folders]) =>
 );
 
 const unreachable = UNREACHABLE.map(([from, to, why]) =>
-  forbid(`reach:${why}`, why, { path: `^src/${from}` }, { path: `^src/${to}`, reachable: true }),
+  forbid(
+    `reach:${why}`,
+    why,
+    { path: `^src/${from}` },
+    { path: to.startsWith('node:') ? `^(node:)?${to.slice(5)}$` : `^src/${to}`, reachable: true },
+  ),
 );
 
 export default {

@@ -26,6 +26,7 @@ export const DEPENDENCIES = {
   'core/lane/lead': 'core/nodes',
   'core/lane/follow': 'core/lane/lead core/nodes',
   'core/lane': 'core/lane/follow core/lane/lead core/nodes core/read',
+  'core/routing': '',
   'core/host': 'core/change core/fleet core/inspect/view core/lane core/lane/follow core/lane/lead core/nodes',
 
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
@@ -43,7 +44,7 @@ export const DEPENDENCIES = {
   'core/adapters/store': '',
   'core/adapters/produce': '',
   'core/adapters/snapshot': '',
-  'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes',
+  'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes core/routing',
   'core/adapters/service': '',
   'core/adapters/log': '',
   'core/adapters/lock': '',
@@ -112,6 +113,7 @@ export const PUBLIC_FILES = {
   'core/lane': `
     fatal-error follow/bring-up follow/catch-up lead/inbox lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer`,
+  'core/routing': 'envelope leader-port read-index submission-routing',
   'core/host': 'directory host ports start/agreed-settings start/ports start/preflight',
   'core/change': `
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
@@ -140,7 +142,7 @@ export const PUBLIC_FILES = {
   'core/adapters/produce': 'child-process shown-command',
   'core/adapters/snapshot': 'folder peer scratch',
   'core/adapters/serve': `
-    advertised-url http-files listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,
+    advertised-url http-files http-peers listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,
   'core/adapters/service': 'service-manager',
   'core/adapters/log': 'log',
   'core/adapters/lock': 'job job-processes',
@@ -170,6 +172,7 @@ export const UNREACHABLE = [
   ['core/(?!adapters/redis/)', 'core/adapters/redis/', 'the engine runs on ports'],
   ['core/(?!adapters/store/)', 'core/adapters/store/', 'the engine runs on ports'],
   ['core/host/', 'core/adapters/', 'the host runs on ports'],
+  ['core/(lane|routing)/', 'node:https?', 'lanes and routing reach other sequencers through ports'],
   ['core/backup/', 'core/adapters/', 'backups are planned and compacted on ports'],
   ['core/(produce|replay)/', 'core/adapters/', 'a child is supervised through the process port'],
   ['core/inspect/', 'core/change/', 'looking changes nothing'],

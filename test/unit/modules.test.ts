@@ -63,6 +63,10 @@ test.for<[rule: string, files: Record<string, string>]>([
   ['cycle', { 'core/nodes/a.ts': of('./b.js'), 'core/nodes/b.ts': of('./a.js') }],
   ['module', { 'core/attic/a.ts': "import 'node:fs';" }],
   [
+    'reach:lanes and routing reach other sequencers through ports',
+    { 'core/lane/a.ts': of('../base/b.js'), 'core/base/b.ts': of('node:http') },
+  ],
+  [
     'reach:a client is small',
     { 'index.ts': of('./client/client.js'), 'client/client.ts': of('../lab/up.js'), 'lab/up.ts': TYPE },
   ],

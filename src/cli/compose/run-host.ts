@@ -9,6 +9,7 @@ import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { aborted } from '../../core/nodes/pause.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
+import { httpPeers } from '../../core/adapters/serve/http-peers.js';
 import { DEFAULT_BOUNDS, type HttpServer } from '../../core/adapters/serve/server.js';
 import type { Surroundings } from '../cluster/settings.js';
 import { watchDisk } from '../support/disk-room.js';
@@ -77,6 +78,7 @@ export async function runHost(
       makeProducer: await producersOf(settings, agreed, log, store.dir),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
       utilization: machine.utilization,
+      peerPort: httpPeers(() => files.access()),
       peerTls: () => files.outgoing,
       ...(files.tokens && { peerToken: () => files.tokens!.current()[0].token }),
       ...(listen && {

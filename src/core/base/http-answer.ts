@@ -1,7 +1,15 @@
 // Tells a sequencer's reply from a proxy's. Only a sequencer's own JSON is trusted: receipts, blocks, its status, or
 // its error envelope. An answer from a proxy, load balancer or login page is reported with its status and the start of
 // its text, and never counts as a sequencer's decision.
-import type { HttpAnswer } from './http-call.js';
+
+/** Names are in lower case. */
+type AnswerHeaders = { 'content-type'?: string; location?: string } & Record<string, string | string[] | undefined>;
+
+/** `timedOut`: a limit has ended the call. `untrusted`: no trusted authority has signed the server's certificate. */
+export type HttpAnswer =
+  | { outcome: 'answered'; status: number; headers: AnswerHeaders; body: Buffer }
+  | { outcome: 'not-sent'; why: string; timedOut?: true; untrusted?: true }
+  | { outcome: 'unknown'; why: string; timedOut?: true };
 
 export type Answered = Extract<HttpAnswer, { outcome: 'answered' }>;
 

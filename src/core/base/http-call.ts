@@ -6,11 +6,13 @@ import {
   Agent as HttpAgent,
   request as httpRequest,
   type ClientRequest,
-  type IncomingHttpHeaders,
   type IncomingMessage,
   type RequestOptions,
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { HttpAnswer } from './http-answer.js';
+
+export type { HttpAnswer };
 
 /** How a server over TLS is trusted, and what is shown to one that asks for a certificate. All of it is PEM. */
 export interface ClientTls {
@@ -49,12 +51,6 @@ export interface HttpCall {
 
 /** A call begins with `reused`, or with `connecting` (once for each of its stages) and `connected`. */
 export type CallStep = 'reused' | 'connecting' | 'connected' | 'sent' | 'continued' | 'received';
-
-/** `timedOut`: a limit has ended the call. `untrusted`: no trusted authority has signed the server's certificate. */
-export type HttpAnswer =
-  | { outcome: 'answered'; status: number; headers: IncomingHttpHeaders; body: Buffer }
-  | { outcome: 'not-sent'; why: string; timedOut?: true; untrusted?: true }
-  | { outcome: 'unknown'; why: string; timedOut?: true };
 
 /** No trusted authority has signed the certificate. Waiting does not change that. */
 const UNTRUSTED = new Set([

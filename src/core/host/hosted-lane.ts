@@ -1,5 +1,6 @@
 // One lane in a host: its sequencer, joined with its nodes, chain, inbox and producer. Every sequencer is made here, so
 // a lane has the same parts and its own agreed settings wherever it runs.
+import { NO_PEERS } from '../base/peer-port.js';
 import { MIB } from '../base/config.js';
 import type { SeqError } from '../base/errors.js';
 import type { EmitEvent, StopCode } from '../base/events.js';
@@ -135,7 +136,7 @@ export class HostedLane implements RunningLane {
 function partsOf(options: HostedLaneOptions): SequencerOptions {
   const { settings, ports, seat, store, emit, instance, chosenConfirmed } = options;
   const { id, version, pid, timing, eager, rests, priority, readmit, seeksNodes, adoptNodes, chosen } = settings;
-  const { clock, random, peerToken, peerTls, catchUp } = ports;
+  const { clock, random, peerPort = NO_PEERS, catchUp } = ports;
   const { identity, nodes, openNode, schedule, path } = seat;
   const { maxBlockBytes } = seat.agreed;
   const { retainBlocks, retainBytes } = settings.retention;
@@ -179,8 +180,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     peers: path === null ? [] : settings.peers.map((peer) => below(peer, path)),
     ...(comparesProducer && { agreedProducer: { own: settings.producer, adopts: settings.adoptProducer } }),
     ...(instance !== undefined && { instance }),
-    ...(peerToken && { peerToken }),
-    ...(peerTls && { peerTls }),
+    peerPort,
     ...(catchUp && { catchUp: (wanted) => catchUp(wanted, identity.lane) }),
   };
 }

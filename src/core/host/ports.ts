@@ -9,7 +9,8 @@ import type { AgreedSettings, Member } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
-import type { SequencerOptions } from '../lane/options.js';
+import type { ClientTls } from '../base/http-call.js';
+import type { PeerPort } from '../base/peer-port.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
 import type { FolderAtHand } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../base/trimmed.js';
@@ -69,9 +70,11 @@ export interface HostCluster extends Pick<LaneAccess, 'openLaneNode' | 'limitMs'
   agreedIn(lane: string, views: readonly NodeView[], chosen: ChosenSettings): AgreedSettings;
 }
 
-export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls'> {
+export interface LanePorts {
   clock: Clock;
   random: Random;
+  /** Absent: no peer can be reached. */
+  peerPort?: PeerPort;
   makeProducer(lane: {
     identity: ClusterIdentity;
     store: ChainStore;
@@ -85,13 +88,16 @@ export interface LanePorts extends Pick<SequencerOptions, 'peerToken' | 'peerTls
   facts: HostFacts;
   /** A lane's blocks in the backup of `--backup`. */
   backedBlocks?(identity: ClusterIdentity): BackedBlocks;
-  /** Fetches blocks that the nodes have trimmed. The default reads peers' feeds over HTTP. */
+  /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */
   catchUp?(options: CatchUpOptions, lane: string): Promise<void>;
 }
 
 export interface HostPorts extends LanePorts {
   cluster: HostCluster;
   log: HostLog;
+  /** The current credentials with which automatic recovery calls other sequencers. */
+  peerToken?: () => string;
+  peerTls?: () => ClientTls;
   /** A lane's chain in the host's one store. Closing that store closes the chains that are still open. */
   openStore(identity: ClusterIdentity, agreed: AgreedSettings): Promise<ChainStore>;
   /** Resolves when the store has synced this copy of the lane registry. */

@@ -1,5 +1,5 @@
 // The parts and settings that one sequencer is made of (lane/sequencer.ts).
-import type { ClientTls } from '../base/http-call.js';
+import type { PeerPort } from '../base/peer-port.js';
 import type { Limits, Timing } from '../base/config.js';
 import type { EmitEvent } from '../base/events.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
@@ -76,12 +76,11 @@ export interface SequencerOptions {
   emit: EmitEvent;
   /** Peers named with --peer. Peers from presence records are asked, too. */
   peers: readonly string[];
-  peerToken?: () => string;
-  peerTls?: () => ClientTls;
+  peerPort: PeerPort;
   /** With `--backup`. */
   backup?: BackedBlocks | undefined;
   /** It runs with `--keep`. */
   bounded?: boolean;
-  /** Fetches blocks that the nodes have trimmed. The default reads peers' feeds over HTTP. */
+  /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */
   catchUp?: (options: CatchUpOptions) => Promise<void>;
 }

@@ -1,11 +1,10 @@
 // Repairs damaged blocks of the local store while the sequencer runs (docs/PROTOCOL.md section 7). The store gives a
 // damaged block to nobody. Here the right bytes are fetched, first from the nodes, then from the feeds of peers. The
 // store checks them against the hashes that it has, so no source has to be trusted.
-import type { ClientTls } from '../base/http-call.js';
+import type { PeerPort } from '../base/peer-port.js';
 import type { EmitEvent } from '../base/events.js';
 import { feedOf, type SequencerFacts } from '../format/presence.js';
 import { pause } from '../nodes/pause.js';
-import { fetchFromPeer } from '../nodes/peer-feed.js';
 import type { ProbeResult } from '../nodes/probe.js';
 import type { ChainStore, Clock, CommittedBlock, DamagedBlock, NodePort, Random } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
@@ -24,8 +23,7 @@ export interface StoreRepairsOptions {
   /** This sequencer's own address. It is never asked. */
   url: string;
   peers: readonly string[];
-  peerToken?: () => string;
-  peerTls?: () => ClientTls;
+  peerPort: PeerPort;
 }
 
 export class StoreRepairs {
@@ -137,8 +135,7 @@ export class StoreRepairs {
       const { hash, parent, timestamp, epoch, data } = entry;
       yield { block: { height, hash, parent, timestamp, epoch, data }, from: node.id };
     }
-    const { url, peers, peerToken, peerTls } = this.options;
-    const tls = peerTls?.();
+    const { url, peers, peerPort } = this.options;
     const seen = await this.probeNodes();
     const shown = seen.replies.flatMap((reply) =>
       reply?.outcome === 'accepted' ? reply.value.sequencers.map(feedOf) : [],
@@ -146,16 +143,8 @@ export class StoreRepairs {
     for (const peer of new Set([...peers, ...shown])) {
       if (peer === '' || peer === url) continue;
       try {
-        for await (const block of fetchFromPeer({
-          url: peer,
-          // The store proves the block by its own hashes. Its first block has none below it.
-          after: { height: height - 1, hash: null },
-          to: height,
-          signal: this.signal,
-          ...(peerToken === undefined ? {} : { token: peerToken() }),
-          ...(tls === undefined ? {} : { tls }),
-        }))
-          yield { block, from: peer };
+        // The store proves the block by its own hashes.
+        for await (const block of peerPort.blocks(peer, height, height, this.signal)) yield { block, from: peer };
       } catch {
         // Another peer may have it.
       }

@@ -10,7 +10,7 @@ import {
   type Answered,
 } from '../base/http-answer.js';
 import { HttpError, unavailable } from './envelope.js';
-import { ID_HEADER } from '../adapters/serve/forward.js';
+import { ID_HEADER } from './leader-port.js';
 
 export type ForwardedAnswer =
   /** The caller gets it as it is. */

@@ -1,23 +1,18 @@
 // From which height on is a read linearizable? From the head that the leader confirms on a quorum after the read began
 // (Raft's ReadIndex). No lease is trusted, so a paused or deposed leader cannot answer from an old state: its
 // confirmation fails, and it asks its successor as any follower does. Reads that wait share one confirmation.
-import type { GrowingLimit } from '../base/growing-limit.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
-import { httpCall, type Agents, type ClientTls } from '../base/http-call.js';
-import type { SequencerApi, SequencerStatus } from '../base/ports.js';
+import type { Clock, SequencerApi, SequencerStatus } from '../base/ports.js';
 import { cursorLost, MOST_AHEAD, type Cursor } from '../format/cursor.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { failureFrom, HttpError, unavailable } from './envelope.js';
-import { HOP_HEADER } from '../adapters/serve/forward.js';
+import type { LeaderPort } from './leader-port.js';
 
 interface ReadIndexOptions {
   /** How long a read waits for a leader, and then for this store. */
   readMs: number;
-  /** The limit on each step of a call to this address. */
-  stepLimitOf: (url: string) => GrowingLimit;
-  agents: Agents;
-  outgoingToken?: () => string | undefined;
-  outgoingTls?: () => ClientTls;
+  clock: Clock;
+  leaders: LeaderPort;
   /** The address of a leader that announces none for this lane. */
   addressOf(leader: string, lane: string): string | undefined;
 }
@@ -29,9 +24,6 @@ export interface Head {
 
 /** After a failed confirmation, unless another leader is seen sooner. */
 const PAUSE_MS = 100;
-/** The least time for an answer on a kept connection. After it, a firewall may have forgotten that connection. */
-const KEPT_CONNECTION_MS = 1000;
-const MAX_REPLY_BYTES = 64 * 1024;
 
 /** Gives each lane one index, for all its readers. */
 export function readIndexes(options: ReadIndexOptions): (api: SequencerApi) => ReadIndex {
@@ -56,13 +48,14 @@ export class ReadIndex {
 
   /** Resolves when this store has everything that was committed before the call. Throws 503. */
   async sync(): Promise<Head> {
-    const until = performance.now() + this.options.readMs;
+    const { clock, readMs } = this.options;
+    const until = clock.now() + readMs;
     for (;;) {
       const head = await (this.next ??= this.round());
       if (typeof head !== 'string') return head;
       const { id, role } = this.api.status();
       if (role === 'stopping') throw unavailable('STOPPING', `${id} is stopping`, 'ask another sequencer');
-      if (performance.now() >= until) throw unavailable('NOT_CONFIRMED', 'the committed head is not confirmed', head);
+      if (clock.now() >= until) throw unavailable('NOT_CONFIRMED', 'the committed head is not confirmed', head);
     }
   }
 
@@ -97,15 +90,15 @@ export class ReadIndex {
   /** The hash of a block, once this store has it. Throws 503 when it does not come in time. */
   private async hashAt(height: Height): Promise<Hash> {
     const { api } = this;
-    const { readMs } = this.options;
+    const { readMs, clock } = this.options;
     const status = api.status();
     if (status.height === height) return status.hash;
     const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), readMs);
+    const cancelTimer = clock.after(readMs, () => late.abort());
     try {
       for await (const { hash } of api.follow(height, late.signal)) return hash;
     } finally {
-      clearTimeout(timer);
+      cancelTimer();
     }
     const why = `its store ends at block ${api.status().height}, and did not reach ${height} within ${readMs} ms`;
     throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
@@ -140,42 +133,21 @@ export class ReadIndex {
   }
 
   private async askLeader({ cluster, lane }: SequencerStatus, leader: { id: string; url: string }) {
-    const { readMs, stepLimitOf, agents, outgoingToken, outgoingTls } = this.options;
-    const stepLimit = stepLimitOf(leader.url);
-    const connectMs = stepLimit.ms;
-    const beganAt = performance.now();
+    const { readMs, clock, leaders } = this.options;
+    const beganAt = clock.now();
     const useless = new AbortController();
     const stop = this.api.onLeadership((status) => {
       if (status.leader?.id !== leader.id) useless.abort('it no longer leads');
     });
-    const keptMs = Math.max(KEPT_CONNECTION_MS, 2 * this.lastCallMs);
-    let keptTimer: NodeJS.Timeout | undefined;
-    const leaveKept = (): void => {
-      agents.dropIdle();
-      useless.abort(`its connection was silent for ${Math.round(keptMs)} ms`);
-    };
-    const answer = await httpCall({
+    const answer = await leaders.head({
       url: leader.url,
-      // The reader waits for its own store anyway.
-      path: `/v1/head?synced=false&chain=${encodeURIComponent(`${cluster}/${lane}`)}`,
-      headers: { [HOP_HEADER]: '1' },
-      token: outgoingToken?.(),
-      tls: outgoingTls?.(),
-      agents,
+      chain: `${cluster}/${lane}`,
+      timeoutMs: readMs,
+      previousMs: this.lastCallMs,
       signal: useless.signal,
-      onStep: (step) => {
-        if (step === 'reused') keptTimer = setTimeout(leaveKept, keptMs);
-      },
-      limitMs: Math.max(readMs, connectMs),
-      connectMs,
-      sliding: true,
-      maxReplyBytes: MAX_REPLY_BYTES,
     });
     stop();
-    clearTimeout(keptTimer);
-    this.lastCallMs = performance.now() - beganAt;
-    if (answer.outcome === 'answered') stepLimit.answeredAfter(this.lastCallMs);
-    else if (answer.timedOut) stepLimit.missed(connectMs);
+    this.lastCallMs = clock.now() - beganAt;
     if (answer.outcome !== 'answered') return `the leader ${leader.id} gave no answer: ${answer.why}`;
     const said = parseObject(answer.body);
     const { height, hash } = said ?? {};
@@ -190,11 +162,11 @@ export class ReadIndex {
     return new Promise((resolve) => {
       const done = (): void => {
         stop();
-        clearTimeout(timer);
+        cancelTimer();
         resolve();
       };
       const stop = this.api.onLeadership(done);
-      const timer = setTimeout(done, PAUSE_MS);
+      const cancelTimer = this.options.clock.after(PAUSE_MS, done);
     });
   }
 }

@@ -2,24 +2,18 @@
 // submission waits for the next leader, as long as a lease and a takeover last. A submission that certainly was not
 // accepted is offered again. A submission that may have been accepted is offered again only when all its items have
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
-import type { BatchOrder, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
-import type { CallStep, ClientTls, HttpAnswer } from '../base/http-call.js';
-import type { GrowingLimit } from '../base/growing-limit.js';
-import type { Answered } from '../base/http-answer.js';
+import type { Answered, HttpAnswer } from '../base/http-answer.js';
+import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
-import { forward } from '../adapters/serve/forward.js';
 import { readForwarded } from './forwarded-answer.js';
+import type { LeaderPort } from './leader-port.js';
 
 export interface RoutingOptions {
   api: SequencerApi;
-  /** The token to send to the leader, as it is now. */
-  outgoingToken?: () => string | undefined;
-  /** The certificate authority to trust, as it is now. */
-  outgoingTls?: () => ClientTls;
+  clock: Clock;
+  leaders: LeaderPort;
   /** A submission whose outcome is not known after this time is answered as unknown. */
   submitMs: number;
-  /** The limit on each step of connecting to this address. */
-  stepLimitOf: (url: string) => GrowingLimit;
   /** How long a submission is kept for the next leader when nobody accepts it. */
   holdMs: number;
 }
@@ -109,15 +103,15 @@ function nobody(status: SequencerStatus): HttpError {
 }
 
 export async function routeSubmission(submission: Submission, options: RoutingOptions): Promise<RoutedSubmission> {
-  const { api, holdMs, submitMs } = options;
+  const { api, clock, holdMs, submitMs } = options;
   const { items, hopped } = submission;
   if (submission.order?.after !== undefined) {
     // Neither kept nor forwarded: only the term that has the batch before it can take it.
-    const outcomes = await settle(submitHere(api, submission), items.length, submitMs);
+    const outcomes = await settle(clock, submitHere(api, submission), items.length, submitMs);
     return { by: 'self', outcomes };
   }
   const keyed = items.every(hasKey) && !submission.keysInHeader;
-  const endAt = performance.now() + submitMs;
+  const endAt = clock.now() + submitMs;
   let keepUntil = Infinity;
   let passed = { name: '', until: 0 };
   let mayBeIn = '';
@@ -128,16 +122,16 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
     const taker = takerOf(status);
     if (submitted === undefined) {
       if (hopped) refuseInVain(status, hopped);
-      if (taker?.leader === null && !skips(passed, taker)) submitted = submitHere(api, submission);
+      if (taker?.leader === null && !skips(passed, taker, clock.now())) submitted = submitHere(api, submission);
     }
     if (submitted) {
-      const outcomes = await settle(submitted, items.length, endAt - performance.now());
+      const outcomes = await settle(clock, submitted, items.length, endAt - clock.now());
       submitted = undefined;
-      passed = { name: taker?.name ?? '', until: performance.now() + SAME_AGAIN_MS };
+      passed = { name: taker?.name ?? '', until: clock.now() + SAME_AGAIN_MS };
       // It may be in a block that this sequencer cannot answer for any more. The current leader recognises it by its
       // keys.
       const unknown = unknownOnly(outcomes);
-      if (unknown !== undefined && keyed && api.status().role !== 'leader' && performance.now() < endAt) {
+      if (unknown !== undefined && keyed && api.status().role !== 'leader' && clock.now() < endAt) {
         if (hopped) throw new HttpError(outcomeUnknown(unknown, keyed));
         mayBeIn = unknown;
         continue;
@@ -154,8 +148,8 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       refusal = new HttpError(failureOf(first, keyed));
       continue;
     }
-    if (taker?.leader && !skips(passed, taker)) {
-      const answer = await passOn(submission, taker.leader, options, endAt - performance.now());
+    if (taker?.leader && !skips(passed, taker, clock.now())) {
+      const answer = await passOn(submission, taker.leader, options, endAt - clock.now());
       if (answer.outcome === 'answered') {
         const read = readForwarded(answer, taker.leader, items.length);
         const why = read.outcome === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
@@ -174,10 +168,10 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       } else {
         refusal = unavailable('NO_LEADER', `the leader ${taker.leader.id} could not be reached`, answer.why, 500);
       }
-      passed = { name: taker.name, until: performance.now() + SAME_AGAIN_MS };
+      passed = { name: taker.name, until: clock.now() + SAME_AGAIN_MS };
       continue;
     }
-    const now = performance.now();
+    const now = clock.now();
     keepUntil = Math.min(
       keepUntil,
       endAt,
@@ -188,7 +182,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
     if (now >= keepUntil || !worth || submission.caller.signal.aborted)
       throw mayBeIn !== '' ? new HttpError(outcomeUnknown(mayBeIn, keyed)) : (refusal ?? nobody(status));
     ({ submitted } = await nextTaker(
-      api,
+      options,
       submission,
       passed,
       Math.min(keepUntil, taker ? passed.until : Infinity) - now,
@@ -204,8 +198,8 @@ function hasKey({ key }: Item): boolean {
   return key !== undefined;
 }
 
-function skips(passed: { name: string; until: number }, taker: Taker): boolean {
-  return taker.name === passed.name && performance.now() < passed.until;
+function skips(passed: { name: string; until: number }, taker: Taker, now: number): boolean {
+  return taker.name === passed.name && now < passed.until;
 }
 
 /**
@@ -214,7 +208,7 @@ function skips(passed: { name: string; until: number }, taker: Taker): boolean {
  * are in its first block.
  */
 function nextTaker(
-  api: SequencerApi,
+  { api, clock }: RoutingOptions,
   submission: Submission,
   passed: { name: string },
   ms: number,
@@ -226,7 +220,7 @@ function nextTaker(
   return new Promise((resolve) => {
     const finish = (found: { submitted?: Promise<SubmitOutcome[]> }): void => {
       stop();
-      clearTimeout(timer);
+      cancelTimer();
       gone.removeEventListener('abort', none);
       resolve(found);
     };
@@ -237,26 +231,24 @@ function nextTaker(
         finish(taker.leader === null ? { submitted: submitHere(api, submission) } : {});
       else if (!worthKeeping(status) || (hopped && status.role !== 'promoting')) finish({});
     });
-    const timer = setTimeout(none, Math.max(0, ms));
+    const cancelTimer = clock.after(Math.max(0, ms), none);
     gone.addEventListener('abort', none, { once: true });
   });
 }
 
 /** The outcomes, or unknown for all when they do not come in time. */
-function settle(submitted: Promise<SubmitOutcome[]>, count: number, limitMs: number): Promise<SubmitOutcome[]> {
+function settle(
+  clock: Clock,
+  submitted: Promise<SubmitOutcome[]>,
+  count: number,
+  limitMs: number,
+): Promise<SubmitOutcome[]> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(
-      () => {
-        resolve(
-          new Array<SubmitOutcome>(count).fill({
-            outcome: 'unknown',
-            why: `its commit was not established within ${Math.round(limitMs)} ms`,
-          }),
-        );
-      },
-      Math.max(0, limitMs),
-    );
-    submitted.finally(() => clearTimeout(timer)).then(resolve, reject);
+    const cancelTimer = clock.after(Math.max(0, limitMs), () => {
+      const why = `its commit was not established within ${Math.round(limitMs)} ms`;
+      resolve(new Array<SubmitOutcome>(count).fill({ outcome: 'unknown', why }));
+    });
+    submitted.finally(cancelTimer).then(resolve, reject);
   });
 }
 
@@ -277,50 +269,39 @@ async function passOn(
   options: RoutingOptions,
   limitMs: number,
 ): Promise<HttpAnswer> {
-  const { api } = options;
-  const stepLimit = options.stepLimitOf(leader.url);
-  const connectMs = stepLimit.ms;
-  const beganAt = performance.now();
-  const token = options.outgoingToken?.();
-  const tls = options.outgoingTls?.();
+  const { api, clock, leaders } = options;
   const { body, headers, items } = submission;
   const gone = submission.caller.signal;
   const broken = new AbortController();
-  let succeeded: NodeJS.Timeout | undefined;
+  let cancelAbort: (() => void) | undefined;
   let isConnected = false;
-  const onStep = (step: CallStep): void => void (isConnected ||= step !== 'connecting');
   const stop = api.onLeadership((status) => {
     // Compare ids, not epochs: a leader that renewed its term still answers for what it accepted.
     const leads = status.role !== 'promoting' && status.leader?.id === leader.id;
-    if (leads) clearTimeout(succeeded);
+    if (leads) cancelAbort?.();
     // A leader that was sent nothing has nothing to answer for.
     const lastMs = (): number => (!isConnected ? 0 : items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS);
-    succeeded = leads
+    cancelAbort = leads
       ? undefined
-      : (succeeded ?? setTimeout(() => broken.abort(`${leader.id} no longer leads`), lastMs()));
+      : (cancelAbort ?? clock.after(lastMs(), () => broken.abort(`${leader.id} no longer leads`)));
   });
   const left = (): void => broken.abort('the caller went away');
   gone.addEventListener('abort', left, { once: true });
   try {
     if (gone.aborted) left();
     const { cluster, lane } = api.status();
-    const answer = await forward(`${cluster}/${lane}`, {
+    return await leaders.forward({
       url: leader.url,
+      chain: `${cluster}/${lane}`,
       body,
       headers,
-      limitMs,
-      connectMs,
+      timeoutMs: limitMs,
       signal: broken.signal,
-      onStep,
-      token,
-      tls,
+      onConnected: () => void (isConnected = true),
     });
-    if (answer.outcome === 'answered') stepLimit.answeredAfter(performance.now() - beganAt);
-    else if (answer.timedOut && !isConnected) stepLimit.missed(connectMs);
-    return answer;
   } finally {
     stop();
-    clearTimeout(succeeded);
+    cancelAbort?.();
     gone.removeEventListener('abort', left);
   }
 }

@@ -51,6 +51,11 @@ export class HttpFiles {
     return this.tokens?.current()[0].token;
   }
 
+  /** The current token and TLS settings for calls to other sequencers. */
+  access(): { token: string | undefined; tls: ClientTls } {
+    return { token: this.token, tls: this.outgoing };
+  }
+
   /** Reads every file again. Returns what is wrong with those that could not be used. */
   reload(): SeqError[] {
     const problems: SeqError[] = [];

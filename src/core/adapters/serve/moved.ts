@@ -4,7 +4,7 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { envelope, HttpError, type HttpFailure } from '../../routing/envelope.js';
-import { HOP_HEADER } from './forward.js';
+import { HOP_HEADER } from '../../routing/leader-port.js';
 
 /** The routes that need the leader, or would keep this process waiting. */
 const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|items|query|sync)(?:\?.*)?)$/;

@@ -1,20 +1,21 @@
 // The HTTP server of a host: fastify over the lanes that it runs. It decides who may call, how much one caller may
 // cost, and how requests end. When the process stops, every request and every live feed is finished or cut within a
 // bound. It knows nothing about Redis or the protocol.
-import { Agents, type ClientTls } from '../../base/http-call.js';
+import type { ClientTls } from '../../base/http-call.js';
 import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { Server as TlsServer } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
-import { limitsByOrigin } from '../../base/growing-limit.js';
 import type { SeqEvent } from '../../base/events.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { mostConnections, limitConnections } from './connections.js';
 import { envelope, failureFrom, HttpError, retryAfter } from '../../routing/envelope.js';
-import { ID_HEADER } from './forward.js';
+import { ID_HEADER } from '../../routing/leader-port.js';
+import { systemClock } from '../../nodes/system-clock.js';
+import { HttpLeaders } from './http-leaders.js';
 import { httpLimits, type HttpLimits } from './limits.js';
 import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
@@ -111,9 +112,6 @@ const QUERY_SLICE_MS = 20;
 const SUBMISSION_SLICE_MS = 50;
 const RESULT_SLICE_MS = 10;
 
-/** Connections on which the reads of all lanes ask one leader for its head. */
-const READ_CONNECTIONS = 64;
-
 /** Each submission that waits holds a connection. Those of one lane leave an eighth of the connections to others. */
 const WAITING_GREED = 7;
 
@@ -183,18 +181,16 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const queryBodies = new BodyReader(new Pace(QUERY_SLICE_MS, rest), 'queries');
   const resultPace = new Pace(RESULT_SLICE_MS, rest);
   const recent = new RecentSubmissions();
-  const outgoing = {
-    stepLimitOf: limitsByOrigin(bounds.connectMs),
-    outgoingToken: () => tokens?.()[0].token,
-    ...(options.outgoingTls === undefined ? {} : { outgoingTls: options.outgoingTls }),
-  };
+  const leaders = new HttpLeaders(
+    () => ({ token: tokens?.()[0].token, tls: options.outgoingTls?.() }),
+    bounds.connectMs,
+  );
+  app.addHook('onClose', () => leaders.close());
+  const outgoing = { clock: systemClock, leaders };
   const reads = { shares: new Shares(), mostOfLane: Math.ceil(bounds.connections / 4) };
-  const agents = new Agents({}, READ_CONNECTIONS);
-  app.addHook('onClose', () => agents.close());
   const readMs = Math.max(bounds.headMs, bounds.holdMs);
   const indexOf = readIndexes({
     ...outgoing,
-    agents,
     readMs,
     addressOf: (id, lane) => heldAddress(directory, id, lane),
   });

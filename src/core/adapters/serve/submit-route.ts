@@ -9,8 +9,16 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
 import type { BodyReader } from './body.js';
-import { envelope, failureOf, HttpError, malformed, retryAfter, unavailable, type HttpFailure } from '../../routing/envelope.js';
-import { HOP_HEADER } from './forward.js';
+import {
+  envelope,
+  failureOf,
+  HttpError,
+  malformed,
+  retryAfter,
+  unavailable,
+  type HttpFailure,
+} from '../../routing/envelope.js';
+import { HOP_HEADER } from '../../routing/leader-port.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
@@ -18,7 +26,12 @@ import type { Pace } from './pace.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import { NDJSON } from './routes.js';
 import type { Shares } from './shares.js';
-import { routeSubmission, refuseInVain, type RoutedSubmission, type RoutingOptions } from '../../routing/submission-routing.js';
+import {
+  routeSubmission,
+  refuseInVain,
+  type RoutedSubmission,
+  type RoutingOptions,
+} from '../../routing/submission-routing.js';
 import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
 import { LINES_AT_ONCE, parseSingle, refuseUndeclaredBatch } from './submission.js';
 import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';

@@ -1,7 +1,7 @@
 // Fills a follower's store that ends below the nodes' retained range (docs/PROTOCOL.md section 7). The blocks come from
 // peers' feeds and the backup, one attempt at a time, up to a floor that a node shows. It decides whether the store may
 // begin anew above its head (docs/DISK.md).
-import type { ClientTls } from '../../base/http-call.js';
+import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { EmitEvent } from '../../base/events.js';
 import type { ChainStore, CommittedBlock, Producer } from '../../base/ports.js';
@@ -22,8 +22,7 @@ export interface BringUpOptions {
   url: string;
   /** Peers named with --peer. Peers from presence records are asked, too. */
   peers: readonly string[];
-  peerToken?: () => string;
-  peerTls?: () => ClientTls;
+  peerPort: PeerPort;
   catchUp?: (options: CatchUpOptions) => Promise<void>;
 }
 
@@ -59,7 +58,7 @@ export class BringUp {
 
   /** Resolves with whether the store has got blocks by this attempt, and has reached the floor that it was after. */
   async from(seen: ProbeResult): Promise<boolean> {
-    const { store, emit, producer, backup, peerToken, peerTls } = this.options;
+    const { store, emit, producer, backup, peerPort } = this.options;
     this.newest = seen;
     if (this.catchingUp) return false;
     const { height } = store.head();
@@ -72,7 +71,6 @@ export class BringUp {
       const sources = before && this.sourcesIn(this.newest);
       if (!sources) return false;
       const { target, others } = sources;
-      const tls = peerTls?.();
       await (this.options.catchUp ?? catchUpFromPeers)({
         head: () => store.head(),
         // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
@@ -83,8 +81,7 @@ export class BringUp {
         peers: others,
         backup,
         anew: mayBeginAnew ? this.anew() : undefined,
-        ...(peerToken === undefined ? {} : { token: peerToken() }),
-        ...(tls === undefined ? {} : { tls }),
+        peerPort,
         signal: this.signal,
         apply: (block) => {
           if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile

@@ -3,15 +3,12 @@
 // that it has delivered stay. A store that may begin anew begins no higher than a source's de-duplication window, so
 // that it remembers the same keys.
 import { advice } from '../../base/steps.js';
-import type { ClientTls } from '../../base/http-call.js';
+import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { joined, lowestTrimmed, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
-import { askStatus } from '../../nodes/sequencer-client.js';
-import { TIMES } from '../../base/times.js';
 
 export interface CatchUpOptions {
   head(): { height: Height; hash: Hash };
@@ -22,8 +19,7 @@ export interface CatchUpOptions {
   backup?: BackedBlocks | undefined;
   /** Absent: the store must continue from its head. */
   anew?: BeginAnew | undefined;
-  token?: string;
-  tls?: ClientTls;
+  peerPort: PeerPort;
   signal: AbortSignal;
   /** A block above head+1 is the one with which the store begins anew. */
   apply(block: CommittedBlock): Promise<void> | undefined;
@@ -99,16 +95,12 @@ async function fetchFrom({ read }: Source, start: Height, options: CatchUpOption
 }
 
 /** The backup fills in below each peer's first block. It is asked alone, too, for when no peer runs. */
-function sourcesOf({ peers, backup, token, tls, signal }: CatchUpOptions): Source[] {
-  const access = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
+function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions): Source[] {
   const backed: ReadBlocks[] = backup ? [(from, to) => backup.read(from, to)] : [];
   const sources = peers.map((url): Source => {
-    const feed: ReadBlocks = (from, to) =>
-      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, ...access });
+    const feed: ReadBlocks = (from, to) => peerPort.blocks(url, from, to, signal);
     const begins: Source['begins'] = async () => {
-      const answer = await askStatus(url, access, TIMES.peerStatusMs, signal);
-      if (!answer.answered) throw new Error(answer.why);
-      const { firstHeight = 1, keysFrom = 1 } = answer.status;
+      const { firstHeight, keysFrom } = await peerPort.lowestHeights(url, signal);
       return { stored: firstHeight, needed: keysFrom };
     };
     return { name: url, read: joined([feed, ...backed]), begins };

@@ -3,13 +3,12 @@
 // peer are proven by the parent of the store's first block.
 import { BlockTrimmed } from '../../base/trimmed.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import { fetchFromPeer } from '../../nodes/peer-feed.js';
 import { joined, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { lowestBacked } from '../older-blocks.js';
 import type { SequencerOptions } from '../options.js';
 
-type LowerChainOptions = Pick<SequencerOptions, 'store' | 'backup' | 'peerToken' | 'peerTls'>;
+type LowerChainOptions = Pick<SequencerOptions, 'store' | 'backup' | 'peerPort'>;
 
 export class LowerChain {
   /** Those that reached up to the store at the last search. */
@@ -72,9 +71,6 @@ export class LowerChain {
   }
 
   private feedOf(url: string): ReadBlocks {
-    const { peerToken, peerTls } = this.options;
-    const access = { ...(peerToken && { token: peerToken() }), ...(peerTls && { tls: peerTls() }) };
-    return (from, to) =>
-      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal: this.stopping, ...access });
+    return (from, to) => this.options.peerPort.blocks(url, from, to, this.stopping);
   }
 }

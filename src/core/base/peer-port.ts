@@ -1,0 +1,20 @@
+// The port through which a lane reads from other sequencers. adapters/serve/http-peers.ts implements it over HTTP.
+import type { Height } from '../protocol/types.js';
+import type { CommittedBlock } from './public-types.js';
+
+export interface PeerPort {
+  /**
+   * Yields the blocks `from` to `to` in order. Their hashes and parent links are verified, but the caller must still
+   * anchor the range to a hash that it trusts. Throws BlockTrimmed or another SeqError.
+   */
+  blocks(url: string, from: Height, to: Height, signal: AbortSignal): AsyncGenerator<CommittedBlock>;
+  /** The peer's lowest stored block, and the first block of its de-duplication window. Throws if it does not answer. */
+  lowestHeights(url: string, signal: AbortSignal): Promise<{ firstHeight: Height; keysFrom: Height }>;
+}
+
+function unreachable(url: string): never {
+  throw new Error(`this process has no connection to the peer ${url}`);
+}
+
+/** For a host that runs without a network. */
+export const NO_PEERS: PeerPort = { blocks: unreachable, lowestHeights: unreachable };

@@ -1,0 +1,35 @@
+// The port through which a follower calls the leader of its lane. adapters/serve/http-leaders.ts implements it.
+import type { HttpAnswer } from '../base/http-answer.js';
+
+/** Marks a request of a sequencer. It ends a loop of two sequencers that each take the other for the leader. */
+export const HOP_HEADER = 'seq-hop';
+/** Every answer of a sequencer carries its id in this header. */
+export const ID_HEADER = 'seq-id';
+
+interface LeaderRequest {
+  url: string;
+  /** `CLUSTER/LANE`. A sequencer of another lane may have taken the leader's address, and must refuse the request. */
+  chain: string;
+  timeoutMs: number;
+  /** The reason of an abort becomes the `why` of the answer. */
+  signal: AbortSignal;
+}
+
+export interface ForwardRequest extends LeaderRequest {
+  body: Buffer;
+  headers: Record<string, string>;
+  /** Called once the leader may have received a part of the request. */
+  onConnected(): void;
+}
+
+export interface HeadRequest extends LeaderRequest {
+  /** How long the previous request of this lane took. A slow link gets more time before it counts as dead. */
+  previousMs: number;
+}
+
+export interface LeaderPort {
+  /** Sends a submission once. The outcome `not-sent` is certain. */
+  forward(request: ForwardRequest): Promise<HttpAnswer>;
+  /** Asks the leader to confirm its head on a quorum. */
+  head(request: HeadRequest): Promise<HttpAnswer>;
+}
