@@ -346,7 +346,7 @@ describe('run: refused, and why', () => {
       ['--node', 'redis://127.0.0.1:1', '--node', 'redis://127.0.0.1:1'],
       78,
       'DUPLICATE_NODE',
-      /votes twice/,
+      /counted twice/,
     ],
   ])('run: %s → refused at once', async (_, args, exit, code, says) => {
     const given = args.includes('--node') ? args : [...nodes('redis://127.0.0.1:1'), ...args];
