@@ -133,8 +133,8 @@ export const PUBLIC_FILES = {
   'core/fuel': 'check describe diff matrix probe types verify view',
   client: 'client items types',
   lab: `
-    act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes self state
-    status up`,
+    act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
+    scenario/catalog scenario/running-lab scenario/stage self state status up`,
   tui: 'components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
   'core/adapters/redis': 'bench-lane fuel/fuel-node keys node rights shared/lines',
   'core/adapters/store': `

@@ -35,6 +35,7 @@ export const LONG = {
   'test/integration/lock.test.ts': LEASES,
   'test/model/locks.test.ts': SEARCH,
   'test/integration/example-postgres.test.ts': LEASES,
+  'test/integration/lab-scenario.test.ts': LEASES,
   'test/integration/fence.test.ts': COMMANDS,
   'test/integration/deploys.test.ts': LEASES,
   'test/integration/wrong-snapshots.test.ts': LEASES,

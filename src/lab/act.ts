@@ -8,7 +8,7 @@ import type { ClusterView } from '../core/inspect/view/cluster-view.js';
 import { pathsOf } from './plan.js';
 import { stopProcess, waitUntil, waitUntilDead } from './processes.js';
 import { signalIfOurs, stateOf, type ProcessIdentity, type ProcessState } from './process-identity.js';
-import { startRecorded } from './start.js';
+import { startRecorded, type StartOptions } from './start.js';
 import { openState, withLabLock, type LabState, type ProcessRecord } from './state.js';
 
 /** What was done to which process. `state` is the state that was seen afterwards. */
@@ -84,17 +84,18 @@ export async function labWipe(directory: string, name: string, abort?: AbortSign
       const nodes = state.processes.filter((other) => other.kind === 'redis').map((other) => other.name);
       throw notFound(`${name} is a sequencer; only a node can be wiped`, nodes);
     }
-    if (
-      record.identity !== null &&
-      signalIfOurs(record.identity, 'SIGKILL') &&
-      !(await waitUntilDead(record.identity, EFFECT_LIMIT_MS))
-    ) {
-      await stopProcess(record.identity, 0);
-    }
-    rmSync(pathsOf(directory, name).data, { recursive: true, force: true });
-    await startRecorded({ directory, state, record, signal: abort });
+    await wipeNode({ directory, state, record, signal: abort });
     return seen(record);
   });
+}
+
+/** The work of `labWipe`, for a caller that holds the lab's lock. */
+export async function wipeNode(options: StartOptions): Promise<void> {
+  const { identity, name } = options.record;
+  if (identity !== null && signalIfOurs(identity, 'SIGKILL') && !(await waitUntilDead(identity, EFFECT_LIMIT_MS)))
+    await stopProcess(identity, 0);
+  rmSync(pathsOf(options.directory, name).data, { recursive: true, force: true });
+  await startRecorded(options);
 }
 
 /** Throws SeqError (66) with every name that exists. */

@@ -86,6 +86,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['lab:wipe', { args: ['r3'] }],
   ['lab:kill', { args: ['seq-b'] }],
   ['lab:start', { args: ['seq-b'] }],
+  ['lab:scenario', { args: ['reset'] }],
   ['lab:demo', { args: [], exit: [0, 75] }],
   ...(['create', 'ls', 'verify', 'restore', 'prune'].map((what) => [
     `backup:${what}`,

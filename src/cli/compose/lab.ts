@@ -15,6 +15,7 @@ import { unconfirmed } from '../../core/base/given-step.js';
 import { leaderOf } from '../../lab/act.js';
 import { plainEnvironment } from '../../lab/environment.js';
 import { urlOf } from '../../lab/plan.js';
+import type { RunningLab } from '../../lab/scenario/running-lab.js';
 import { openState, type LabState } from '../../lab/state.js';
 import type { LabOutside, Recovered } from '../../lab/up.js';
 import { LAB_CONTEXT, writeLabContext } from '../config/lab-context.js';
@@ -22,7 +23,7 @@ import type { Asking } from '../support/confirm.js';
 import { seq } from '../../core/base/steps.js';
 import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/change/recovery/recovery.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
-import { openCluster, openNode, type Cluster } from './open-cluster.js';
+import { openCluster, openNode, type Cluster, type OpenOptions } from './open-cluster.js';
 import { confirmRecovery, recoveryOf } from './recovery.js';
 import { surroundings } from '../cluster/settings.js';
 
@@ -76,10 +77,23 @@ export function labOutside(directory: string, confirming: LabConfirming): LabOut
   };
 }
 
-async function withLab<T>(directory: string, state: LabState, work: (cluster: Cluster) => Promise<T>): Promise<T> {
+async function withLab<T>(
+  directory: string,
+  state: LabState,
+  work: (cluster: Cluster) => Promise<T>,
+  options?: OpenOptions,
+): Promise<T> {
   const flags = { node: nodeFlags(state), 'node-timeout': BEGIN_LIMIT_MS };
-  const cluster = await openCluster(await surroundings(flags, plainEnvironment(directory)));
+  const cluster = await openCluster(await surroundings(flags, plainEnvironment(directory)), options);
   return work(cluster).finally(() => cluster.close());
+}
+
+/** Opens only the addresses in the lab's state file, even if the cluster's configuration names other members. */
+export function connectToLab(directory: string, state: LabState): RunningLab['withNodes'] {
+  return (work) =>
+    withLab(directory, state, (cluster) => work({ nodes: cluster.nodes, inspect: () => inspectLab(cluster) }), {
+      members: 'as-listed',
+    });
 }
 
 async function addLabLanes(cluster: Cluster, names: string[], by: LabConfirming): Promise<number> {

@@ -6,6 +6,7 @@ import type { ActResult } from '../../lab/act.js';
 import type { DemoReport } from '../../lab/demo.js';
 import type { FleetDemoReport } from '../../lab/fleet/demo.js';
 import { LAB_LANES } from '../../lab/plan.js';
+import type { Staged } from '../../lab/scenario/catalog.js';
 import type { ProcessRow } from '../../lab/status.js';
 import type { Result, Table } from './result.js';
 
@@ -52,6 +53,23 @@ export function actResult(did: string, already: string, act: ActResult, next: re
   return {
     data: act,
     text: act.changed ? `${did} ${act.name} (pid ${act.pid})` : `${act.name} is ${already} (pid ${act.pid})`,
+    next,
+  };
+}
+
+export function scenarioList(scenarios: { name: string; summary: string }[]): Result {
+  return {
+    data: { scenarios },
+    tables: [{ columns: [{ key: 'name' }, { key: 'summary', prose: true }], rows: scenarios }],
+    items: scenarios,
+    next: [seq('lab scenario', 'diverged')],
+  };
+}
+
+export function stagedResult(name: string, { headline, story, affected, next }: Staged): Result {
+  return {
+    data: { name, affected, headline, story, next },
+    text: [headline, ...(story.length > 0 ? ['', ...story] : [])].join('\n'),
     next,
   };
 }
