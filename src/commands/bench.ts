@@ -16,12 +16,13 @@ import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
 const RETAIN_BLOCKS = 100;
 
 export default class Bench extends SeqCommand {
-  static override summary =
-    'Measure commits on your own servers against bare SETs, in a lane of its own that is deleted afterwards';
+  static override summary = 'Measure commit latency on your Redis servers';
   static override description = [
-    'Alternates commits and SETs, one at a time and no faster than --rate. Your own lanes are not touched, but ' +
-      'share the servers. Every node must answer.',
-    'It writes, so it asks first (--yes in scripts). Ctrl-C stops it and removes the lane.',
+    'Alternates block commits and plain Redis SETs for comparison, one at a time and at most --rate per second. ' +
+      'It uses a temporary lane, which it deletes afterwards. Your lanes are not changed, but they share the ' +
+      'servers with this load. Every node must be reachable.',
+    'It asks for confirmation because it writes to the servers (use --yes in scripts). Ctrl-C stops it and ' +
+      'deletes the temporary lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> bench -c lab',
@@ -35,20 +36,18 @@ export default class Bench extends SeqCommand {
     'dry-run': ACT_FLAGS['dry-run'],
     yes: ACT_FLAGS.yes,
     reason: ACT_FLAGS.reason,
-    duration: durationFlag({ description: 'how long it measures (10s)' }),
-    rate: positiveFlag({ description: 'operations a second, at most (200)' }),
-    'block-bytes': sizeFlag({ description: 'bytes of a block, and of a SET (1KiB)' }),
+    duration: durationFlag({ description: 'duration of the benchmark (10s)' }),
+    rate: positiveFlag({ description: 'maximum operations per second (200)' }),
+    'block-bytes': sizeFlag({ description: 'size of each block and of each SET value (1KiB)' }),
   };
   protected readonly kind = 'bench';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Bench);
     if (flags.lane !== undefined)
-      throw usageError('--lane has no meaning here: a measurement is in a lane of its own, never in yours', [
-        seq('bench'),
-      ]);
+      throw usageError('seq bench does not accept --lane, because it always uses a temporary lane', [seq('bench')]);
     if (flags.on !== undefined)
-      throw usageError('--on has no meaning here: a commit is to all nodes of the cluster', [seq('bench')]);
+      throw usageError('seq bench does not accept --on, because commits go to all nodes', [seq('bench')]);
     const asked = {
       durationMs: flags.duration ?? 10_000,
       rate: flags.rate ?? 200,
@@ -56,11 +55,11 @@ export default class Bench extends SeqCommand {
       retainBlocks: RETAIN_BLOCKS,
     };
     if (asked.durationMs < 1000 || asked.durationMs > 600_000)
-      throw usageError('--duration: 1s to 10m', [seq('bench', { duration: '10s' })]);
+      throw usageError('--duration must be from 1s to 10m', [seq('bench', { duration: '10s' })]);
     if (asked.rate > 10_000)
-      throw usageError('--rate: 1 to 10000 operations a second', [seq('bench', { rate: '200' })]);
+      throw usageError('--rate must be from 1 to 10000 operations per second', [seq('bench', { rate: '200' })]);
     if (asked.blockBytes < 1 || asked.blockBytes > MAX_BLOCK_BYTES)
-      throw usageError(`--block-bytes: 1B to ${MAX_BLOCK_BYTES / 1024 / 1024}MiB`, [
+      throw usageError(`--block-bytes must be from 1B to ${MAX_BLOCK_BYTES / 1024 / 1024}MiB`, [
         seq('bench', { 'block-bytes': '1KiB' }),
       ]);
     const cluster = await this.cluster();
@@ -70,7 +69,7 @@ export default class Bench extends SeqCommand {
     await confirmChange(
       {
         level: 'disruptive',
-        what: `measure on ${cluster.nodes.length} servers`,
+        what: `run a benchmark on ${cluster.nodes.length} servers`,
         effect: benchEffect(asked, lane, cluster.nodes.length),
       },
       {
@@ -121,7 +120,7 @@ export default class Bench extends SeqCommand {
       progress: (part) => {
         if (systemClock.now() - saidAt < (process.stderr.isTTY ? 1000 : 10_000)) return;
         saidAt = systemClock.now();
-        this.note(`measured ${Math.min(100, Math.round(part * 100))} %`);
+        this.note(`benchmark ${Math.min(100, Math.round(part * 100))} % complete`);
       },
     });
     await record(

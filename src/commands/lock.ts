@@ -17,24 +17,29 @@ const SHORTEST_TTL_MS = 500;
 const FORM = { ...seq('lock', blank('NAME')), child: [blank('COMMAND'), blank('[ARGUMENT…]')], lane: DEFAULT_LANE };
 
 export default class Lock extends SeqCommand {
-  static override summary = 'Run a command while it holds a lock of the cluster, with a fencing token';
+  static override summary = 'Run a command under a distributed lock';
   static override description = [
-    'Waits for the lease, starts the command after -- with SEQUENCER_LOCK and SEQUENCER_FENCE in its environment, ' +
-      'renews the lease while it runs, and exits with its code. Terminal, input, output and signals pass through.',
-    'When the lease cannot be renewed, the command gets SIGTERM, and SIGKILL before the lease can have ended, also ' +
-      'when seq is killed or stopped. A whole machine can pause, so let your database check the fence (docs/LOCKS.md).',
-    'Exits 75 when the lock is busy or was lost, 69 without a quorum, and 126 or 127 when the command cannot be run.',
+    'Waits for the lock, runs the command after --, renews the lease while it runs, and exits with the ' +
+      "command's exit code. The command gets the lock's name in SEQUENCER_LOCK and a fencing token in " +
+      'SEQUENCER_FENCE. Its terminal, input, output and signals are passed through.',
+    'If the lease cannot be renewed, the command gets SIGTERM, and then SIGKILL before the lease expires. This ' +
+      'also happens if this process is killed or suspended. A whole machine can still pause, so make your ' +
+      'database check the fencing token (docs/LOCKS.md).',
+    'Exits with 75 if the lock is busy or was lost, 69 if there is no quorum, and 126 or 127 if the command ' +
+      'cannot be run.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lock nightly-report -c prod -- ./report.sh',
     '<%= config.bin %> lock migrate -c prod --no-wait -- npm run migrate',
     '<%= config.bin %> lock backup -c prod --ttl 30s --wait 1m -- ./backup.sh',
   ];
-  static override args = { name: Args.string({ required: true, description: 'the name of the lock' }) };
+  static override args = { name: Args.string({ required: true, description: 'name of the lock' }) };
   static override flags = {
-    ttl: durationFlag({ description: 'the lease: how long others wait for a holder that died, 500ms to 1m (10s)' }),
-    wait: durationFlag({ description: 'give up after this time (never)' }),
-    'no-wait': Flags.boolean({ exclusive: ['wait'], description: 'give up at once when somebody holds the lock' }),
+    ttl: durationFlag({
+      description: 'lease duration, which is how long others wait if the holder dies; 500ms to 1m (10s)',
+    }),
+    wait: durationFlag({ description: 'maximum time to wait for the lock (unlimited)' }),
+    'no-wait': Flags.boolean({ exclusive: ['wait'], description: 'fail at once if the lock is held' }),
     // It is refused below, with what to use instead.
     timeout: durationFlag({ hidden: true }),
   };
@@ -63,15 +68,19 @@ export default class Lock extends SeqCommand {
     requireLockName(name);
     if (argv.length > 1 || !this.words[0]) throw usageError('the command to run must follow --', [FORM]);
     if (flags.lane !== undefined || flags.on !== undefined)
-      throw usageError('a lock belongs to the whole cluster: leave out --lane and --on', [FORM]);
+      throw usageError('seq lock does not accept --lane or --on, because a lock belongs to the whole cluster', [FORM]);
     if (flags.timeout !== undefined)
-      throw usageError('--timeout is not for seq lock', [
-        advice('--wait limits the wait; timeout(1) limits a command'),
+      throw usageError('seq lock does not accept --timeout', [
+        advice('use --wait to limit the wait for the lock, or timeout(1) to limit the command'),
       ]);
     if (ttlMs < SHORTEST_TTL_MS || ttlMs > LONGEST_LOCK_MS)
-      throw usageError('--ttl must be from 500ms to 1m', [advice('the lease is renewed, so a command may run longer')]);
+      throw usageError('--ttl must be from 500ms to 1m', [
+        advice('the lease is renewed automatically, so the command can run longer than --ttl'),
+      ]);
     if (this.words.some((word) => word.includes('\ufffd')))
-      this.warning('an argument seems not to be UTF-8: the command gets U+FFFD in place of such bytes');
+      this.warning(
+        'an argument does not appear to be valid UTF-8, so the command gets U+FFFD in place of the invalid bytes',
+      );
     const request: LockRequest = {
       name,
       ttlMs: Math.round(ttlMs),
@@ -86,7 +95,10 @@ export default class Lock extends SeqCommand {
     this.step(`running the command with fence ${held.lease.fence}`);
     const end = await runLocked(held, this.words, request);
     if (end.outcome === 'lost') throw lockLost(name, held.lease.fence, held.lease.refusals);
-    if (!end.released) this.warning(`no quorum confirmed the release of lock ${name}: it ends with its lease`);
+    if (!end.released)
+      this.warning(
+        `the release of lock ${name} was not confirmed by a quorum, so it may stay held until its lease expires`,
+      );
     process.exitCode = end.outcome === 'exited' ? end.code : notStarted(this.words[0], end.error);
     return null;
   }

@@ -14,11 +14,13 @@ import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 
 export default class Query extends SeqCommand {
-  static override summary = "Ask the application's state, and print the answer of its child";
+  static override summary = "Query the application's state machine";
   static override description = [
-    'The answer comes from a state that has every item that was acknowledged before this command began. Any ' +
-      'sequencer can give it. With --after, a state at that height or later is enough, and the nodes are not asked.',
-    'The sequencers need a child that answers queries (seq run --apply). -o json adds the height of the state.',
+    'Sends a JSON query to the child process of a sequencer and prints the answer. The read is linearizable on ' +
+      'any sequencer, so it reflects every item that was acknowledged before the command started.',
+    'With --after, any state at or after that position can answer, and no quorum of nodes is needed to confirm it.',
+    'The sequencers must run a child process that supports queries (seq run --apply). -o json also prints the ' +
+      'height of the state that answered.',
   ].join('\n');
   static override examples = [
     `<%= config.bin %> query -c prod '{"book": "BTC"}'`,
@@ -26,11 +28,14 @@ export default class Query extends SeqCommand {
   ];
   static override deadline = false;
   static override args = {
-    query: Args.string({ required: true, ignoreStdin: true, description: 'one JSON value' }),
+    query: Args.string({ required: true, ignoreStdin: true, description: 'the query, as one JSON value' }),
   };
   static override flags = {
-    after: Flags.string({ helpValue: 'HEIGHT|CURSOR', description: 'answer from a state at this place or later' }),
-    'give-up': durationFlag({ description: 'end after this long without an answer (10s)' }),
+    after: Flags.string({
+      helpValue: 'HEIGHT|CURSOR',
+      description: 'accept an answer from any state at or after this height or cursor',
+    }),
+    'give-up': durationFlag({ description: 'fail after this long without an answer (10s)' }),
     ...HTTP_FLAG,
     ...CALLER_FLAGS,
   };
@@ -46,7 +51,7 @@ export default class Query extends SeqCommand {
     const { options, meta } = sequencersOf(cluster, flags);
     const sequencers = new Sequencers({ ...options, ...access });
     this.onClose(() => sequencers.close());
-    this.step('asking a sequencer');
+    this.step('querying a sequencer');
     const querier = new Querier(sequencers, flags['give-up'] ?? 10_000);
     const { height, answer, body } = await querier
       .query({ json: args.query, after: flags.after, signal: this.signal })
@@ -63,12 +68,14 @@ export default class Query extends SeqCommand {
 
 function checkQuery(query: string, after: string | undefined): void {
   if (after !== undefined && !/^\d{1,15}$/.test(after) && typeof parseCursor(after) === 'string')
-    throw usageError('--after is neither a height nor a cursor', [advice('--after 1200')]);
+    throw usageError('--after must be a height or a cursor', [advice('--after 1200')]);
   try {
     JSON.parse(query);
   } catch (error) {
     throw usageError(`the query is not JSON: ${(error as Error).message}`, [
-      advice(`quote it for the shell, and a text twice: seq query '{"book": "BTC"}', seq query '"count"'`),
+      advice(
+        `put the JSON in single quotes, and a JSON string also in double quotes: seq query '{"book": "BTC"}', seq query '"count"'`,
+      ),
     ]);
   }
 }

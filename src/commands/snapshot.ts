@@ -15,11 +15,12 @@ import { inspectCluster } from '../core/inspect/view/inspect.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
 export default class Snapshot extends SeqCommand {
-  static override summary = "Take a snapshot of the children's state now";
+  static override summary = "Take a snapshot of the application's state";
   static override description = [
-    'Asks every sequencer of the lane, or those of --http, and waits until each snapshot is on disk. The child must ' +
-      'name the feature "snapshot" (docs/EXEC.md). For regular snapshots: seq run --snapshot-every.',
-    'Exit code 1: some sequencers took a snapshot, and others did not.',
+    'Asks the child process of every sequencer in the lane, or of those given by --http, to save its state, and ' +
+      'waits until each snapshot is on disk. The child must support the feature "snapshot" (docs/EXEC.md). For ' +
+      'periodic snapshots, use seq run --snapshot-every.',
+    'Exits with 1 if only some of the sequencers took a snapshot.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> snapshot -c prod',
@@ -31,7 +32,7 @@ export default class Snapshot extends SeqCommand {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description: 'every lane that matches, in processes of seq run --lanes',
+      description: 'take a snapshot of every matching lane of a fleet',
     }),
     ...CALLER_FLAGS,
   };
@@ -52,7 +53,7 @@ export default class Snapshot extends SeqCommand {
 
   private async announced(lanes: string | undefined): Promise<{ urls: string[]; lane: string | undefined }> {
     const cluster = await this.cluster();
-    this.step('asking the nodes for the addresses of the sequencers');
+    this.step('looking up the addresses of the sequencers');
     if (lanes !== undefined) {
       const processes = liveProcesses(await requireProcessViews(await fleetOf(cluster)));
       return { urls: processes.flatMap(({ record }) => record.url || []), lane: undefined };

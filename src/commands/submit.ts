@@ -12,22 +12,23 @@ import { SubmitMeter } from '../cli/submit/progress.js';
 import { ItemOutcomes } from '../cli/submit/results.js';
 import { submitItems } from '../core/submit/submit.js';
 import { requireLane } from '../cli/compose/require-lane.js';
-import { CALLER_FLAGS, readCallerFiles } from '../cli/compose/caller.js';
+import { CALLER_FLAGS, HTTP_FLAG, readCallerFiles } from '../cli/compose/caller.js';
 
 export default class Submit extends SeqCommand {
-  static override summary = 'Put every line of a file (or of stdin) into the chain, in order, each once';
+  static override summary = 'Submit each line of a file or stdin as an item';
   static override description = [
-    'Each line is one item, without its newline; a last line without one counts, and so do empty ' +
-      'lines. With --binary, items are frames of a 4-byte big-endian length. Lines are taken as they ' +
-      'are: UTF-16, a byte-order mark, CR LF, CR alone and blank lines are warned of, and --text makes ' +
-      'lines of UTF-8 that end with LF.',
-    "Keys are made from the file's content and the line number: the same file submitted again is " +
-      'recognised and sequenced once; to sequence it twice on purpose, give another --key-prefix. A ' +
-      'pipe has no identity: it is new each time, unless you name it with --key-prefix.',
-    'Survives failovers: what has no receipt is sent again under the same keys. After an interruption --resume ' +
-      'continues after the last receipt, even if the file has grown since.',
-    'A line that the producer refuses does not affect the other lines. The command reports it at the end, and ' +
-      'exits with 65.',
+    'The items are committed in order, and each one only once. Each line is one item, without its newline. ' +
+      'Empty lines and a last line without a newline count too. With --binary, each item is a 4-byte big-endian ' +
+      'length followed by that many bytes.',
+    'Lines are submitted unchanged. The command warns about UTF-16, a byte-order mark, CR LF or CR line ' +
+      'endings, and blank lines. --text converts the input to UTF-8 with LF line endings.',
+    "Each item's idempotency key is derived from the file's content and the line number, so submitting the same " +
+      'file again within the de-duplication window adds nothing. To add it again on purpose, use a new ' +
+      '--key-prefix. Piped input gets new keys on every run, unless you set --key-prefix.',
+    'After a failover, items without a receipt are retried automatically under the same keys. If the command is ' +
+      'interrupted, --resume continues after the last receipt, even if the file has grown.',
+    'If the application rejects a line, the other lines are still submitted. The command reports the rejected ' +
+      'lines at the end, and exits with 65.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> submit -c lab access.log',
@@ -41,28 +42,25 @@ export default class Submit extends SeqCommand {
     file: Args.string({
       required: false,
       ignoreStdin: true,
-      description: 'the file to submit (default, or with -: stdin)',
+      description: 'file to submit (omit it or use - for stdin)',
     }),
   };
   static override flags = {
-    binary: Flags.boolean({ description: 'items are frames: 4-byte big-endian length, bytes' }),
+    binary: Flags.boolean({
+      description: 'read binary frames (a 4-byte big-endian length, then the data) instead of lines',
+    }),
     text: Flags.boolean({
       exclusive: ['binary'],
       description: 'convert the input to UTF-8 lines: decode UTF-16, drop a byte-order mark, turn CR LF and CR into LF',
     }),
-    results: Flags.boolean({ description: "print the application's result of each line, in place of the summary" }),
-    resume: Flags.boolean({ description: 'continue where an interrupted run ended' }),
+    results: Flags.boolean({ description: "print the application's result for each line instead of the summary" }),
+    resume: Flags.boolean({ description: 'continue an interrupted run after its last receipt' }),
     'key-prefix': Flags.string({
       helpValue: 'NAME',
-      description: 'keys are NAME:1, NAME:2, … instead of being made from the content',
+      description: 'use NAME:1, NAME:2, … as idempotency keys instead of deriving them from the content',
     }),
-    'give-up': durationFlag({ description: 'end after this long without progress (60s)' }),
-    http: Flags.string({
-      multiple: true,
-      multipleNonGreedy: true,
-      helpValue: 'URL',
-      description: "a sequencer's HTTP address (repeat; default: those announced on the nodes)",
-    }),
+    'give-up': durationFlag({ description: 'fail after this long without progress (60s)' }),
+    ...HTTP_FLAG,
     ...CALLER_FLAGS,
   };
   protected readonly kind = 'submit';
@@ -91,7 +89,7 @@ export default class Submit extends SeqCommand {
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
     if (cluster) await requireLane(cluster, () => this.surroundings(''));
     if (job.source.path === '' && process.stdin.isTTY)
-      this.note('reading items from the terminal, one a line; end with Ctrl-D');
+      this.note('reading items from the terminal, one per line; press Ctrl-D to finish');
     this.step('searching for the leader');
     const sequencers = sequencersOf(cluster, flags);
     const outcomes = new ItemOutcomes(flags.results ? await this.format() : null, flags.binary ? 'frame' : 'line');

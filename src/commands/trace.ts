@@ -17,12 +17,13 @@ import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 const LIMIT_MS = 3000;
 
 export default class Trace extends SeqCommand {
-  static override summary = 'Show what happened to one item: when it came, where it went, in which block it is';
+  static override summary = 'Trace one item from submission to commit';
   static override description = [
-    "Every sequencer looks for the item in its store and among its recent submissions. The item's position in " +
-      'the chain is known as long as its key is remembered. The times of arrival and answer are known for the ' +
-      'last few thousand items, until that sequencer restarts.',
-    'Exit code 0: the item is in the chain. 1: it is not, as far as all sequencers know. 3: unknown.',
+    'Asks every sequencer when it received, forwarded and committed the item, and which block holds it. The ' +
+      "item's position is available while its key is within the de-duplication window. Each sequencer keeps the " +
+      'timestamps of its last few thousand items, until it restarts.',
+    'Exits with 0 if the item is in the chain, 1 if every sequencer responded and it is not, and 3 if that is ' +
+      'unknown.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> trace -c lab order-17',
@@ -30,11 +31,11 @@ export default class Trace extends SeqCommand {
     '<%= config.bin %> trace --http http://10.0.0.5:7070 --http-token-file token order-17',
   ];
   static override args = {
-    key: Args.string({ required: false, ignoreStdin: true, description: 'the key of the item' }),
+    key: Args.string({ required: false, ignoreStdin: true, description: 'idempotency key of the item' }),
   };
   static override flags = {
-    height: heightFlag({ description: 'instead of the key: the block that holds the item' }),
-    index: countFlag({ dependsOn: ['height'], description: 'which item of the block, from 0 (0)' }),
+    height: heightFlag({ description: 'find the item by the height of its block instead of by key' }),
+    index: countFlag({ dependsOn: ['height'], description: 'position of the item in that block, counted from 0 (0)' }),
     ...HTTP_FLAG,
     ...CALLER_FLAGS,
   };
@@ -47,7 +48,7 @@ export default class Trace extends SeqCommand {
     const access = await this.callerAccess();
     const cluster = flags.http === undefined ? await this.cluster() : undefined;
     if (cluster) await requireLane(cluster, () => this.surroundings(''));
-    this.step('asking the nodes for the addresses of the sequencers');
+    this.step('looking up the addresses of the sequencers');
     const announced =
       cluster && (await announcedAddresses(cluster.nodes, cluster.nodeTimeoutMs, cluster.settings.sequencers));
     if (cluster && announced?.urls.length === 0 && announced.nodesAnswered === 0)

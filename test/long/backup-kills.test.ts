@@ -123,7 +123,7 @@ function startJob(kind: 'prune' | 'restore', target: string, store: string) {
   let errors = '';
   child.stdout.resume();
   const atWork = new Promise<void>((begun) =>
-    child.stderr.on('data', (text) => /merging and removing|restoring the store/.test((errors += text)) && begun()),
+    child.stderr.on('data', (text) => /compacting and deleting|restoring the store/.test((errors += text)) && begun()),
   );
   const ended = once(child, 'close').then(([code, signal]) => {
     if (code !== 0 && signal !== 'SIGKILL') failures.push(errors);

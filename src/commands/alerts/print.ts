@@ -5,22 +5,23 @@ import { alertRules } from '../../cli/deploy/alerts.js';
 import type { Result } from '../../cli/present/result.js';
 
 export default class AlertsPrint extends SeqCommand {
-  static override summary = 'Print Prometheus rules: an alert for each code, with its runbook and its next command';
+  static override summary = 'Print Prometheus alerting rules';
   static override description = [
-    'The rules read the metrics of sequencers that run with --http, and the output of `seq check stream -o ' +
+    'Each alert has a code, a link to its runbook and a suggested command. The suggested commands use the ' +
+      'current context.',
+    'The rules use the metrics of sequencers that run with --http, and the output of `seq check stream -o ' +
       'prometheus`.',
-    'Commands in the rules name the context in use.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> alerts print -c prod > /etc/prometheus/seq-alerts.yml',
     '<%= config.bin %> alerts print --job sequencers --runbooks https://wiki.example.com/seq/RUNBOOKS.md',
   ];
   static override flags = {
-    job: Flags.string({ default: 'seq', helpValue: 'NAME', description: 'job that scrapes the sequencers' }),
+    job: Flags.string({ default: 'seq', helpValue: 'NAME', description: 'Prometheus job that scrapes the sequencers' }),
     runbooks: Flags.string({
       default: 'RUNBOOKS.md',
       helpValue: 'URL',
-      description: 'address of the runbooks (docs/RUNBOOKS.md of the package)',
+      description: 'URL at which you publish docs/RUNBOOKS.md',
     }),
   };
   protected readonly kind = 'alerts.print';

@@ -12,14 +12,14 @@ import { BackupWriter } from '../../core/backup/save.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
 export default class BackupCreate extends BackupCommand {
-  static override summary = "Add a sequencer's chains to a backup";
+  static override summary = 'Back up the chains of a store or a running sequencer';
   static override description = [
-    'Copies every lane of a store, or of a running sequencer, into immutable, compressed files, with the ' +
-      'newest snapshot of its child. The sequencer may run meanwhile. ' +
-      'A repeat adds only what the backup lacks, and several writers may share one target.',
-    'For s3://, the endpoint, region and credentials come from AWS_ENDPOINT_URL, AWS_REGION, AWS_ACCESS_KEY_ID and ' +
-      'the other places where the AWS SDK looks. ' +
-      'A sequencer does the same continuously with seq run --backup.',
+    'Copies every lane into immutable, compressed files, together with the newest snapshot of its child ' +
+      'process. The sequencer can keep running. Backups are incremental, and several writers can share one ' +
+      'target.',
+    'For an s3:// target, the endpoint, region and credentials come from AWS_ENDPOINT_URL, AWS_REGION, ' +
+      'AWS_ACCESS_KEY_ID and the other standard sources of the AWS SDK.',
+    'For a continuous backup, use seq run --backup.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> backup create /mnt/backup/seq --store /var/lib/seq/a',
@@ -27,11 +27,11 @@ export default class BackupCreate extends BackupCommand {
   ];
   static override args = TARGET_ARG;
   static override flags = {
-    store: Flags.string({ exactlyOne: ['store', 'http'], helpValue: 'DIR', description: "a sequencer's store" }),
-    http: Flags.string({ helpValue: 'URL', description: 'a running sequencer, instead of a store' }),
+    store: Flags.string({ exactlyOne: ['store', 'http'], helpValue: 'DIR', description: 'store directory to back up' }),
+    http: Flags.string({ helpValue: 'URL', description: 'back up from this running sequencer instead of a store' }),
     ...CALLER_FLAGS,
     ...WATCH_FLAGS,
-    'in-turns': Flags.boolean({ hidden: true, description: 'for seq run: add no block while another writer does' }),
+    'in-turns': Flags.boolean({ hidden: true, description: 'for seq run: skip blocks while another writer is active' }),
   };
   protected readonly kind = 'backup.create';
   private writer: BackupWriter | undefined;
@@ -60,7 +60,7 @@ export default class BackupCreate extends BackupCommand {
     warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));
     const outer = outerTarget(args.target);
     if (outer !== undefined)
-      saved.warnings.push(`${args.target} has the name of a folder inside a backup: was ${outer} meant?`);
+      saved.warnings.push(`${args.target} looks like a directory inside a backup. Did you mean ${outer}?`);
     return presentSaved(args.target, saved);
   }
 }

@@ -4,8 +4,9 @@ import type { Result } from '../../cli/present/result.js';
 import { requireCatalog } from '../../core/backup/catalog.js';
 
 export default class BackupLs extends BackupCommand {
-  static override summary = 'Show the lanes, heights and snapshots that a backup holds';
-  static override description = 'Needs no cluster, and reads no block: seq backup verify does that.';
+  static override summary = 'List the lanes, heights and snapshots in a backup';
+  static override description =
+    'Does not connect to a cluster, and does not check the blocks. To check them, use seq backup verify.';
   static override examples = ['<%= config.bin %> backup ls /mnt/backup/seq'];
   static override args = TARGET_ARG;
   protected readonly kind = 'backup.ls';

@@ -12,12 +12,13 @@ import { systemClock } from '../../core/nodes/system-clock.js';
 import { withFlags } from '../../core/base/given-step.js';
 
 export default class BackupPrune extends BackupCommand {
-  static override summary = 'Merge the small files of a backup, and remove what is too old';
+  static override summary = 'Compact a backup, and optionally delete old blocks';
   static override description = [
-    'Merges small files, and removes each one after its replacement was read back. With --keep it also gives up ' +
-      'the blocks and snapshots that no restore to a time within that age needs, and asks before it does.',
-    'It covers every lane, needs no cluster, and is safe beside writers, readers and other prunes. A sequencer ' +
-      'does the same continuously with seq run --backup-keep.',
+    'Compacts small files into larger ones. A file is deleted only after its replacement has been read back.',
+    'With --keep, it also deletes old blocks and snapshots, after asking for confirmation. For example, --keep ' +
+      '90d keeps everything needed for a point-in-time restore within the last 90 days.',
+    'It covers every lane, does not connect to a cluster, and is safe to run during backups, restores and other ' +
+      'prunes. To prune continuously, use seq run --backup-keep.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> backup prune /mnt/backup/seq',
@@ -27,7 +28,7 @@ export default class BackupPrune extends BackupCommand {
   static override flags = {
     keep: Flags.string({
       helpValue: 'AGE|all',
-      description: 'keep what a restore to any time within this age needs (all)',
+      description: 'how far back a point-in-time restore must remain possible (all)',
     }),
     'dry-run': ACT_FLAGS['dry-run'],
     yes: ACT_FLAGS.yes,
@@ -36,10 +37,11 @@ export default class BackupPrune extends BackupCommand {
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(BackupPrune);
-    if (flags.lane !== undefined) throw usageError('a prune covers every lane: leave out --lane', []);
+    if (flags.lane !== undefined)
+      throw usageError('seq backup prune does not accept --lane, because it always covers every lane', []);
     const keepMs = asAge(flags.keep ?? 'all', '--keep');
     const catalog = await requireCatalog(await this.openTarget(args.target));
-    this.step('finding what the age needs');
+    this.step('finding the blocks to keep');
     const plan = await planPrune(catalog, keepMs === Infinity ? undefined : systemClock.wall() - keepMs);
     const command = givenCommand(this.id ?? '', this.argv);
     if (flags['dry-run'])
@@ -52,7 +54,7 @@ export default class BackupPrune extends BackupCommand {
       signal: this.signal,
       say: (text) => this.note(text),
     });
-    this.step('merging and removing files');
+    this.step('compacting and deleting files');
     const options = { ...this.watcher('read', 'files'), clock: systemClock, changing: () => this.changing() };
     return presentPruned(plan, await pruneBackup(plan, options));
   }

@@ -7,12 +7,13 @@ import { heightFlag } from '../../cli/support/flags.js';
 import { parseCount, parseTime } from '../../cli/support/units.js';
 
 export default class BackupRestore extends BackupCommand {
-  static override summary = 'Make a new store from a backup';
+  static override summary = 'Restore a backup into a new store';
   static override description = [
-    'Restores every lane, or those of --lane or --lanes, with its remembered keys and its settings. ' +
-      'A sequencer starts on the store, and seq cluster recover can use it after a total loss.',
-    'The directory must hold no store. The store appears only when all of it is proven and written. ' +
-      'After an interruption, the same command goes on where it was.',
+    'Restores every lane, or those selected by --lane or --lanes, with their idempotency keys and settings. ' +
+      'Start a sequencer on the new store, or pass it to seq cluster recover if all nodes and stores were lost.',
+    'For a point-in-time restore, use --to-time or --to-height.',
+    'The directory must not contain a store. The new store appears only after all of it has been verified and ' +
+      'written. If the command is interrupted, run it again to continue.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> backup restore s3://backups/seq --store /var/lib/seq/a',
@@ -24,24 +25,23 @@ export default class BackupRestore extends BackupCommand {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description:
-        'the lanes that match, and the default lane (* is any text, ? one character; !PATTERN leaves lanes out)',
+      description: 'restore the matching lanes and the default lane (wildcards: * and ?; !PATTERN excludes lanes)',
     }),
     'from-height': Flags.string({
       helpValue: 'HEIGHT|head',
-      description: 'leave out the blocks below this height, except those that the remembered keys or a child need',
+      description: 'skip blocks below this height, unless de-duplication or a child process needs them',
     }),
-    'to-height': heightFlag({ description: 'the last block to restore (of one lane)' }),
+    'to-height': heightFlag({ description: 'restore up to this height (for a single lane)' }),
     'to-time': Flags.string({
       helpValue: 'TIME',
       exclusive: ['to-height'],
-      description: 'end each lane with its last block at this time (ISO 8601 with a zone)',
+      description: 'restore each lane as it was at this time (ISO 8601 with a time zone)',
     }),
     'accept-missing-keys': Flags.boolean({
-      description: 'restore although remembered keys may lie in blocks that the backup lacks',
+      description: 'restore even if the backup does not cover the whole de-duplication window',
     }),
     'accept-missing-snapshots': Flags.boolean({
-      description: "pass over snapshots that are lost or damaged, even if a lane's child then has none",
+      description: 'skip missing or damaged snapshots, even if that leaves a lane without one',
     }),
   };
   protected readonly kind = 'backup.restore';

@@ -6,9 +6,10 @@ import { mustHaveBegun } from '../../core/backup/restore-plan.js';
 import { verifyBackup } from '../../core/backup/verify.js';
 
 export default class BackupVerify extends BackupCommand {
-  static override summary = 'Check every hash and link of a backup';
+  static override summary = 'Check a backup for damaged or missing data';
   static override description =
-    'Reads every file, and needs no cluster. Exits with 1 and names all that is damaged or missing.';
+    'Reads every file and checks all block hashes and links. It does not connect to a cluster. If anything is ' +
+    'damaged or missing, it lists all of it and exits with 1.';
   static override examples = ['<%= config.bin %> backup verify s3://backups/seq'];
   static override args = TARGET_ARG;
   protected readonly kind = 'backup.verify';

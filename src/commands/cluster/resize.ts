@@ -10,16 +10,16 @@ import { blank, seq } from '../../core/base/steps.js';
 import { resizing } from '../../core/change/members/lane-changes.js';
 
 export default class ClusterResize extends ChangeCommand {
-  static override summary = 'Add one node to the cluster, or remove one, while it runs';
+  static override summary = 'Add or remove one node while the cluster is running';
   static override description = [
-    'A new server is filled and admitted first, and has no vote until then. Then a quorum of the present ' +
-      'members and a quorum of the next members record the change, between two blocks. Sequencers that run ' +
-      'follow by themselves. A removed server is retired.',
-    'It changes one node at a time, and refuses a change that would leave fewer than a quorum. If it is ' +
-      'interrupted, run the same command again to continue. User, password and certificates of a new server are ' +
-      'those of the others.',
-    'It covers every lane, with one plan and one confirmation; --timeout is for each lane. --lane, --lanes and ' +
-      '--leave-lanes select fewer lanes. The default lane leaves a server last.',
+    'A new server has no vote until it has been backfilled and admitted. The change is recorded between two ' +
+      'blocks, by a quorum of the old members and a quorum of the new members. Running sequencers pick it up ' +
+      'automatically. A removed server is retired, so that it can no longer vote.',
+    'It changes one node at a time, and refuses if fewer than a quorum of nodes would remain. If the command is ' +
+      'interrupted, run it again to continue. A new server must accept the same user, password and certificates ' +
+      'as the others.',
+    'By default, one plan and one confirmation cover every lane, and the default lane is changed last. ' +
+      '--timeout applies to each lane. Use --lane, --lanes or --leave-lanes to select fewer lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster resize --add r4=redis://10.0.0.4:6379 --dry-run',
@@ -30,8 +30,12 @@ export default class ClusterResize extends ChangeCommand {
   static override flags = {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,
-    add: Flags.string({ helpValue: 'ID=URL', description: 'empty server that becomes a node', exclusive: ['remove'] }),
-    remove: Flags.string({ helpValue: 'ID', description: 'the node to remove' }),
+    add: Flags.string({
+      helpValue: 'ID=URL',
+      description: 'add this empty Redis server as a node',
+      exclusive: ['remove'],
+    }),
+    remove: Flags.string({ helpValue: 'ID', description: 'remove this node' }),
   };
   protected kind = 'cluster.resize';
 
@@ -53,7 +57,7 @@ export default class ClusterResize extends ChangeCommand {
 function parseAdded(add: string | undefined): { id: string; url: string } {
   const { id, url } = add === undefined ? { id: null, url: '' } : parseNodeFlag(add);
   if (id) return { id, url };
-  throw usageError('--add ID=URL names the server that becomes a node, or --remove ID the node that leaves', [
+  throw usageError('specify either --add ID=URL to add a node, or --remove ID to remove one', [
     seq('cluster resize', { add: blank('ID=URL'), 'dry-run': true }),
     seq('cluster resize', { remove: blank('ID'), 'dry-run': true }),
   ]);

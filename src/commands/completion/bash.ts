@@ -4,6 +4,7 @@ import { commandTree, completionScript } from '../../cli/start/completion.js';
 
 export default class CompletionBash extends SeqCommand {
   static override summary = 'Print the completion script for bash';
+  static override examples = ['<%= config.bin %> completion bash > /etc/bash_completion.d/seq'];
   static override needsConfig = false;
   protected readonly kind = 'completion';
 

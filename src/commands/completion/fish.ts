@@ -4,6 +4,7 @@ import { commandTree, completionScript } from '../../cli/start/completion.js';
 
 export default class CompletionFish extends SeqCommand {
   static override summary = 'Print the completion script for fish';
+  static override examples = ['<%= config.bin %> completion fish > ~/.config/fish/completions/seq.fish'];
   static override needsConfig = false;
   protected readonly kind = 'completion';
 

@@ -4,6 +4,7 @@ import { commandTree, completionScript } from '../../cli/start/completion.js';
 
 export default class CompletionZsh extends SeqCommand {
   static override summary = 'Print the completion script for zsh';
+  static override examples = ['<%= config.bin %> completion zsh > /usr/local/share/zsh/site-functions/_seq'];
   static override needsConfig = false;
   protected readonly kind = 'completion';
 

@@ -4,13 +4,13 @@ import { dashboard } from '../../cli/deploy/dashboard.js';
 import type { Result } from '../../cli/present/result.js';
 
 export default class DashboardPrint extends SeqCommand {
-  static override summary = 'Print a Grafana dashboard over the metrics of sequencers';
+  static override summary = "Print a Grafana dashboard for the sequencers' metrics";
   static override description =
-    'Import the JSON in Grafana (Dashboards, New, Import), or give its file to a provisioner.';
+    'Import the JSON in Grafana (Dashboards, New, Import), or add the file to a provisioning directory.';
   static override examples = ['<%= config.bin %> dashboard print > seq-dashboard.json'];
   static override needsConfig = false;
   static override flags = {
-    job: Flags.string({ default: 'seq', helpValue: 'NAME', description: 'job that scrapes the sequencers' }),
+    job: Flags.string({ default: 'seq', helpValue: 'NAME', description: 'Prometheus job that scrapes the sequencers' }),
   };
   protected readonly kind = 'dashboard.print';
 

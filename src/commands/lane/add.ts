@@ -14,34 +14,40 @@ import { settingsFrom } from '../../core/protocol/open-settings.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export default class LaneAdd extends ChangeCommand {
-  static override summary = 'Add lanes to the cluster: chains of their own on the same servers';
+  static override summary = 'Add lanes (independent chains) to the cluster';
   static override description = [
-    'Makes each lane on the nodes, then lists it on a quorum of them. A silent node is left out where that is safe.',
-    'A lane begins with the agreed settings of the cluster. A lane that the same cluster made earlier is ' +
-      'listed unchanged. Any number of lanes can be added at once. If the command is interrupted, run it again ' +
-      'to continue.',
-    'A name can be used only once: a name that seq lane rm has removed is refused.',
-    '--list-was-lost continues when fewer than a quorum of nodes remember the list of lanes (LANES_FORGOTTEN): ' +
-      'what the nodes still list counts from then on, with the lanes that are named. Do not name a lane that was ' +
-      'removed.',
-    'A lane that was listed and that the nodes have lost comes back by seq cluster recover --store. If no store has ' +
-      'it, --anew begins a new chain under its name, with a cluster id of its own.',
+    'Creates each lane on the nodes, then records it in the lane registry on a quorum of them. An unreachable ' +
+      'node is skipped if that is safe. You can add any number of lanes at once. If the command is interrupted, ' +
+      'run it again to continue.',
+    "A new lane starts with the cluster's agreed settings. A lane that already exists in this cluster is " +
+      'registered unchanged. The name of a lane that was removed with seq lane rm cannot be reused.',
+    'If fewer than a quorum of nodes still have the registry (LANES_FORGOTTEN), --list-was-lost rebuilds it ' +
+      'from what the nodes still have plus the lanes that you name. Do not name a lane that was removed.',
+    'If the nodes have lost a registered lane, restore it with seq cluster recover --store DIR. Only if no ' +
+      'store has it, use --anew to start a new, empty chain with the same name and its own cluster id.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane add tile-1 tile-2 tile-3',
     '<%= config.bin %> lane add -c prod --from-file lanes.txt',
   ];
+  static override usage = 'lane add [LANE...]';
   static override strict = false;
   static override deadline = false;
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],
     reason: ACT_FLAGS.reason,
-    'from-file': Flags.string({ helpValue: 'FILE', description: 'one name a line (- for stdin); # begins a comment' }),
+    'from-file': Flags.string({
+      helpValue: 'FILE',
+      description: 'read lane names from a file, one per line (- for stdin; # starts a comment)',
+    }),
     'list-was-lost': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'continue with the lanes that the nodes still list, when too few nodes remember the list',
+      description: 'rebuild a lost lane registry from the entries that the nodes still have',
     }),
-    anew: Flags.boolean({ helpGroup: 'CHANGE', description: 'give up the chain of a lane that the nodes have lost' }),
+    anew: Flags.boolean({
+      helpGroup: 'CHANGE',
+      description: 'abandon the chain of a lost lane, and start an empty one',
+    }),
   };
   protected readonly kind = 'lane.add';
 

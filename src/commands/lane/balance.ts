@@ -4,14 +4,15 @@ import { balancedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneBalance extends SteerCommand {
-  static override summary = 'Give every process of the fleet its share of the lanes';
+  static override summary = 'Rebalance the lanes across the processes of a fleet';
   static override description = [
-    'The fleet balances itself when a process comes or goes. This command undoes seq lane move, keeps pins, ' +
-      'and waits until every lane is where it belongs. --dry-run shows the shares and the moves.',
-    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-      'and the fleet continues the moves.',
+    'A fleet rebalances automatically when a process joins or leaves. This command also undoes every seq lane ' +
+      "move, keeps pins, and waits until each lane has reached its process. --dry-run shows each process's share " +
+      'and the planned moves.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
+      'first, the command exits and the fleet continues the moves.',
   ].join('\n');
-  static override examples = ['<%= config.bin %> lane balance --dry-run', '<%= config.bin %> lane balance'];
+  static override examples = ['<%= config.bin %> lane balance', '<%= config.bin %> lane balance --dry-run'];
   static override flags = STEER_FLAGS;
   protected readonly kind = 'lane.balance';
 

@@ -6,26 +6,26 @@ import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { drainProcess, undoDrain } from '../../core/change/steer/drain-process.js';
 
 export default class LaneDrain extends SteerCommand {
-  static override summary = 'Hand all lanes of a process to the others, and let it end';
+  static override summary = 'Move all lanes off a process, and shut it down';
   static override description = [
-    'The process hands its lanes over, pinned ones too, and tells readers and submitters where the lanes are ' +
-      'now. When no lane, submission or reader remains, it ends with exit code 0. It keeps a lane for as long as ' +
-      'nobody else could lead it.',
-    'Refuses the only process that runs a lane, and the last one that is ready. After --timeout (60s) the ' +
-      'command ends and names the lanes that hold the drain up. The drain continues until it is complete, or ' +
-      'until --undo cancels it.',
+    'The process hands over all its lanes, including pinned ones, and redirects its clients to the new leaders. ' +
+      'It exits with 0 when no lane, submission or reader remains. It keeps leading a lane until another process ' +
+      'can take it.',
+    'The command refuses to drain the only process that runs a lane, or the last process that is ready.',
+    'After --timeout (60s), the command exits and lists the lanes that are blocking the drain. The drain ' +
+      'continues until it completes or is cancelled with --undo.',
   ].join('\n');
   static override examples = [
-    '<%= config.bin %> lane drain seq-a --dry-run',
     '<%= config.bin %> lane drain seq-a --wait --yes --reason "kernel update"',
+    '<%= config.bin %> lane drain seq-a --dry-run',
   ];
-  static override args = { id: Args.string({ required: true, description: 'the --id of the process' }) };
+  static override args = { id: Args.string({ required: true, description: 'id of the process to drain' }) };
   static override flags = {
     ...STEER_FLAGS,
     yes: ACT_FLAGS.yes,
-    wait: Flags.boolean({ description: 'print what remains until the process has ended' }),
+    wait: Flags.boolean({ description: 'show progress until the process has exited' }),
     undo: Flags.boolean({
-      description: 'cancel the drain: the process stays, and gets lanes again',
+      description: 'cancel the drain, so that the process keeps running and gets lanes again',
       exclusive: ['wait'],
     }),
   };

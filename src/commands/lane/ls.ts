@@ -10,11 +10,12 @@ const RATE_MS = 250;
 const SORTED_RATE_MS = 2000;
 
 export default class LaneLs extends SeqCommand {
-  static override summary = 'List the lanes of the cluster: state, leader, epoch, height, rate, lag, verdict';
-  static override description =
-    'Every open lane is judged as seq status judges it. The default lane is not in the list. Removed lanes are not ' +
-    'shown. The rate is in blocks a second, measured over about 250 ms; with --sort rate over 2 s. -o ndjson prints ' +
-    'a line for each lane.';
+  static override summary = 'List the lanes with their leader, height and health';
+  static override description = [
+    'Each open lane gets the same verdict as in seq status. The default lane and removed lanes are not listed.',
+    'RATE is in blocks per second, measured over about 250 ms, or over 2 s with --sort rate. -o ndjson prints ' +
+      'one line per lane.',
+  ].join('\n');
   static override examples = [
     '<%= config.bin %> lane ls',
     "<%= config.bin %> lane ls -c prod --lanes 'tile-*' --sort trouble",
@@ -28,7 +29,7 @@ export default class LaneLs extends SeqCommand {
       options: ['name', 'trouble', 'rate'],
       description: 'sort order (name)',
     }),
-    leader: Flags.string({ helpValue: 'ID', description: 'only the rows of lanes that this sequencer leads' }),
+    leader: Flags.string({ helpValue: 'ID', description: 'list only the lanes that this sequencer leads' }),
   };
   protected readonly kind = 'lane.ls';
 

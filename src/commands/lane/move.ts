@@ -9,10 +9,10 @@ import { placeLanes } from '../../core/change/steer/place-lanes.js';
 export default class LaneMove extends SteerCommand {
   static override summary = 'Move lanes to another process of the fleet';
   static override description = [
-    'Records on the nodes that the lanes belong to that process, and their leaders hand them over. They stay ' +
-      'there until seq lane balance or seq lane unpin. A pinned lane is refused.',
-    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-      'and the fleet continues the moves.',
+    'Records the new placement on the nodes, and the current leaders then hand the lanes over. The lanes stay ' +
+      'there until you run seq lane balance or seq lane unpin. A pinned lane cannot be moved.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
+      'first, the command exits and the fleet continues the moves.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane move tile-7 --to seq-b',
@@ -22,7 +22,7 @@ export default class LaneMove extends SteerCommand {
   static override strict = false;
   static override flags = {
     ...STEER_FLAGS,
-    to: Flags.string({ required: true, helpValue: 'ID', description: 'the process that is to lead them' }),
+    to: Flags.string({ required: true, helpValue: 'ID', description: 'id of the process that should lead the lanes' }),
   };
   protected readonly kind = 'lane.move';
 

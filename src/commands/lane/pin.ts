@@ -7,19 +7,19 @@ import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LanePin extends SteerCommand {
-  static override summary = 'Keep lanes on one process of the fleet whenever it runs';
+  static override summary = 'Pin lanes to one process of the fleet';
   static override description = [
-    'Works like seq lane move, but seq lane balance leaves the lanes there. While that process is down or ' +
-      'drained, another one leads them, and they go back when it returns.',
-    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-      'and the fleet continues the moves.',
+    'Works like seq lane move, but seq lane balance does not undo it. While that process is down or drained, ' +
+      'another one leads the lanes. They move back when it returns.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
+      'first, the command exits and the fleet continues the moves.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane pin tile-7 --to seq-b --reason "close to its players"'];
   static override usage = 'lane pin LANE... --to ID';
   static override strict = false;
   static override flags = {
     ...STEER_FLAGS,
-    to: Flags.string({ required: true, helpValue: 'ID', description: 'the process that is to lead them' }),
+    to: Flags.string({ required: true, helpValue: 'ID', description: 'id of the process that should lead the lanes' }),
   };
   protected readonly kind = 'lane.pin';
 

@@ -8,18 +8,19 @@ import { removeLanes } from '../../core/change/members/remove-lanes.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export default class LaneRm extends ChangeCommand {
-  static override summary = 'Remove lanes from the cluster, with their blocks on the nodes';
+  static override summary = 'Remove lanes, and delete their blocks from the nodes';
   static override description = [
-    'Closes the lanes, waits until no sequencer announces itself in them (at most --timeout, 30s), retires ' +
-      'them on the nodes so that nobody can lead them any more, and deletes what the nodes hold of them. If it ' +
-      'is interrupted, run the same command again to continue.',
-    'The blocks on the nodes are gone afterwards: seq stream export keeps them in a file. The stores of ' +
-      'sequencers are not touched. A name cannot be used again.',
+    'Closes the lanes and waits up to --timeout (30s) for their sequencers to stop. It then retires the lanes, ' +
+      'so that they can never have a leader again, and deletes their data from the nodes. If the command is ' +
+      'interrupted, run it again to continue.',
+    "To keep a copy of the nodes' blocks, run seq stream export first. The sequencers' stores are not changed. " +
+      'The name of a removed lane cannot be reused.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane rm tile-7 --dry-run',
     '<%= config.bin %> lane rm tile-7 tile-8 --confirm 1a2b3c4d --reason "season is over"',
   ];
+  static override usage = 'lane rm LANE...';
   static override strict = false;
   static override ownTimeoutMs = 30_000;
   static override flags = {

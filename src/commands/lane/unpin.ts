@@ -6,11 +6,11 @@ import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneUnpin extends SteerCommand {
-  static override summary = 'Let the fleet place lanes again that were pinned or moved';
+  static override summary = 'Return pinned or moved lanes to automatic placement';
   static override description = [
-    'Each lane goes to the process that placement ranks first for it.',
-    'Succeeds when the new leader of each lane has committed a block. After --timeout (60s) the command ends, ' +
-      'and the fleet continues the moves.',
+    'Each lane moves to the process that the fleet would normally choose for it.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
+      'first, the command exits and the fleet continues the moves.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane unpin tile-7 tile-8'];
   static override usage = 'lane unpin LANE...';

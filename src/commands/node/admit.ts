@@ -15,15 +15,16 @@ import { askReplacement } from '../../core/change/operate/readmit-damaged.js';
 import { awaitAdmission } from '../../core/change/operate/await-admission.js';
 
 export default class NodeAdmit extends ChangeCommand {
-  static override summary = 'Wait until nodes that lost their data are admitted again, or say what stands in the way';
+  static override summary = 'Wait for nodes to be re-admitted, or rebuild a damaged one';
   static override description = [
-    'The leader admits such a node by itself: it sets the old stream aside, fills it again, proves on a quorum ' +
-      'of the others that it still leads, and lets it count from then on. No request is needed.',
-    'This command waits for the admission (--timeout, 10s) and succeeds when every node named by --on counts ' +
-      'again, in every lane; --lane, --lanes and --leave-lanes select fewer lanes. It changes nothing, so it ' +
-      'asks for no confirmation.',
-    'A node that `stream verify` finds damaged may not detect the damage itself. --damaged asks the leader to ' +
-      'set its data aside and to admit it anew, which it does as long as the other nodes form a quorum.',
+    'A node that restarted or lost data has no vote until it is re-admitted. The leader does this ' +
+      "automatically. It sets the node's old stream aside, backfills the node, and confirms with a quorum of the " +
+      'other nodes that it is still the leader.',
+    'This command waits up to --timeout (10s) until the nodes selected by --on are admitted in every lane, and ' +
+      'otherwise reports why they are not. Use --lane, --lanes or --leave-lanes to select fewer lanes. Without ' +
+      '--damaged it changes nothing.',
+    'A node can remain admitted although `seq stream verify` finds damage on it. --damaged asks the leader to set ' +
+      "that node's stream aside and re-admit it. This needs a quorum of other nodes.",
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node admit --on r2',
@@ -35,7 +36,7 @@ export default class NodeAdmit extends ChangeCommand {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,
     damaged: Flags.boolean({
-      description: 'first ask the leader to set aside the data of the nodes of --on, although they are admitted',
+      description: 'rebuild the streams of the nodes given by --on, even though they are admitted',
       exclusive: ['lanes'],
     }),
   };
@@ -47,23 +48,23 @@ export default class NodeAdmit extends ChangeCommand {
     const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: DEFAULT_LANE });
     if (flags.damaged) {
       if (flags.on === undefined)
-        throw usageError('--damaged needs --on: what is set aside is named, node by node', [
+        throw usageError('--damaged needs --on to name the nodes to rebuild', [
           seq('stream verify'),
           seq('node admit', { damaged: true, on: blank('ID') }),
         ]);
       const plan = await askReplacement({
         ...this.changeOptions(flags, cluster),
         wanted: cluster.asked.map((node) => node.id),
-        why: flags.reason ?? 'said to be damaged',
+        why: flags.reason ?? 'reported as damaged',
         timeoutMs: limitMs,
         confirm: ({ nodes, margin }) =>
           this.confirmed(
             {
               level: 'disruptive',
-              what: `set aside what ${nodes.map((node) => node.id).join(', ')} holds`,
+              what: `set aside and rebuild the stream of ${nodes.map((node) => node.id).join(', ')}`,
               effect: [
-                `  margin ${margin} → ${margin - 1} until it is admitted anew`,
-                '  its stream is kept for a day under seq:block:orphans:<nonce>',
+                `  until the re-admission, the number of nodes that can fail drops from ${margin} to ${margin - 1}`,
+                '  the old stream is kept for a day under seq:block:orphans:<nonce>',
               ],
             },
             flags,
@@ -75,7 +76,7 @@ export default class NodeAdmit extends ChangeCommand {
           facts: [
             ['would set aside', plan.nodes.map((node) => `${node.id} (incarnation ${node.incarnation})`).join(', ')],
             ['leader', plan.leader],
-            ['margin', `${plan.margin}, ${plan.margin - 1} meanwhile`],
+            ['margin', `${plan.margin} now, ${plan.margin - 1} during the re-admission`],
           ],
           next: [withFlags(this.asGiven, { yes: true })],
         };

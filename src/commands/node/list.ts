@@ -7,14 +7,15 @@ import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { refuseNoAnswer } from '../../core/inspect/view/no-answer.js';
 
 export default class NodeList extends SeqCommand {
-  static override summary = 'List the nodes: address, state, admission, holder, epoch, floor, head, lag';
+  static override summary = 'List the Redis nodes with their state, epoch and lag';
+  static override examples = ['<%= config.bin %> node list', '<%= config.bin %> node list -o wide'];
   static override flags = { ...READ_FLAGS };
   protected readonly kind = 'node.list';
 
   protected async perform(): Promise<Result> {
     await this.parse(NodeList);
     const cluster = await this.cluster();
-    this.step('asking every node');
+    this.step('querying the nodes');
     const view = await inspectCluster({
       nodes: everyNamed(cluster),
       limitMs: cluster.nodeTimeoutMs,

@@ -10,16 +10,18 @@ import { blank, seq } from '../../core/base/steps.js';
 import { replacing } from '../../core/change/members/lane-changes.js';
 
 export default class NodeReplace extends ChangeCommand {
-  static override summary = 'Replace the server of a node with an empty one, and wait until it is admitted';
+  static override summary = 'Move a node to a new, empty Redis server';
   static override description = [
-    'Checks the new server, also from the leader, and retires the old one for good: two servers must never ' +
-      'count as one node. The leader records the new address on a quorum of the other nodes, fills the new ' +
-      'server and admits it. Shows the margin before and after. Running sequencers learn the new address; give ' +
-      'it to each of them before its next start.',
-    'It replaces one node at a time, and refuses if fewer than a quorum would be left. If it is interrupted, ' +
-      'run the same command again to continue. User, password and certificates are those of the old node.',
-    'It covers every lane, with one plan and one confirmation; --timeout is for each lane. --lane, --lanes and ' +
-      '--leave-lanes select fewer lanes. The default lane leaves a server last.',
+    'Checks that this host and the leader can reach the new server, and permanently retires the old one, so ' +
+      'that two servers never vote as one node. The leader then records the new address on a quorum of the other ' +
+      'nodes, backfills the new server and admits it. The plan shows how many nodes can fail before and after the ' +
+      'change.',
+    'Running sequencers learn the new address automatically, but update their configuration before their next ' +
+      'start. The new server must accept the same user, password and certificates as the old one.',
+    'It replaces one node at a time, and refuses if fewer than a quorum of nodes would remain. If the command ' +
+      'is interrupted, run it again to continue.',
+    'By default, one plan and one confirmation cover every lane, and the default lane is changed last. ' +
+      '--timeout applies to each lane. Use --lane, --lanes or --leave-lanes to select fewer lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> node replace --on r3 --to redis://10.0.0.9:6379 --dry-run',
@@ -33,7 +35,7 @@ export default class NodeReplace extends ChangeCommand {
     to: Flags.string({ required: true, helpValue: 'URL', description: 'address of the new server' }),
     'old-server-is-gone': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'the old server does not answer, and has been stopped for good',
+      description: 'confirm that the unreachable old server is permanently stopped',
     }),
   };
   protected kind = 'node.replace';
@@ -43,7 +45,7 @@ export default class NodeReplace extends ChangeCommand {
     const cluster = await this.lanesCluster(flags);
     const [asked, more] = cluster.asked;
     if (flags.on === undefined || !asked || more)
-      throw usageError('--on names the one node to replace', [
+      throw usageError('--on must name exactly one node to replace', [
         seq('node list'),
         seq('node replace', { on: blank('ID'), to: blank('URL') }),
       ]);

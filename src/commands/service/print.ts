@@ -24,14 +24,14 @@ import { checkListen, parseListen } from '../../core/adapters/serve/listen.js';
 const KINDS = ['systemd', 'compose', 'kubernetes'] as const;
 
 export default class ServicePrint extends SeqCommand {
-  static override summary =
-    'Print a systemd unit, a Compose file or Kubernetes manifests for sequencers of this cluster';
+  static override summary = 'Print a systemd unit, Compose file or Kubernetes manifests';
   static override description = [
-    'The output is made from the current context: nodes, lane, timing, keep, backup, user, HTTP, and where the ' +
-      'secrets are.',
-    'Secrets are named, never printed: systemd loads them as credentials, containers get them as files.',
-    'A command after -- is the exec producer, or with --apply the state machine, as in seq run.',
-    'The unit is for the host where it is printed. docs/DEPLOYING.md goes through each of the three.',
+    'Generates a service definition that runs sequencers for this cluster. The nodes, lane, timing, retention, ' +
+      'backup, user and HTTP settings come from the current context.',
+    'Secrets are referenced by file name and never printed. systemd loads them as credentials, and containers ' +
+      'mount them as files.',
+    'As in seq run, a command after -- is the exec producer, or the state machine if --apply is given.',
+    'A systemd unit is specific to the host on which it is printed. docs/DEPLOYING.md describes all three formats.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> service print systemd -c prod --http-token-file /etc/seq/token --http 10.0.0.11:7070',
@@ -41,30 +41,34 @@ export default class ServicePrint extends SeqCommand {
     kind: Args.string({ required: true, options: [...KINDS], description: 'systemd, compose or kubernetes' }),
   };
   static override flags = {
-    id: Flags.string({ helpValue: 'ID', description: 'systemd: name of the sequencer (default: the host name)' }),
+    id: Flags.string({ helpValue: 'ID', description: 'systemd: id of the sequencer (default: the host name)' }),
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description: 'each process runs every lane that matches',
+      description: 'run every matching lane in each process',
     }),
     http: Flags.string({ helpValue: 'HOST:PORT', description: 'address of the HTTP server (127.0.0.1:7070)' }),
-    'http-token-file': Flags.string({ helpValue: 'FILE', description: 'file of bearer tokens, on the host' }),
-    'http-cert': Flags.string({ helpValue: 'FILE', dependsOn: ['http-key'], description: 'certificate, on the host' }),
+    'http-token-file': Flags.string({ helpValue: 'FILE', description: 'path of the bearer token file on the host' }),
+    'http-cert': Flags.string({
+      helpValue: 'FILE',
+      dependsOn: ['http-key'],
+      description: 'path of the TLS certificate on the host',
+    }),
     'http-key': Flags.string({
       helpValue: 'FILE',
       dependsOn: ['http-cert'],
-      description: 'private key of that certificate, on the host',
+      description: 'path of the TLS private key on the host',
     }),
-    'http-ca': Flags.string({ helpValue: 'FILE', description: "authority of the other sequencers' certificates" }),
+    'http-ca': Flags.string({ helpValue: 'FILE', description: 'CA certificate that verifies the other sequencers' }),
     'http-client-ca': Flags.string({
       helpValue: 'FILE',
       dependsOn: ['http-cert'],
-      description: "authority of callers' certificates: a caller without one is refused",
+      description: 'require client certificates that are signed by this CA',
     }),
-    apply: Flags.boolean({ description: 'the command after -- is a state machine, as in seq run --apply' }),
+    apply: Flags.boolean({ description: 'run the command after -- as a state machine, as in seq run --apply' }),
     image: Flags.string({
       helpValue: 'IMAGE',
-      description: "containers: image, as the checkout's Dockerfile builds it",
+      description: "containers: image built from the repository's Dockerfile",
     }),
     sequencers: positiveFlag({ description: 'containers: number of sequencers (compose 2, kubernetes 3)' }),
     namespace: Flags.string({ default: 'default', helpValue: 'NAME', description: 'kubernetes: namespace' }),
@@ -72,12 +76,12 @@ export default class ServicePrint extends SeqCommand {
       helpValue: 'KEY=VALUE',
       multiple: true,
       multipleNonGreedy: true,
-      description: 'kubernetes: labels of the pods of the Redis servers, for their disruption budget (repeat)',
+      description: 'kubernetes: labels of your Redis pods, for their disruption budget (repeatable)',
     }),
     'redis-image': Flags.string({
       helpValue: 'IMAGE',
       exclusive: ['node-labels'],
-      description: 'kubernetes: also print the Redis servers of a new cluster, each on a host of its own',
+      description: 'kubernetes: also deploy the Redis servers of a new cluster from this image, one per host',
     }),
   };
   static override strict = false;
@@ -87,7 +91,7 @@ export default class ServicePrint extends SeqCommand {
     const { args, argv, flags } = await this.parse(ServicePrint);
     const child = (argv as string[]).slice(1);
     if (child.length > 0 && !this.argv.includes('--'))
-      throw usageError(`unexpected argument ${child[0]}: a producer's command goes after --`, [
+      throw usageError(`unexpected argument ${child[0]}; put the child process's command after --`, [
         seq('service print', { help: true }),
       ]);
     if (flags.apply && child.length === 0)
