@@ -60,7 +60,7 @@ export function settingsOf(options: unknown): Settings {
 
 export function signalOf(options: unknown): AbortSignal | undefined {
   if (options === undefined) return undefined;
-  if (isSignal(options)) throw usage('a signal is given in place of the options', '{ signal }');
+  if (isSignal(options)) throw usage('a signal was passed instead of an options object', '{ signal }');
   const signal = fieldsOf(options, '{ signal }')['signal'] ?? undefined;
   if (signal === undefined || isSignal(signal)) return signal;
   throw usage('signal is not an AbortSignal', '{ signal: controller.signal }');
@@ -106,16 +106,16 @@ export function queryOf(query: unknown, options: unknown): { json: string; after
   try {
     json = JSON.stringify(query);
   } catch (error) {
-    throw usage(`the query is no JSON value: ${(error as Error).message}`, example);
+    throw usage(`the query cannot be serialised as JSON: ${(error as Error).message}`, example);
   }
-  if (json === undefined) throw usage(`the query is ${kindOf(query)}, and no JSON value`, example);
+  if (json === undefined) throw usage(`the query is ${kindOf(query)}, which is not a JSON value`, example);
   const after = fieldsOf(options, '{ after: receipt }')['after'] ?? undefined;
   if (after === undefined) return { json, after };
   // An item's height does not identify its chain, but its cursor does.
   const place = typeof after === 'object' ? ((after as Fields)['cursor'] ?? (after as Fields)['height']) : after;
   if (isWhole(place, 0)) return { json, after: String(place) };
   if (typeof place === 'string' && typeof parseCursor(place) !== 'string') return { json, after: place.trim() };
-  throw usage('after is not one receipt, a height or a cursor', '{ after: receipts.at(-1) }');
+  throw usage('after must be a single receipt, a height or a cursor', '{ after: receipts.at(-1) }');
 }
 
 export function isIterable(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
@@ -129,7 +129,7 @@ export function itemOf(item: unknown, number: number): Outgoing {
   if (typeof item !== 'object' || item === null)
     throw usage(`item ${number} is ${kindOf(item)}`, "pass each item as { key: 'order-1', data: 'three apples' }");
   const { key, data } = item as Fields;
-  const problem = typeof key === 'string' ? keyProblem(key) : `a key is text, and this is ${kindOf(key)}`;
+  const problem = typeof key === 'string' ? keyProblem(key) : `the key must be a string, but is ${kindOf(key)}`;
   if (problem !== null)
     throw usage(`item ${number}: ${problem}`, 'give each item a key of 1 to 256 bytes of printable text');
   if (typeof data === 'string') return { number, key: key as string, data, bytes: Buffer.byteLength(data) };
@@ -139,8 +139,8 @@ export function itemOf(item: unknown, number: number): Outgoing {
     return { number, key: key as string, data: bytes, bytes: bytes.length };
   }
   throw usage(
-    `item ${number}: data is text or a Uint8Array, and this is ${kindOf(data)}`,
-    'make text or bytes of it, for example with JSON.stringify',
+    `item ${number}: data must be a string or a Uint8Array, but is ${kindOf(data)}`,
+    'convert it to a string or bytes, for example with JSON.stringify',
   );
 }
 
@@ -153,7 +153,7 @@ export function blockRangeOf(options: unknown): Range {
   if (typeof hash !== 'string' || !/^[0-9a-f]{64}$/.test(hash))
     throw usage('after.hash is not a hash of 64 hex digits', example);
   if (from !== undefined && from !== height + 1)
-    throw usage(`from is ${from}, and after is block ${height}`, 'pass one of the two');
+    throw usage(`from (${from}) does not follow after (block ${height})`, 'pass only one of the two');
   return { ...range, after: { height, hash }, seen: height };
 }
 
@@ -163,20 +163,20 @@ export function itemRangeOf(options: unknown): Range & { skip: number } {
   const given = fieldsOf(options, '{ from: 1 }')['after'];
   if (typeof given === 'string') {
     const cursor = parseCursor(given);
-    if (typeof cursor === 'string') throw usage(`after ${cursor}`, `${example}; leave it out to begin with the first`);
+    if (typeof cursor === 'string') throw usage(`after ${cursor}`, `${example}; omit it to start from the first item`);
     return { ...itemRangeOf({ ...(options as Fields), after: cursor }), cursor };
   }
   const { after, from, ...range } = rangeOf(options, example);
   if (after === undefined) return { ...range, after: { height: (from ?? 1) - 1, hash: null }, seen: 0, skip: 0 };
   const { height, index } = after;
   if (!isWhole(height, 1)) throw usage('after.height is not a height', example);
-  if (!isWhole(index, 0)) throw usage('after.index is not a place in a block', example);
+  if (!isWhole(index, 0)) throw usage('after.index is not an index within a block', example);
   return { ...range, after: { height: height - 1, hash: null }, seen: height, skip: index + 1 };
 }
 
 export function blockOf(block: unknown): CommittedBlock {
   if (isUint8Array((block as Fields | null | undefined)?.['data'])) return block as CommittedBlock;
-  throw usage('this is not a block: it has no bytes in `data`', 'pass a block as follow() hands it out');
+  throw usage('the argument is not a block (`data` is not a Uint8Array)', 'pass a block that follow() returned');
 }
 
 function emptyOrDetached(data: Uint8Array | ArrayBufferLike, number: number): Uint8Array {
@@ -192,7 +192,7 @@ function rangeOf(options: unknown, afterExample: string) {
   const [from, to] = ['from', 'to'].map((name) => {
     const height = fields[name] ?? undefined;
     if (height === undefined || isWhole(height, 1)) return height;
-    throw usage(`${name} is not a height: a height is a whole number, from 1 on`, `{ ${name}: 1 }`);
+    throw usage(`${name} must be a height (an integer of at least 1)`, `{ ${name}: 1 }`);
   });
   const idleMs = fields['idleMs'] ?? IDLE_MS;
   if (typeof idleMs !== 'number' || !(idleMs > 0)) throw usage('idleMs is not a number above 0', 'idleMs: 30_000');
@@ -202,7 +202,7 @@ function rangeOf(options: unknown, afterExample: string) {
 }
 
 function urlsOf(urls: unknown): string[] {
-  if (!Array.isArray(urls) || urls.length === 0) throw usage('urls is not a list of at least one address', URLS);
+  if (!Array.isArray(urls) || urls.length === 0) throw usage('urls must be an array of at least one address', URLS);
   const texts = Array.from(urls, (url: unknown) => {
     if (typeof url !== 'string' && !(url instanceof URL)) throw usage(`an address is ${kindOf(url)}`, URLS);
     const target = targetOf(String(url), '/');
@@ -245,13 +245,13 @@ function pemOf(value: unknown, name: string): string {
 
 function textOf(value: unknown, name: string): string | undefined {
   if (typeof value === 'string' || value === undefined || value === null) return value ?? undefined;
-  throw usage(`${name} is ${kindOf(value)}, not text`, `pass ${name} as a string`);
+  throw usage(`${name} is ${kindOf(value)}, not a string`, `pass ${name} as a string`);
 }
 
 function fieldsOf(value: unknown, example: string): Fields {
   if (value === undefined || value === null) return {};
   if (typeof value === 'object' && !Array.isArray(value)) return value as Fields;
-  throw usage(`an object is needed, and this is ${kindOf(value)}`, example);
+  throw usage(`expected an object, but got ${kindOf(value)}`, example);
 }
 
 /** Checks the shape instead of the class, because a signal may come from another realm, as it does in test runners. */

@@ -7,26 +7,40 @@ import { RAISE_BLOCK_LIMIT } from '../core/base/remedies.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { TRUST_IT } from '../core/base/http-call.js';
 
-const SAME_KEYS = 'submit the same items again under the same keys: none is sequenced twice';
+const SAME_KEYS = 'submit the same items again with the same keys; none is sequenced twice';
 
 const NEXT: Partial<Record<ErrorCode, string[]>> = {
   OUTCOME_UNKNOWN: [SAME_KEYS],
-  NO_PROGRESS: [SAME_KEYS, 'ask the cluster what it lacks: status()'],
-  INTERRUPTED: ['make the same call again: an item is sequenced once for each key'],
-  NO_SEQUENCER: ['compare `urls` with the addresses of the sequencers (--http of seq run)', 'status() tells why'],
-  CERTIFICATE_NEEDED: ['pass `certificate`: a certificate of the authority that seq run has as --http-client-ca'],
-  TOKEN_NEEDED: ['pass `token`: one that stands in the --http-token-file of seq run'],
+  NO_PROGRESS: [SAME_KEYS, 'call status() to see what is wrong with the cluster'],
+  INTERRUPTED: ['repeat the call; each key is sequenced only once'],
+  NO_SEQUENCER: [
+    'compare `urls` with the addresses of the sequencers (--http of seq run)',
+    'call status() to see the cause',
+  ],
+  CERTIFICATE_NEEDED: ["pass `certificate`, signed by the CA in the sequencers' --http-client-ca"],
+  TOKEN_NEEDED: ["pass a `token` that is listed in the sequencers' --http-token-file"],
   TOKEN_SCOPE: ['pass another `token`, or add the scope to its line in the token file of the sequencers'],
-  ITEM_SET_ASIDE: ['change the item, or fix the producer and start the sequencers again'],
-  WRONG_CLUSTER: ['name sequencers of one cluster in `urls`', 'or leave out `cluster` and `lane`'],
-  LANE_NOT_FOUND: ['name one of their lanes in `lane`: GET /v1/lanes lists them'],
-  KEY_CONFLICT: ['give only this item a new key; the others keep theirs, because they may be in the chain'],
+  ITEM_SET_ASIDE: ['change the item, or fix the producer and restart the sequencers'],
+  WRONG_CLUSTER: ['list only sequencers of one cluster in `urls`', 'or omit `cluster` and `lane`'],
+  LANE_NOT_FOUND: ['select a lane with `lane` (GET /v1/lanes lists them)'],
+  KEY_CONFLICT: [
+    'give only this item a new key; keep the keys of the others, because they may already be in the chain',
+  ],
   ITEM_TOO_LARGE: [`split the item, or ${RAISE_BLOCK_LIMIT}`],
-  BODY_TOO_LARGE: ['raise the limit of request bodies of the proxy', 'or name the sequencers themselves in `urls`'],
-  NOT_CONFIRMED: ['call head() again', 'ask the cluster what it lacks: status()'],
-  PEER_LACKS_BLOCKS: ['name a sequencer that has the whole chain in `urls`', 'or begin at a higher height: `from`'],
-  BLOCK_TRIMMED: ['read the older blocks from a backup with seq stream tail', 'or begin at `firstHeight`: `from`'],
-  CHAIN_MISMATCH: ['compare the sequencers: seq stream verify', 'use none of these blocks before that is understood'],
+  BODY_TOO_LARGE: [
+    "raise the proxy's request body limit",
+    'or bypass the proxy by listing the sequencers directly in `urls`',
+  ],
+  NOT_CONFIRMED: ['call head() again', 'call status() to see what is wrong with the cluster'],
+  PEER_LACKS_BLOCKS: [
+    'add a sequencer that has the complete chain to `urls`',
+    'or start at a greater height with `from`',
+  ],
+  BLOCK_TRIMMED: ['read the older blocks from a backup with seq stream tail', 'or set `from` to `firstHeight`'],
+  CHAIN_MISMATCH: [
+    'compare the sequencers: seq stream verify',
+    'do not use these blocks until the difference is explained',
+  ],
 };
 
 /** The same failure with advice for a program. Anything else is passed on as it is. */

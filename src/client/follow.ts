@@ -161,12 +161,13 @@ function sourceOf(
 function aboveHead({ seen, after }: Range, head: Height): SeqError {
   return new SeqError({
     code: 'NO_BLOCK',
-    message: `${seen > 0 ? `after names block ${seen}` : `from is ${after.height + 1}`}, and the head is at ${head}`,
-    why: 'the position may be one of another cluster or lane, or one that a recovery has left out',
+    message:
+      `${seen > 0 ? `after refers to block ${seen}` : `from is ${after.height + 1}`}, ` + `but the head is at ${head}`,
+    why: 'the position may belong to another cluster or lane, or a recovery may have discarded it',
     changed: 'nothing',
     next: [
       advice('compare the position with head()'),
-      advice('name the chain of a saved position in `cluster` and `lane`'),
+      advice('when resuming from a saved position, set `cluster` and `lane` to the chain that it came from'),
     ],
     retryable: seen === 0,
   });
@@ -174,6 +175,6 @@ function aboveHead({ seen, after }: Range, head: Height): SeqError {
 
 function notForReading(url: string, { message, why }: SequencerError): SeqError {
   const said = `${message} (${why})`;
-  const parts = { message: `${url} refused the token`, why: said, next: [] };
+  const parts = { message: `${url} rejected the token`, why: said, next: [] };
   return new SeqError({ code: 'TOKEN_SCOPE', exit: EXIT.denied, changed: 'nothing', ...parts });
 }

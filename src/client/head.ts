@@ -130,7 +130,7 @@ async function askNamedLeader(
   // A process that is being drained answers with LANE_MOVED, and later calls need that when it has ended.
   if (LANE_ADDRESS.test(named.from)) await askHead(named.from, sequencers, signal);
   if (sequencers.access.token !== undefined && isLessPrivate(named.from, named.url))
-    return { why: `${named.id} leads at ${named.url}, and the token is not sent without TLS` };
+    return { why: `the leader ${named.id} is at ${named.url}, and the client does not send the token without TLS` };
   // A head does not say of which chain it is.
   const there = await sequencers.askOne(named.url, signal);
   return there.answered ? askInTurns(there, sequencers, signal) : { why: whyNobody([there]) };
@@ -206,8 +206,8 @@ function notConfirmed(giveUpMs: number, why: string): SeqError {
 function interrupted(reason: unknown): SeqError {
   return new SeqError({
     code: 'INTERRUPTED',
-    message: 'the call was ended before the head was confirmed',
-    why: reason instanceof Error ? reason.message : 'the caller asked for it',
+    message: 'the call was cancelled before the head was confirmed',
+    why: reason instanceof Error ? reason.message : 'the caller cancelled it',
     cause: reason,
     changed: 'nothing',
     next: [],

@@ -14,11 +14,13 @@ export function itemsOf(block: CommittedBlock): ChainItem[] {
   if (content.format === 'malformed')
     throw new SeqError({
       code: 'BLOCK_UNREADABLE',
-      message: `the data of block ${height} cannot be cut into items`,
+      message: `the data of block ${height} cannot be decoded into items`,
       why: content.why,
       changed: 'nothing',
       next: [
-        advice('read the blocks with follow() and their data yourself, or use the version of seq that wrote them'),
+        advice(
+          'read the blocks with follow() and decode their data yourself, or use the version of seq that wrote them',
+        ),
       ],
     });
   if (content.format === 'exec')

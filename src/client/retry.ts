@@ -39,7 +39,7 @@ export class Patience {
 export function noSequencer(giveUpMs: number, why: string): SeqError {
   return new SeqError({
     code: 'NO_SEQUENCER',
-    message: `no sequencer could be used for ${giveUpMs} ms`,
+    message: `no sequencer was available for ${giveUpMs} ms`,
     why,
     changed: 'nothing',
     next: [],

@@ -493,7 +493,9 @@ test('the command: a dry run changes nothing, an age needs --yes, and the answer
     code: 0,
     data: { layout: 2, lanes: [{ heightFrom: '56' }] },
   });
-  expect((await ask('ls', join(target.name, 'seq-backup-1'))).error.why).toContain(`its target is ${target.name}`);
+  expect((await ask('ls', join(target.name, 'seq-backup-1'))).error.why).toContain(
+    `inside the backup target ${target.name}`,
+  );
   const restore = ['restore', target.name, '--store', join(base, 'new'), '--to-time'];
   expect(await ask(...restore, '2026-03-01T12:00:00')).toMatchObject({ code: 64 });
   expect(await ask(...restore, '2026-03-01T12:00:00+01:00')).toMatchObject({ data: { lanes: [{ height: '60' }] } });

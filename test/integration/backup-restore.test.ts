@@ -163,7 +163,7 @@ describe.each([
     const target = memoryTarget();
     await save(target, lanes.source());
     const { warnings } = await save(target, lanes.grow(20).source({ first: 21 }));
-    expect(warnings).toEqual(['blocks 11 to 20 of lane t-1 were trimmed before they were saved']);
+    expect(warnings).toEqual(['blocks 11 to 20 of lane t-1 were trimmed before they were backed up']);
     expect((await save(target, lanes.grow(1).source({ first: 21 }))).warnings).toEqual([]);
     expect(presentVerified('memory', await requireCatalog(target), []).verdict!.reason).toContain('21 blocks');
   });
@@ -270,7 +270,9 @@ test('child: it comes after a prune → writers and verify say that the backup c
   const target = memoryTarget();
   await save(target, lanes.source());
   await prune(target, 20_500);
-  const warnings = [expect.stringContaining('has a child, and begins at block 16 without a snapshot')];
+  const warnings = [
+    expect.stringContaining('has a child process, but its backup begins at block 16 without a snapshot'),
+  ];
   expect(await save(target, lanes.source({ hasChild: true }))).toMatchObject({ warnings });
   expect(presentVerified('memory', await requireCatalog(target), [])).toMatchObject({ warnings });
 });
@@ -437,8 +439,8 @@ test('notes: only another cluster is named → the refusal is final and names no
   const other = await encodeNote(REGISTRY_FOLDER, { cluster: 'c2.1', entries: [] }, 1);
   for (const { name, bytes } of other) target.files.set(name, bytes);
   expect((await restore(target).catch((error) => error)).steps).toMatchObject([
-    { text: expect.stringContaining('no command or flag restores it') },
-    { text: expect.stringMatching(/^that is final.* seq-backup-1\/t-1\./) },
+    { text: expect.stringContaining('cannot be restored from this backup') },
+    { text: expect.stringMatching(/^if another copy.* seq-backup-1\/t-1\./) },
   ]);
   remove(target, /note-/);
   await save(target, lanes.source({ head: 3 }));

@@ -114,7 +114,7 @@ test('bucket: an object is archived → it is named, and the advice is about the
   await expect(target.read('old.gz')).rejects.toMatchObject({
     code: 'BACKUP_UNREACHABLE',
     why: expect.stringContaining('old.gz'),
-    next: [expect.stringContaining('back from the archive'), expect.anything()],
+    next: [expect.stringContaining('objects from the archive'), expect.anything()],
   });
   target.close();
 });

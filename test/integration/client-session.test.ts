@@ -261,7 +261,7 @@ describe('plain JavaScript', () => {
     ['was-removed', 'TOKEN_NEEDED'],
   ])('contract: submit with a token that %s → %s, which says that the token was refused', async (token, code) => {
     const { url } = await serve(new FakeSequencer(), { tokens: () => [{ token: 'reads', scopes: ['read'] }] });
-    const refusal = { code, exit: 77, message: `${url} refused the token` };
+    const refusal = { code, exit: 77, message: `${url} rejected the token` };
     await expect(clientOf([url], { token }).submit(item('a'))).rejects.toMatchObject(refusal);
   });
 

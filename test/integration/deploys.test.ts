@@ -41,7 +41,7 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
   const changed = ['--version', '2', '--factor', '2'];
   const barred = await replicas.start('a', [], changed);
   expect((await finding(replicas, 'STATE_DIVERGED')).reason).toContain(
-    `at height ${height}, version "2" differs from the history that version "1" has made (its digest is "10", not "5"`,
+    `at height ${height}, version "2" differs from the history recorded by version "1" (its digest is "10", not "5"`,
   );
   expect((await fetch(`${barred.url}/readyz`)).status).toBe(503);
   expect(JSON.stringify(await ask('status', ...flagsOf(replicas.nodes)))).toMatch(/earlier build.*--trust-state/);
@@ -98,7 +98,7 @@ test('deploy: a poison item → status, /readyz and the log have a line that sho
   const a = await replicas.start('a');
   const { height } = await replicas.submit(a, 'poison');
   const { reason, next } = await finding(replicas, 'PRODUCER_FAILED');
-  expect(reason).toMatch(new RegExp(`it was applying block ${height}; its last words: .*it tastes bitter`));
+  expect(reason).toMatch(new RegExp(`it was applying block ${height}; its stderr ended with .*it tastes bitter`));
   expect(await (await fetch(`${a.url}/readyz`)).json()).toMatchObject({ ready: false, replay: next[0] });
   await until('the line in the log', async () => a.log.find((line) => line.includes(next[0]!)));
   const [, command, ...words] = next[0]!.split(' ');

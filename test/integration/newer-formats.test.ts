@@ -66,7 +66,7 @@ test('a later syntax on one node → the others go on, and that node is named an
   const a = await start('a', nodes);
   await until('an item', () => a.submit('first'));
   for (const { said } of await Promise.all(['status', 'doctor', 'repair plan'].map(seq))) {
-    expect(said).toContain('the syntax of a newer seq');
+    expect(said).toContain('was written by a newer seq');
     expect(said).not.toMatch(DESTROYS);
   }
   expect(await clients[2]!.hget(RECORD, 'config')).toBe(later);
@@ -85,7 +85,7 @@ test.each(['2 archived 0a at=5 by=x', '{"version":2}'])(
     for (const { line, code, said } of await Promise.all(changes.map(seq)))
       expect([line, code, /FORMAT_NEWER/.test(said)], said).toEqual([line, 78, true]);
     for (const { said } of await Promise.all(['lane ls', 'status --lanes *'].map(seq)))
-      expect(said).toContain('the list of lanes has tile in the syntax of a newer seq');
+      expect(said).toContain('the registry entry of lane tile was written by a newer seq');
     expect((await seq('lane add other')).code).toBe(0);
     expect(await Promise.all(clients.map((one) => one.hget('seq:lanes', 'tile')))).toEqual([later, later, later]);
   },

@@ -78,7 +78,7 @@ describe('seq submit', () => {
     const path = join(home, 'windows.txt');
     writeFileSync(path, Buffer.from('\ufeffeins\r\nzwei\r\n', 'utf16le'));
     const asIs = await submit([path]);
-    expect([asIs.code, asIs.stderr]).toEqual([0, expect.stringMatching(/^warning: the input is UTF-16: .*--text/)]);
+    expect([asIs.code, asIs.stderr]).toEqual([0, expect.stringMatching(/^warning: the input is UTF-16, .*--text/)]);
     expect(texts()[0]).toBe(Buffer.from('\ufeffeins\r', 'utf16le').toString('latin1'));
     const before = texts().length;
     const text = await submit([path, '--text', '-o', 'json']);

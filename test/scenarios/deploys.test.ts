@@ -327,7 +327,7 @@ test.each<[string, Build, Build, object]>([
   for (const isRestarted of [false, true]) {
     if (isRestarted) await lane.restart('b', how[1]);
     expect([lane.leader, await lane.changedResults()]).toEqual([undefined, []]);
-    expect(await lane.findings()).toEqual([expect.stringMatching(/history that version "1" has made.*on b, /)]);
+    expect(await lane.findings()).toEqual([expect.stringMatching(/history recorded by version "1".*on b, /)]);
   }
   await lane.restart('b', how[0]);
   expect([lane.leader?.id, await lane.findings()]).toEqual(['b', []]);

@@ -150,38 +150,41 @@ describe('sentences', () => {
   const y = 'Y'.repeat(12);
   test.each([
     ['X1 X1 .', 'height 7 is committed on 2 of 3'],
-    ['X1 . .', 'height 7: 1 of 3 hold it, 2 are needed, and r2 and r3 can still take it'],
+    ['X1 . .', 'height 7: 1 of 3 hold it and 2 are needed; it can still be copied to r2 and r3'],
     [
       'X1 . ?',
-      'height 7: 1 of 3 hold it, 2 are needed, and r2 can still take it; r3 did not answer and could make it committed',
+      'height 7: 1 of 3 hold it and 2 are needed; it can still be copied to r2; r3 did not respond, so it may be committed',
     ],
     [
       'X1 Y2 .',
-      `height 7: the bytes differ: ${y} on r2 at epoch 2 and ${x} on r1 at epoch 1; ${y} and ${x} can ` +
+      `height 7: the nodes hold different blocks (${y} on r2 at epoch 2 and ${x} on r1 at epoch 1); ${y} and ${x} can ` +
         'still reach 2 of 3',
     ],
     [
       'X1 Y2',
-      `height 7: the bytes differ: ${y} on r2 at epoch 2 and ${x} on r1 at epoch 1; none can reach 2 ` +
-        'of 2: nothing is produced here until a person decides',
+      `height 7: the nodes hold different blocks (${y} on r2 at epoch 2 and ${x} on r1 at epoch 1); none can reach 2 ` +
+        'of 2, so production is blocked until an operator chooses one',
     ],
     [
       'X5 X5 Y7',
-      `height 7 is committed on 2 of 3, and the bytes differ on ${y} on r3 at epoch 7, above the epoch ` +
-        '5 of the committed block: a reconciler may prefer it',
+      `height 7 is committed on 2 of 3 at epoch 5, but a reconciler may prefer a different block with a higher ` +
+        `epoch (${y} on r3 at epoch 7)`,
     ],
-    ['X1 X1X2 X1', 'height 7 is committed on 3 of 3; r2 holds 2 entries here, of the same bytes'],
+    ['X1 X1X2 X1', 'height 7 is committed on 3 of 3; r2 holds 2 entries here, with identical data'],
     [
       'X1 X1 !',
-      'height 7 is committed on 2 of 3; on r3 the index has it and the stream does not: writes are ' +
-        'refused as HEIGHT_EXISTS',
+      'height 7 is committed on 2 of 3; on r3 it is in the index but not in the stream, so writes are ' +
+        'rejected with HEIGHT_EXISTS',
     ],
-    ['X1~ X1 X1', 'height 7 is committed on 3 of 3; on r1 it is missing in the index: it could be written there again'],
+    [
+      'X1~ X1 X1',
+      'height 7 is committed on 3 of 3; on r1 it is missing from the index, so it could be written there again',
+    ],
     [
       '- - X1',
-      'height 7: 1 of 3 still hold it, r1 and r2 may have trimmed it: whether it was committed cannot be told any more',
+      'height 7: 1 of 3 still hold it, r1 and r2 may have trimmed it; it is no longer possible to tell whether it was committed',
     ],
-    ['? ? X1', 'height 7: only 1 of 3 nodes could be read, 2 are needed to tell'],
+    ['? ? X1', 'height 7: only 1 of 3 nodes could be read, but 2 are needed to decide'],
   ])('say: %s → %s', (words, sentence) => {
     const said = describeFuel(of(words)!);
     expect(said).toBe(sentence);

@@ -83,10 +83,10 @@ describe('items: what is written is read back', () => {
 
 describe('items: hostile bytes are malformed, never an exception', () => {
   const table: [name: string, data: Uint8Array, why: RegExp][] = [
-    ['another format', bytes('hello'), /no format/],
-    ['a newer version', bytes('seq/items/2\0\x01\x00\x00'), /no format/],
+    ['another format', bytes('hello'), /not in a format/],
+    ['a newer version', bytes('seq/items/2\0\x01\x00\x00'), /not in a format/],
     ['tag alone', hex(TAG), /ends inside a number/],
-    ['zero items behind a tag', hex(TAG + '00'), /no data at all/],
+    ['zero items behind a tag', hex(TAG + '00'), /must have empty data/],
     ['more items than bytes', hex(TAG + 'ffffffff0f 00'), /do not fit/],
     ['a number of six bytes', hex(TAG + 'ffffffffffff01'), /too large/],
     ['a number above 2^32', hex(TAG + 'ffffffff7f'), /too large/],
@@ -96,7 +96,7 @@ describe('items: hostile bytes are malformed, never an exception', () => {
     ['a key with a control character', hex(TAG + '01 01 0a 00'), /printable/],
     ['a key that is not UTF-8', hex(TAG + '01 02 c328 00'), /not UTF-8/],
     ['bytes behind the last item', hex(TAG + '01 00 01 61 62'), /follow the last item/],
-    ['exec: nothing at all', hex(EXEC + '00'), /no data at all/],
+    ['exec: nothing at all', hex(EXEC + '00'), /must have empty data/],
     ['exec: a digest cut short', hex(EXEC + '01 00' + 'ab'.repeat(31)), /do not fit/],
   ];
   test.each(table)('items: %s → malformed', (_name, data, why) => {
@@ -143,7 +143,7 @@ describe('items: hostile bytes are malformed, never an exception', () => {
 
 describe('items: keys', () => {
   test.each([
-    ['', /at least/],
+    ['', /must not be empty/],
     ['a'.repeat(257), /at most/],
     ['ü'.repeat(129), /at most/],
     ['a\nb', /printable/],

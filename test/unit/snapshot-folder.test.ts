@@ -138,7 +138,7 @@ test('a source gives another lane, a newer format, too many bytes or more than t
   });
   await expect(folder.install(...sourceOf({ format: 2 }))).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
   await expect(folder.install(...sourceOf({}, 'xx'))).rejects.toMatchObject({
-    why: 'it has more bytes than its files',
+    why: 'it has extra bytes after its last file',
   });
   const huge = sourceOf({ files: [{ path: 'file', bytes: 2 ** 52, sha256: '' }] });
   await expect(folder.install(...huge)).rejects.toThrow(/the disk has room for/);

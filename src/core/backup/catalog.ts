@@ -214,7 +214,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
       lane: file.folder === REGISTRY_FOLDER ? '' : laneOfFolder(file.folder),
       range: null,
       file: file.name,
-      why: 'its bytes do not match its name',
+      why: 'its content does not match the digest in its name',
       isHarmless:
         notes.sound.has(contentOfNote(file.name)) ||
         (file.folder === REGISTRY_FOLDER ? hasRegistry : recorded.has(file.folder)),
@@ -256,7 +256,7 @@ function damagesOfRounds({ log, hasMarker }: Catalog): Catalog['damages'] {
   for (const { file, why } of log?.unreadable ?? [])
     damages.push({ ...shared, file: file.name, why, isHarmless: file.parts === 0 && log!.newest !== undefined });
   if (hasMarker && log === undefined) {
-    const why = `the folder ${ROUNDS_ROOT} is missing, and with it the newest blocks`;
+    const why = `the folder ${ROUNDS_ROOT}, which holds the newest blocks, is missing`;
     damages.push({ ...shared, file: ROUNDS_MARKER, why, isHarmless: false });
   }
   return damages;
@@ -272,9 +272,10 @@ function lostLanes({ log, savedLanes, chains }: Catalog): Map<string, string> {
     const isKnownEmpty = isUnfinished(chain) || (log !== undefined && chain.firstHead !== undefined);
     // Only a leader changes a configuration, and its term begins with a block.
     const wasLed = (parseConfiguration(chain.note?.config ?? '')?.version.epoch ?? 0) > 0;
-    if (wasLed && !isKnownEmpty) lost.set(chain.lane, 'it has had a leader, and none of its blocks is there');
+    if (wasLed && !isKnownEmpty)
+      lost.set(chain.lane, 'the lane has had a leader, but the backup has none of its blocks');
   }
-  for (const lane of savedLanes) lost.set(lane, 'none is left');
+  for (const lane of savedLanes) lost.set(lane, 'all of them are missing');
   for (const chain of chains) if (headOf(chain) > 0) lost.delete(chain.lane);
   return lost;
 }
@@ -293,7 +294,9 @@ async function surveyRounds(target: BackupTarget, known: Map<string, RoundLog>):
         break;
       }
       if (format !== undefined && format > BACKUP_FORMAT)
-        throw formatNewer(`the backup in ${target.name} has format ${format}; this version knows ${BACKUP_FORMAT}`);
+        throw formatNewer(
+          `the backup in ${target.name} has format ${format}, but this version supports only up to ${BACKUP_FORMAT}`,
+        );
       const file = roundFileOf(listed);
       if (file === undefined) continue;
       if (!listings.has(file.folder)) listings.set(file.folder, new RoundListing());

@@ -70,7 +70,7 @@ function partingOf(pair: Pair, comparedTo: Height): string | undefined {
   const kept = takenOverTo(isOutdated(pair) ? chain.note : source.note);
   const older = isOutdated(pair) ? { who: 'this store', to: source.head } : { who: 'it', to: reachOf(chain) };
   if (older.to <= kept || comparedTo > kept) return undefined;
-  return `${older.who} reaches block ${older.to} of ${laneName(chain.lane)}, and a recovery went on from block ${kept}`;
+  return `${older.who} reaches block ${older.to} of ${laneName(chain.lane)}, but a recovery resumed from block ${kept}`;
 }
 
 function snapshotToCompare({ source, chain }: Pair): { id: string; height: Height } | undefined {
@@ -127,26 +127,30 @@ function doubtOf({ source, chain }: Pair): string | undefined {
   const savedGeneration = chain.note?.generation ?? Infinity;
   if (note.generation <= savedGeneration) return undefined;
   const lane = laneName(chain.lane);
-  if (within(missingOf(chain), first, head).length > 0) return `it has lost its blocks of ${lane}`;
+  if (within(missingOf(chain), first, head).length > 0) return `the backup has lost its blocks of ${lane}`;
   // Pruned heights count as saved, so --keep would remove the new blocks that the source has made at them.
   const endsBelow = first <= head && head < headOf(chain);
   if (endsBelow && mayHaveLost(note, chain.note))
-    return `it has ${lane} from block ${firstOf(chain)} on, this sequencer ends at ${head}`;
+    return `the backup has ${lane} from block ${firstOf(chain)} on, but this sequencer's chain ends at block ${head}`;
   return undefined;
 }
 
 function unproven(target: string, doubt: string): SeqError {
-  return backupForeign(target, `${doubt}, and nothing shows that a recovery since has kept that chain`);
+  return backupForeign(target, `${doubt}, and there is no evidence that a later recovery kept that chain`);
 }
 
 function forked(target: string, { chain }: Pair, height: Height): SeqError {
-  const block = `its block ${height} of ${laneName(chain.lane)}`;
-  return backupForeign(target, `${block} is not this sequencer's: a recovery has lost blocks since`);
+  const block = `the backup's block ${height} of ${laneName(chain.lane)}`;
+  return backupForeign(
+    target,
+    `${block} differs from this sequencer's, so a recovery has discarded blocks since the backup`,
+  );
 }
 
 function outOfOrder(target: string, { source, chain }: Pair, height: Height): SeqError {
-  const order = `its block ${height} of ${laneName(chain.lane)} is older than this sequencer's block ${source.head}`;
-  return backupForeign(target, `${order}: a recovery has lost blocks since`);
+  const order =
+    `the backup's block ${height} of ${laneName(chain.lane)} ` + `is older than this sequencer's block ${source.head}`;
+  return backupForeign(target, `${order}, so a recovery has discarded blocks since the backup`);
 }
 
 /** The block below the first one is known as a parent. Undefined: it has been trimmed meanwhile. */

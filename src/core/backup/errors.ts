@@ -21,10 +21,10 @@ export interface Damage {
 }
 
 function placeOf({ lane, of, range, snapshot }: Damage): string {
-  if (of === 'round') return 'the record of a round';
+  if (of === 'round') return 'the record of a backup round';
   if (of === 'lane') return `the blocks of ${laneName(lane)}`;
   if (snapshot !== undefined) return `the snapshot at height ${snapshot} of ${laneName(lane)}`;
-  if (range === null) return `a note of ${laneName(lane)}`;
+  if (range === null) return `a metadata file (note) of ${laneName(lane)}`;
   return `${of === 'history' ? 'the history of ' : ''}blocks ${range.from} to ${range.to} of ${laneName(lane)}`;
 }
 
@@ -60,7 +60,7 @@ export function backupForeign(target: string, why: string): SeqError {
     message: `the backup in ${target} belongs to another chain`,
     why,
     changed: 'nothing',
-    next: [seq('backup ls', target), advice('keep that backup as it is, and name another target for this chain')],
+    next: [seq('backup ls', target), advice('keep that backup unchanged, and use another target for this chain')],
   });
 }
 
@@ -68,13 +68,11 @@ export function twoClusters(target: string, ids: readonly string[], folders: rea
   return new SeqError({
     code: 'BACKUP_FOREIGN',
     message: `the backup in ${target} holds ${ids.length} clusters: ${ids.join(', ')}`,
-    why: 'they were given the same target, and nothing says which one is meant',
+    why: 'these clusters were backed up to the same target, and seq cannot tell which one you mean',
     changed: 'nothing',
     next: [
       seq('backup ls', target),
-      advice(
-        `move the folders of one cluster into a target of their own; those of ${ids.at(-1)} are ${folders.join(', ')}`,
-      ),
+      advice(`move the folders of one cluster to a separate target; those of ${ids.at(-1)} are ${folders.join(', ')}`),
     ],
   });
 }
@@ -89,11 +87,11 @@ export function backupVanished(target: string): SeqError {
   return new SeqError({
     code: 'BACKUP_UNREACHABLE',
     message: `the backup in ${target} is gone`,
-    why: 'nothing is left of what was saved there: mount its disk again, or begin anew with seq backup create',
+    why: 'none of the files that were saved there exist any more; its disk may be unmounted',
     changed: 'nothing',
     retryable: true,
     next: [
-      advice('bring the target back, and the next round goes on; or begin a new backup there with the next command'),
+      advice('remount the target, and the backup resumes by itself; or start a new backup there with the next command'),
       seq('backup create', target, { store: blank('DIR') }),
     ],
   });
@@ -102,11 +100,11 @@ export function backupVanished(target: string): SeqError {
 export function sourceEnded(lane: string, height: Height): SeqError {
   return new SeqError({
     code: 'STORE_DAMAGED',
-    message: `the source did not give block ${height} of ${laneName(lane)}`,
-    why: 'it names a higher block as its head',
+    message: `the source did not return block ${height} of ${laneName(lane)}`,
+    why: 'the source reports a higher head, so it should have this block',
     changed: 'unknown',
     retryable: true,
-    next: [advice('run the same command against another sequencer: it adds only what the backup lacks')],
+    next: [advice('run the same command against another sequencer; it adds only what the backup lacks')],
   });
 }
 
@@ -120,8 +118,8 @@ export interface ShortOfKeys {
 
 export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): string {
   return (
-    `the keys that ${laneName(lane)} remembers at block ${height} may lie in blocks below ${first}, which the ` +
-    'backup lacks: an item of such a block that is sent again would be sequenced twice'
+    `the de-duplication window of ${laneName(lane)} at block ${height} may include blocks below ${first}, ` +
+    'which the backup lacks; an item from those blocks would be sequenced twice if it were resubmitted'
   );
 }
 
@@ -129,15 +127,15 @@ export function describeShortOfKeys({ lane, first, height }: ShortOfKeys): strin
 export function keysMissing(target: string, [short, ...others]: readonly ShortOfKeys[], next: NextStep[]): SeqError {
   const { keysWholeAt } = short!;
   const known = Number.isFinite(keysWholeAt)
-    ? `is known to hold every remembered key only from block ${keysWholeAt} on`
-    : 'may lack remembered keys';
+    ? `has a complete de-duplication window only from block ${keysWholeAt} on`
+    : 'may be missing idempotency keys';
   const more = others.length === 1 ? laneName(others[0]!.lane) : `${others.length} other lanes`;
   return new SeqError({
     code: 'KEYS_MISSING',
     message: `the backup in ${target} ${known}`,
-    why: describeShortOfKeys(short!) + (others.length === 0 ? '' : `; the same holds for ${more}`),
+    why: describeShortOfKeys(short!) + (others.length === 0 ? '' : `; the same applies to ${more}`),
     changed: 'nothing',
-    next: [...next, advice('or add --accept-missing-keys, if no item of those blocks will be sent again')],
+    next: [...next, advice('or add --accept-missing-keys, if no item from those blocks will be resubmitted')],
   });
 }
 
@@ -148,14 +146,15 @@ export function backupNotFound(target: string, lacks?: string, more: NextStep[] 
     return new SeqError({
       code: 'BACKUP_NOT_FOUND',
       message: `there is no backup in ${target}`,
-      why: `that is a folder inside a backup: its target is ${outer}`,
+      why: `that is a folder inside the backup target ${outer}`,
       changed: 'nothing',
       next: [seq('backup ls', outer)],
     });
   return new SeqError({
     code: 'BACKUP_NOT_FOUND',
     message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
-    why: lacks === undefined ? 'no backup has been written there' : 'it was never saved there, or it was pruned',
+    why:
+      lacks === undefined ? 'no backup has been written there' : 'it was never backed up there, or it has been pruned',
     changed: 'nothing',
     next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target), ...more],
   });
@@ -166,9 +165,9 @@ export function laneNotFound(target: string, lane: string): SeqError {
   return new SeqError({
     code: 'BACKUP_NOT_FOUND',
     message: `the backup in ${target} lacks ${laneName(lane)}`,
-    why: 'no file there names that lane',
+    why: 'no file in the backup refers to that lane',
     changed: 'nothing',
-    next: [advice('without --lane, seq backup ls shows the lanes that it has')],
+    next: [advice("run seq backup ls without --lane to list the backup's lanes")],
   });
 }
 
@@ -179,7 +178,7 @@ export function snapshotNotRestored(store: string, lane: string, cause: Error): 
     why: cause.message,
     changed: 'unknown',
     cause,
-    next: [advice(`make room on the disk of ${store} and check its health, then run the same command again`)],
+    next: [advice(`check the free space and health of the disk of ${store}, then run the same command again`)],
   });
 }
 
@@ -187,7 +186,7 @@ export function notBegun(target: string, lane: string): SeqError {
   return new SeqError({
     code: 'BACKUP_NOT_FOUND',
     message: `the backup in ${target} holds no block of ${laneName(lane)}`,
-    why: 'its source had blocks, and no writer has saved one yet: the first backup was interrupted, or has just begun',
+    why: "the first backup was interrupted or has only just started, so none of the source's blocks are saved yet",
     changed: 'nothing',
     next: [seq('backup create', target, { store: blank('DIR') })],
   });
@@ -197,9 +196,9 @@ export function nothingToSave(source: string, lane: string | undefined): SeqErro
   return new SeqError({
     code: 'STORE_NOT_FOUND',
     message: `${source} holds no chain${lane === undefined ? '' : ` of ${laneName(lane)}`}`,
-    why: 'its sequencer has not begun to run such a lane',
+    why: 'its sequencer has not started running such a lane yet',
     changed: 'nothing',
     retryable: true,
-    next: [advice('name the store or the address of a sequencer that runs the lane')],
+    next: [advice('use the store or the address of a sequencer that runs the lane')],
   });
 }

@@ -10,7 +10,7 @@ import type { ChainNote } from './files.js';
 import { gapsIn, rangeAt, union, within, without, type Range } from './ranges.js';
 import type { SnapshotList } from './snapshot-list.js';
 
-export const NOT_HELD = 'no file holds them';
+export const NOT_HELD = 'no backup file contains them';
 
 /** What a listing shows of a chain's folder. */
 export interface ListedChain {
@@ -65,7 +65,9 @@ export function neverSaved(chain: BackedChain, held: readonly Range[] = heldOf(c
 export function trimmedGaps(chain: BackedChain, height: Height = 1): string[] {
   return neverSaved(chain)
     .filter(({ from }) => from > Math.max(height, floorOf(chain)))
-    .map(({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were saved`);
+    .map(
+      ({ from, to }) => `blocks ${from} to ${to} of ${laneName(chain.lane)} were trimmed before they were backed up`,
+    );
 }
 
 export function missingOf(chain: BackedChain, held: readonly Range[] = heldOf(chain)): Range[] {
@@ -114,25 +116,27 @@ export function childUnserved(chain: BackedChain): string[] {
   );
   if (newest + 1 >= first || !hasChild(chain)) return [];
   return [
-    `${laneName(chain.lane)} has a child, and begins at block ${first} without a snapshot: save a store that has a ` +
-      'snapshot, or begin a new backup from one that has block 1',
+    `${laneName(chain.lane)} has a child process, but its backup begins at block ${first} without a snapshot; ` +
+      'back up a store that has a snapshot, or start a new backup from a store that has block 1',
   ];
 }
 
 export const notHeld = (lane: string, range: Range): Damage => ({ lane, range, file: null, why: NOT_HELD });
 
 export function noteMissing({ lane }: BackedChain): Damage {
-  return { lane, range: null, file: null, why: 'no sound note says whose chain this is' };
+  return { lane, range: null, file: null, why: 'no valid metadata file identifies the cluster of this chain' };
 }
 
 export function snapshotMissing(lane: string, id: string): Damage {
-  return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing or cut short' };
+  return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing or truncated' };
 }
 
 /** They are named by their folders. */
 export function straySnapshots(chain: BackedChain): Damage[] {
   const { lane, folder, snapshots } = chain;
-  const why = `the blocks end below it, at ${headOf(chain)}: the newest rounds are missing, as in a half copy`;
+  const why =
+    `the backup's blocks end before it, at height ${headOf(chain)}; the newest rounds are missing, perhaps after ` +
+    'an incomplete copy';
   const strays: Damage[] = [];
   for (const { id, height } of snapshots.newestFirst(reachOf(chain))) {
     if (height <= headOf(chain)) break;

@@ -65,7 +65,7 @@ export class Lookout {
     await mendRecords(draft);
     this.catalog = catalog;
     this.hasSeenFiles = true;
-    const warnings = this.wasGone ? [`the backup in ${target.name} had disappeared, and there is one again`] : [];
+    const warnings = this.wasGone ? [`the backup in ${target.name} had disappeared, and is available again`] : [];
     this.wasGone = false;
     return { draft, isSurveyed: true, warnings };
   }
@@ -131,7 +131,8 @@ function mayUseRounds({ chains, registry }: Catalog, source: BackupSource): bool
 /** `yields`: the other cluster may have looked before this one's name was there, and then it goes on. */
 function mustOwn({ target, clusters }: Catalog, own: readonly string[], { yields }: { yields: boolean }): void {
   const stranger = (yields ? clusters : clusters.slice(0, 1)).find(({ id }) => !own.includes(id));
-  if (stranger) throw backupForeign(target.name, `it holds cluster ${stranger.id}, and this is cluster ${own[0]}`);
+  if (stranger)
+    throw backupForeign(target.name, `the backup is of cluster ${stranger.id}, but this is cluster ${own[0]}`);
 }
 
 /** What no restore can do without is stored twice. */

@@ -62,10 +62,12 @@ async function idInSnapshots(target: BackupTarget, chain: BackedChain): Promise<
 /** For a chain whose cluster was not found either. */
 export function stepsWithoutNote({ lane, folder }: BackedChain): NextStep[] {
   return [
-    advice(`no other file names the cluster of ${laneName(lane)}, so no command or flag restores it from this backup`),
     advice(
-      `that is final, unless you have a note-….json of ${folder} in another copy of the backup: copy it there; ` +
-        'or a store of the lane, however old: give it to seq backup create',
+      `no other file identifies the cluster of ${laneName(lane)}, so the lane cannot be restored from this backup`,
+    ),
+    advice(
+      `if another copy of the backup has a note-….json in ${folder}, copy that file here; or pass any store of ` +
+        'the lane, however old, to seq backup create. There is no other way',
     ),
   ];
 }

@@ -45,7 +45,7 @@ export class Pruning {
       this.counts.writtenBytes += bytes.length;
       return;
     }
-    throw targetFailed(this.target.name, 'written', `${name} was not read back as it was written`);
+    throw targetFailed(this.target.name, 'written', `${name} had different content when it was read back`);
   };
 
   async remove(files: readonly ListedFile[]): Promise<void> {

@@ -83,7 +83,7 @@ export async function decodeRound(file: ListedFile, bytes: Buffer): Promise<Roun
   } catch {
     // It is refused below.
   }
-  return 'its content is not that of a round';
+  return 'its content is not a valid backup round';
 }
 
 function decodeRecord(text: string): RoundRecord {

@@ -214,7 +214,9 @@ class Round {
         watcher.signal.throwIfAborted();
         const { code, message, why } = error as Partial<SeqError>;
         if (code === 'BACKUP_UNREACHABLE') throw error;
-        this.warnings.push(`no snapshot of ${laneName(pair.chain.lane)} was added: ${message}${why ? `: ${why}` : ''}`);
+        this.warnings.push(
+          `no snapshot of ${laneName(pair.chain.lane)} was backed up: ${message}${why ? `: ${why}` : ''}`,
+        );
       }
     });
     await draft.publish();
@@ -251,7 +253,7 @@ class Round {
     if (lost === undefined) return;
     this.warnings.push(
       `blocks ${lost.from} to ${lost.to} of ${laneName(chain.lane)} had disappeared from ` +
-        `${this.draft.catalog.target.name}; they are written again, as far as the source has them`,
+        `${this.draft.catalog.target.name}; those that the source still has are backed up again`,
     );
   }
 

@@ -39,12 +39,14 @@ export function fileArchived(target: string, file: string, cause: unknown): SeqE
   return new SeqError({
     code: 'BACKUP_UNREACHABLE',
     message: `the backup in ${target} could not be read`,
-    why: `${file} is in an archive class that cannot be read at once`,
+    why: `${file} is in an archive storage class and cannot be read directly`,
     changed: 'nothing',
     cause,
     retryable: true,
     next: [
-      advice("bring the backup's objects back from the archive, and end the bucket's rule that moves them there"),
+      advice(
+        "restore the backup's objects from the archive, and disable the bucket's lifecycle rule that archives them",
+      ),
       advice('then run the same command again'),
     ],
   });
@@ -56,17 +58,17 @@ export function targetFailed(target: string, doing: Doing, cause: unknown): SeqE
     cause instanceof Error ? cause.message || (cause as NodeJS.ErrnoException).code || cause.name : String(cause);
   const toCheck = target.startsWith('s3:')
     ? 'check the bucket, and AWS_ENDPOINT_URL, AWS_REGION and the credentials in the environment or in the AWS profile'
-    : 'check that the directory may be read and written, and that its disk has room';
+    : 'check that the directory is readable and writable, and that its disk has free space';
   return new SeqError({
     code: 'BACKUP_UNREACHABLE',
     message: `the backup in ${target} could not be ${doing}`,
-    why: doing === 'pruned' ? `the target did not let a file be deleted: ${why}` : why,
+    why: doing === 'pruned' ? `the target did not allow a file to be deleted: ${why}` : why,
     changed: doing === 'read' ? 'nothing' : 'unknown',
     cause,
     retryable: true,
     next: [
-      advice(doing === 'pruned' ? 'give this user the right to delete there, or leave the backup unpruned' : toCheck),
-      advice('then run the same command again: the files that are there stay valid'),
+      advice(doing === 'pruned' ? 'give this user permission to delete there, or leave the backup unpruned' : toCheck),
+      advice('then run the same command again; the existing files remain valid'),
     ],
   });
 }

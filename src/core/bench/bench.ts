@@ -136,7 +136,7 @@ class Measurement {
   async begin(): Promise<void> {
     const { servers, cluster, limitMs, clock, random, durationMs, quorum } = this.options;
     const nodes = servers.map(({ node }) => node);
-    this.options.step('making the lane');
+    this.options.step('creating the temporary lane');
     await bootstrap({ nodes, cluster, limitMs, clock, random, dryRun: true });
     this.begun = true;
     this.options.changing();
@@ -147,7 +147,7 @@ class Measurement {
     const limitLife = (): Promise<boolean[]> =>
       Promise.all(servers.map(({ server }) => server.limitLife(LIFE_MS, limitMs)));
     await limitLife();
-    this.options.step('taking the lead of the lane');
+    this.options.step('acquiring the lease of the temporary lane');
     const ttlMs = durationMs + 60_000;
     const promoted = await tellAll(nodes, (node) =>
       node.call({ script: 'promote_leader', owner: this.owner, expectedEpoch: 0, ttlMs }, limitMs),
@@ -164,7 +164,7 @@ class Measurement {
     );
     const refused = claims.filter(({ outcome }) => outcome !== 'accepted').length;
     if (nodes.length - refused < quorum)
-      throw this.tooFew(`${refused} of ${nodes.length} nodes did not take a leader for the lane`);
+      throw this.tooFew(`${refused} of ${nodes.length} nodes did not grant the lease of the temporary lane`);
     claims.forEach((reply, at) => {
       if (reply.outcome !== 'accepted') this.giveUp(at, reply);
     });
@@ -199,7 +199,7 @@ class Measurement {
   /** Ids of nodes that may still have the lane. */
   async clean(): Promise<string[]> {
     if (!this.begun) return [];
-    this.options.step('removing the lane');
+    this.options.step('removing the temporary lane');
     const limitMs = Math.max(CLEAN_LIMIT_MS, this.options.limitMs);
     const gone = await Promise.all(
       this.options.servers.map(async ({ server }) => (await server.remove(limitMs)) || server.remove(limitMs)),

@@ -64,7 +64,9 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
     refuseOlder(releases.sequencers);
     const gone = absent.filter((id) => !releases.sequencers.some((one) => one.id === id));
     if (gone.length > 0)
-      releases.warnings.push(`not running now: ${gone.join(', ')}; an older release cannot start there afterwards`);
+      releases.warnings.push(
+        `not running now: ${gone.join(', ')}; after the upgrade they cannot be started with an older release`,
+      );
     return releases.warnings;
   };
   const done = await changeEveryLane({
@@ -106,7 +108,7 @@ function planLane(found: FoundLane): LanePlan | null {
   const isRaised = counting.every(({ level }) => level === FORMAT_LEVEL);
   const noted = counting.filter(({ config }) => parseConfiguration(config)?.settings.level === FORMAT_LEVEL);
   if (isRaised && (noted.length >= quorumOf(found.members.length) || !isLed(found))) return null;
-  if (isRaised) return { text: `its leader notes level ${FORMAT_LEVEL}` };
+  if (isRaised) return { text: `the lane's leader records level ${FORMAT_LEVEL}` };
   return { text: `format level ${levelBefore(counting)} → ${FORMAT_LEVEL}` };
 }
 
@@ -128,7 +130,8 @@ function countingViews(found: FoundLane): NodeView[] {
   if (counting.length < quorum)
     throw new SeqError({
       code: 'NO_QUORUM',
-      message: `${counting.length} of ${members.length} nodes answer and count, ${quorum} are needed`,
+      message:
+        `only ${counting.length} of ${members.length} nodes are reachable and admitted, ` + `but ${quorum} are needed`,
       why: 'older releases are locked out only when a quorum of the nodes has the new level',
       changed: 'nothing',
       next: [seq('status')],
@@ -137,8 +140,8 @@ function countingViews(found: FoundLane): NodeView[] {
   if (configuration !== null) return counting;
   throw new SeqError({
     code: 'EXPECTATION',
-    message: 'the first release made this cluster, and no node knows its members yet',
-    why: 'the format level is part of the configuration, which the first release did not write',
+    message: 'the nodes have no membership record yet, because the first release of seq created this cluster',
+    why: 'the format level is kept in the membership record, which the first release did not write',
     changed: 'nothing',
     next: [advice('start one sequencer with the list of all nodes and --adopt-nodes'), seq('status')],
   });
@@ -176,10 +179,10 @@ async function raiseRecords(nodes: NodePort[], { limitMs, clock, changing, again
   const missed = ids.filter((id) => !raised.includes(id));
   if (raised.length > 0) changing('some', raised);
   if (raised.length >= quorumOf(nodes.length))
-    return missed.map((id) => `${id} did not take the new level: a leader raises it when it takes that node back`);
+    return missed.map((id) => `${id} did not accept the new level; the leader upgrades that node when it rejoins`);
   throw new SeqError({
     code: 'PARTIAL',
-    message: `${raised.length} of ${nodes.length} nodes took the new level; ${missed.join(', ')} did not`,
+    message: `only ${raised.length} of ${nodes.length} nodes accepted the new level; ${missed.join(', ')} did not`,
     why: 'older releases are locked out only when a quorum of the nodes has the new level',
     changed: raised.length > 0 ? 'some' : 'unknown',
     changedNodes: raised,
@@ -210,7 +213,7 @@ async function askLeader(nodes: NodePort[], found: FoundLane, options: UpgradeOp
       changed: 'some',
       retryable: true,
       cause: error,
-      message: `older releases are locked out, but the leader has not noted the level: ${message}`,
+      message: `older releases are locked out, but the leader has not recorded the new level: ${message}`,
       next: [seq('status'), options.again],
     });
   }
@@ -220,13 +223,13 @@ function refuseOlder(sequencers: readonly SequencerRelease[]): void {
   const older = sequencers.filter(({ level }) => level < FORMAT_LEVEL);
   if (older.length === 0) return;
   const ids = older.map(({ id }) => id).join(', ');
-  const knows = older.length === 1 ? 'does not know' : 'do not know';
+  const knows = older.length === 1 ? 'does not support' : 'do not support';
   throw new SeqError({
     code: 'OLDER_SEQUENCER',
     message: `${ids} ${knows} format level ${FORMAT_LEVEL}: the sequencers run ${releasesText(sequencers)}`,
     why: 'an older sequencer could neither lead nor follow afterwards',
     changed: 'nothing',
-    next: [advice(`start ${ids} with this release, or stop it there`), seq('cluster upgrade', { 'dry-run': true })],
+    next: [advice(`upgrade ${ids} to this release, or stop it`), seq('cluster upgrade', { 'dry-run': true })],
     retryable: true,
   });
 }
@@ -235,7 +238,8 @@ function unfinished([first, ...more]: readonly LaneOutcome[], again: NextStep): 
   const lane = first!.lane === DEFAULT_LANE ? 'the default lane' : `lane ${first!.lane}`;
   return new SeqError({
     code: 'PARTIAL',
-    message: `${lane}${more.length > 0 ? ` and ${more.length} more` : ''} not finished: ${first!.text}`,
+    message:
+      `the upgrade of ${lane}${more.length > 0 ? ` and ${more.length} more` : ''} ` + `did not finish: ${first!.text}`,
     why: 'a lane was added, or a node or a leader changed, while the upgrade ran',
     changed: 'some',
     next: [again],

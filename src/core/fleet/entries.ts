@@ -74,7 +74,7 @@ export function refuseNewerEntries({ lanes, possible }: Omit<Judged, 'highest'>,
 }
 
 export function whyNewerEntry(lane: string): string {
-  return `the list of lanes has ${lane} in the syntax of a newer seq, which this release cannot read`;
+  return `the registry entry of lane ${lane} was written by a newer seq, and this release cannot read it`;
 }
 
 export function lostListEntry(stamp: Pick<LaneEntry, 'writer' | 'by' | 'atMs'>): LaneEntry {

@@ -12,8 +12,10 @@ export function lanePattern(text: string): (lane: string) => boolean {
   if (bad !== undefined)
     throw new SeqError({
       code: 'BAD_LANE',
-      message: `'${bad.slice(0, 80)}' is no pattern of lanes`,
-      why: 'a lane has 1 to 32 of a-z, 0-9 and -; in a pattern, * is any text and ? one character',
+      message: `'${bad.slice(0, 80)}' is not a valid lane pattern`,
+      why:
+        'a lane name has 1 to 32 characters from a-z, 0-9 and -; in a pattern, * matches any text and ? matches ' +
+        'one character',
       changed: 'nothing',
       next: [advice("--lanes 'tile-*'")],
     });
@@ -28,8 +30,8 @@ export function requireFit(names: readonly string[], pattern: string): void {
   if (wanted('') || names.some(wanted)) return;
   throw new SeqError({
     code: 'LANE_NOT_FOUND',
-    message: `no lane on these nodes fits ${pattern}`,
-    why: `they hold ${names.length} lanes besides the default one`,
+    message: `no lane on these nodes matches ${pattern}`,
+    why: `the nodes have ${names.length} lanes besides the default lane`,
     changed: 'nothing',
     next: [seq('lane ls')],
   });

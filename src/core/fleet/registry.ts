@@ -78,7 +78,7 @@ export async function surveyRegistry(at: RegistryNodes): Promise<Registry> {
   const silent: { node: string; why: string }[] = [];
   for (const { id } of members) {
     const one = asked.get(id);
-    const why = one === undefined ? 'nobody asked it' : whySilent(id, one.reply, configuration);
+    const why = one === undefined ? 'it was not queried' : whySilent(id, one.reply, configuration);
     if (why !== '') silent.push({ node: id, why });
     else answers.set(id, whatItHas(one!.port, one!.reply as Accepted));
   }
@@ -136,8 +136,8 @@ function whySilent(id: string, reply: Reply, configuration: Configuration | null
   const stray = whyStray(config, epoch);
   if (stray !== '' || configuration === null) return stray;
   const version = versionText(configuration.version);
-  if (config.split(' ', 1)[0] !== version) return `it has not noted configuration ${version} yet`;
-  if (incarnationNamed(configuration, id) !== reply.incarnation) return `another incarnation counts as ${id}`;
+  if (config.split(' ', 1)[0] !== version) return `it does not have membership version ${version} yet`;
+  if (incarnationNamed(configuration, id) !== reply.incarnation) return `it has an outdated incarnation of ${id}`;
   return '';
 }
 
@@ -163,21 +163,23 @@ export function requireQuorum(registry: Registry): Registry {
     throw new SeqError({
       code: 'LANES_FORGOTTEN',
       message:
-        `${answers.size - forgot.length} of ${members} nodes remember the list of lanes, ${quorum} are needed; ` +
-        `${forgot.join(', ')} lost their data since` +
+        `only ${answers.size - forgot.length} of ${members} nodes still have the lane registry, but ${quorum} ` +
+        `are needed; ${forgot.join(', ')} lost their data` +
         (silent.length === 0 ? '' : `, and ${saidBy(silent)}`),
-      why: 'lanes that were added, and names that were used, may have been recorded only in the data that was lost',
+      why: 'some lanes, or names of removed lanes, may have been recorded only in the lost data',
       changed: 'nothing',
       next: [
-        ...(silent.length === 0 ? [] : [advice('bring back the silent nodes: they may remember it')]),
+        ...(silent.length === 0 ? [] : [advice('bring back the unreachable nodes, which may still have the registry')]),
         seq('cluster recover', { 'dry-run': true }),
         seq('explain', 'LANES_FORGOTTEN'),
       ],
     });
   throw new SeqError({
     code: 'NO_QUORUM',
-    message: `${answers.size} of ${members} nodes showed their lanes, ${quorum} are needed: ${saidBy(silent)}`,
-    why: 'a lane that was added may be known to the other nodes alone',
+    message:
+      `only ${answers.size} of ${members} nodes returned the lane registry, but ${quorum} are needed ` +
+      `(${saidBy(silent)})`,
+    why: 'a new lane may be registered only on the nodes that could not be read',
     changed: 'nothing',
     next: [seq('status')],
     retryable: true,
@@ -225,7 +227,9 @@ async function noteLanes(
 ): Promise<Noted> {
   const named = await Promise.all(
     [...answers].map(async ([node, { port, remembers }]) => {
-      const why = remembers ? await noteOn(port, entries, { version, limitMs }) : 'it does not remember the list yet';
+      const why = remembers
+        ? await noteOn(port, entries, { version, limitMs })
+        : 'it does not have the lane registry yet';
       return { node, why };
     }),
   );
@@ -265,9 +269,9 @@ export async function changeLanes(
   throw new SeqError({
     code: some ? 'PARTIAL' : 'OUTCOME_UNKNOWN',
     message:
-      `the lanes are stored on ${noted.stored.length} of ${registry.members} nodes, ${quorumOf(registry.members)} ` +
-      `are needed: ${saidBy(noted.failed)}`,
-    why: 'a change of lanes counts when a quorum has it; the same command goes on from here',
+      `the lane change was stored on only ${noted.stored.length} of ${registry.members} nodes, but ` +
+      `${quorumOf(registry.members)} are needed (${saidBy(noted.failed)})`,
+    why: 'a lane change takes effect when a quorum has stored it; run the same command again to resume',
     changed: some ? 'some' : 'unknown',
     changedNodes: noted.stored,
     next,

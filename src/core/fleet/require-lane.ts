@@ -22,7 +22,7 @@ export async function requireServedLane(
     // A sequencer that ran the default lane for its own sake has noted its producer, and may come back.
     const wasServed = (newest(...seen.map(({ config }) => config))?.settings.producer ?? '') !== '';
     if (wasServed || running.length === 0 || !running.every(runsManyLanes)) return;
-    throw refusal('LANE_NOT_FOUND', 'no lane is named, and the sequencers of this cluster serve lanes only');
+    throw refusal('LANE_NOT_FOUND', "no lane was given, and this cluster's sequencers serve only named lanes");
   }
   if (running.length > 0) return;
   const registry = await readRegistry();
@@ -30,7 +30,7 @@ export async function requireServedLane(
   const { lanes, possible } = registry;
   const state = lanes.get(lane)?.state ?? 'open';
   if (state === 'newer') throw formatNewer(whyNewerEntry(lane));
-  if (state !== 'open') throw refusal('LANE_REMOVED', `lane ${lane} is ${state}: it takes no items`);
+  if (state !== 'open') throw refusal('LANE_REMOVED', `lane ${lane} is ${state} and does not accept items`);
   if (lanes.size > 0 && !possible.has(lane) && seen.every(({ admission }) => admission === 'pristine'))
     throw refusal('LANE_NOT_FOUND', `the cluster has no lane ${lane}`);
 }
@@ -39,7 +39,7 @@ function refusal(code: 'LANE_NOT_FOUND' | 'LANE_REMOVED', message: string): SeqE
   return new SeqError({
     code,
     message,
-    why: 'items belong to one open lane, which --lane names',
+    why: 'items must be submitted to an open lane, selected with --lane',
     changed: 'nothing',
     next: [seq('lane ls')],
   });

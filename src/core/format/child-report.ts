@@ -54,7 +54,7 @@ export function replayLine(lane: string, report: ChildReport | undefined): strin
 export function withLastWords(text: string, failure: ChildFailure | undefined): string {
   if (failure?.lastWords === undefined) return text;
   const quoted = JSON.stringify(failure.lastWords);
-  return text.replace(failure.why, (why) => (why.includes(quoted) ? why : `${why}; its last words: ${quoted}`));
+  return text.replace(failure.why, (why) => (why.includes(quoted) ? why : `${why}; its stderr ended with ${quoted}`));
 }
 
 /** The failure that the child has not got over. */
@@ -66,32 +66,33 @@ export function lastingFailure(report: ChildReport | undefined): ChildFailure | 
 export function remarksOn(id: string, { failure, warnings = [] }: ChildReport = {}): string[] {
   const last =
     failure?.isOver === true
-      ? [`its child runs again; at its last failure ${withLastWords(failure.why, failure)}`]
+      ? [`its child process is running again; at its last failure, ${withLastWords(failure.why, failure)}`]
       : [];
   return [...warnings, ...last].map((text) => `${id}: ${text}`);
 }
 
 /** Advice for a rewrite in which both builds name the same version, or none. */
 export const NOT_DETERMINISTIC =
-  'if the code has not changed, the child is not deterministic: look for a clock, randomness, outside input, ' +
-  'or a query that changes the state';
+  'if the code has not changed, the child process is not deterministic; look for use of a clock, randomness or ' +
+  'outside input, or a query that changes the state';
 
 export function describeRewrite({ height, recorded, replayed, isOfLoad, lacksSnapshot }: Rewrite): string {
   const digests = `its digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
   const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));
   const what =
     (recorded.version ?? replayed.version) === undefined
-      ? 'the child differs from the recorded history'
-      : `${buildOf(replayed)} differs from the history that ${buildOf(recorded)} has made`;
+      ? 'the child process differs from the recorded history'
+      : `${buildOf(replayed)} differs from the history recorded by ${buildOf(recorded)}`;
   const where = isOfLoad === true ? `after loading the snapshot at height ${height}` : `at height ${height}`;
-  const cause = lacksSnapshot === true ? '; the last leader began from a snapshot, and this child had none' : '';
+  const cause =
+    lacksSnapshot === true ? '; the last leader started from a snapshot, but this child process had none' : '';
   return `${where}, ${what}${parts.length === 0 ? '' : ` (${parts.join(', and ')})`}${cause}`;
 }
 
 export function describeTakeOver(height: number, writer: Applied): string {
   return (
-    `its child began from the snapshot that ${buildOf(writer)} wrote at height ${height}, and keeps that state: ` +
-    '--trust-state applies only the later blocks anew'
+    `its child process started from the snapshot that ${buildOf(writer)} wrote at height ${height}, and keeps ` +
+    'that state; --trust-state replays only the later blocks'
   );
 }
 

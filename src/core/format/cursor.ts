@@ -23,7 +23,7 @@ export function parseCursor(text: string): Cursor | string {
   if (hash !== undefined && Number.isSafeInteger(Number(height)))
     return { height: Number(height), index: Number(index), hash };
   const version = /^\s*c(\d{1,4})-/.exec(text)?.[1];
-  return Number(version) > 1 ? `is a cursor of format ${version}, which a later release wrote` : 'is not a cursor';
+  return Number(version) > 1 ? `is a cursor of format ${version}, written by a newer release` : 'is not a cursor';
 }
 
 /** `found`: what the confirmed chain has in place of the cursor's block. Only proof may lead here, never a lag. */
@@ -35,12 +35,12 @@ export function cursorLost(
     'head' in found ? `ends at block ${found.head}` : `has block ${found.hash.slice(0, 12)}… at that height`;
   return new SeqError({
     code: 'CURSOR_LOST',
-    message: `the cursor names block ${cursor.height} (${cursor.hash.slice(0, 12)}…), and the chain ${instead}`,
-    why: 'a recovery or a restore has left that block out, or the cursor belongs to another cluster or lane',
+    message: `the cursor points to block ${cursor.height} (${cursor.hash.slice(0, 12)}…), but the chain ${instead}`,
+    why: 'a recovery or a restore discarded that block, or the cursor belongs to another cluster or lane',
     changed: 'nothing',
     next: [
       advice('check that the cluster and the lane are the ones that the cursor came from'),
-      advice('undo what was made of the lost items, then go on from an older cursor or from the first block'),
+      advice('undo the effects of the lost items, then resume from an older cursor or from the first block'),
     ],
   });
 }

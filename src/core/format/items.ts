@@ -49,12 +49,12 @@ export const itemDigest: (data: Uint8Array) => string =
 
 /** Says why this text cannot be an item's key. Null when it can: 1…256 bytes of printable text. */
 export function keyProblem(key: string): string | null {
-  if (key.length === 0) return 'a key is at least one character long';
+  if (key.length === 0) return 'a key must not be empty';
   if (key.length > MAX_KEY_BYTES || Buffer.byteLength(key) > MAX_KEY_BYTES)
-    return `a key is at most ${MAX_KEY_BYTES} bytes long`;
+    return `a key must be at most ${MAX_KEY_BYTES} bytes long`;
   // Control characters, line and paragraph separators and lone surrogates do not print. Lone surrogates do not survive
   // UTF-8 either.
-  if (/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u.test(key)) return 'a key is printable text';
+  if (/[\p{Cc}\p{Cs}\p{Zl}\p{Zp}]/u.test(key)) return 'a key must be printable text';
   return null;
 }
 
@@ -126,7 +126,7 @@ export function decodeBlockData(data: Uint8Array): BlockContent {
       return { format: 'items', items };
     }
     if (startsWith(bytes, EXEC_TAG)) return readExec(bytes);
-    return { format: 'malformed', why: 'the data starts with no format that this version knows' };
+    return { format: 'malformed', why: 'the data is not in a format that this version knows' };
   } catch (error) {
     if (error instanceof Malformed) return { format: 'malformed', why: error.message };
     throw error;
@@ -158,7 +158,7 @@ function* checkedItems(bytes: Buffer): Iterable<Item> {
 export function blockUnreadable(height: number, why: string): SeqError {
   return new SeqError({
     code: 'BLOCK_UNREADABLE',
-    message: `the data of block ${height} cannot be cut into items`,
+    message: `the data of block ${height} cannot be decoded into items`,
     why,
     changed: 'nothing',
     next: [advice('read the blocks and decode their data yourself, or use the version of seq that wrote them')],
@@ -213,7 +213,7 @@ interface Cursor {
 function readItems(bytes: Buffer, into: Item[] | null): number {
   const cursor = { at: ITEMS_TAG.length };
   const count = readCount(bytes, cursor, 2);
-  if (count === 0) throw new Malformed('a block without items has no data at all');
+  if (count === 0) throw new Malformed('a block without items must have empty data');
   for (let index = 0; index < count; index++) {
     const keyAt = passKey(bytes, cursor);
     const keyEnd = cursor.at;
@@ -237,7 +237,7 @@ function readExec(bytes: Buffer): Extract<BlockContent, { format: 'exec' }> {
     taken[index] = keyAt === keyEnd ? { digest } : { key: bytes.toString('utf8', keyAt, keyEnd), digest };
   }
   const data = bytes.subarray(cursor.at);
-  if (count === 0 && data.length === 0) throw new Malformed('a block without content has no data at all');
+  if (count === 0 && data.length === 0) throw new Malformed('a block without content must have empty data');
   return { format: 'exec', taken, data };
 }
 

@@ -13,7 +13,7 @@ const FIRST_RELEASE_OF: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2
 /** The releases that can use a lane of this level, in words. */
 export function releasesFor(level: number): string {
   const release = FIRST_RELEASE_OF[level];
-  return release === undefined ? 'a later seq' : `seq ${release} or later`;
+  return release === undefined ? 'a newer seq' : `seq ${release} or later`;
 }
 
 /** The level of the lane that these nodes hold. A record may be ahead of the configuration until a leader notes it. */
@@ -36,7 +36,9 @@ export function requireLevel(level: number, needed: number, feature: string): vo
   throw new SeqError({
     code: 'FORMAT_TOO_LOW',
     message: `${feature} needs format level ${needed}, and this cluster is at level ${level}`,
-    why: `only ${releasesFor(needed)} can read what it would write, and older sequencers may still use this cluster`,
+    why:
+      `only ${releasesFor(needed)} can read the data that this would write, and older sequencers may still be ` +
+      'using this cluster',
     changed: 'nothing',
     next: [seq('cluster upgrade', { 'dry-run': true }), seq('cluster upgrade')],
   });

@@ -12,7 +12,7 @@ export function formatNewer(what: string): SeqError {
   return new SeqError({
     code: 'FORMAT_NEWER',
     message: what,
-    why: 'this release would misread it, and would destroy it by writing its own form over it',
+    why: 'this release would misread the data, and could destroy it by overwriting it',
     changed: 'nothing',
     next: [USE_NEWER_RELEASE, seq('explain', 'FORMAT_NEWER')],
   });

@@ -23,10 +23,13 @@ export function whyNewer({ level, config, epoch }: { level: number; config: stri
   const declared = configuration === null ? Number(/ format=(\d{1,6}) /.exec(config)?.[1] ?? 1) : 1;
   const highest = Math.max(level, declared, configuration?.settings.level ?? 1);
   if (highest > FORMAT_LEVEL)
-    return `a newer seq has raised it to format level ${highest}, and this release knows levels up to ${FORMAT_LEVEL}`;
+    return (
+      `a newer seq has upgraded it to format level ${highest}, but this release supports only levels up to ` +
+      `${FORMAT_LEVEL}`
+    );
   if (config === '' || configuration !== null) return '';
   if (declared > 1 && hasKnownSyntax(config)) return '';
   const first = config.split(' ', 1)[0]!;
   const isStray = /^\d+\.\d+$/.test(first) && (parseVersion(first)?.epoch ?? Infinity) > epoch;
-  return isStray ? '' : 'its configuration is in the syntax of a newer seq, which this release cannot read';
+  return isStray ? '' : 'its membership record was written by a newer seq, and this release cannot read it';
 }

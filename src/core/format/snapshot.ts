@@ -45,7 +45,7 @@ export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
   if (idOf(heightOfSnapshot(id), bytes) !== id) throw snapshotDamaged(id, 'its manifest does not match its digest');
   const { format, ...fields } = parseObject(bytes) ?? {};
   if (typeof format === 'number' && format > SNAPSHOT_FORMAT)
-    throw formatNewer(`snapshot ${id} has format ${format}; this version knows ${SNAPSHOT_FORMAT}`);
+    throw formatNewer(`snapshot ${id} has format ${format}, but this version supports only up to ${SNAPSHOT_FORMAT}`);
   const manifest = fields as Partial<SnapshotManifest>;
   const { cluster, lane, height, hash, by, folders, files } = manifest;
   const isWhole =
@@ -56,10 +56,11 @@ export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
     Array.isArray(folders) &&
     Array.isArray(files) &&
     files.every(isFile);
-  if (!isWhole) throw snapshotDamaged(id, 'its manifest is not one of a snapshot');
+  if (!isWhole) throw snapshotDamaged(id, 'its manifest is malformed');
   const paths = new Set<string>();
   for (const path of [...folders, ...files.map((file) => file.path)]) {
-    if (!isSafePath(path) || paths.has(path)) throw snapshotDamaged(id, `it names a file ${quoted(path)}`);
+    if (!isSafePath(path) || paths.has(path))
+      throw snapshotDamaged(id, `its manifest has the unsafe or duplicate path ${quoted(path)}`);
     paths.add(path);
   }
   return manifest as SnapshotManifest;
@@ -103,7 +104,8 @@ export async function* provenContent(
       const hasher = createHash('sha256');
       let left = file.bytes;
       do {
-        if (left > 0 && !(await hasMore())) throw snapshotDamaged(id, `it ends in the file ${quoted(file.path)}`);
+        if (left > 0 && !(await hasMore()))
+          throw snapshotDamaged(id, `it is truncated in the file ${quoted(file.path)}`);
         const piece = rest.subarray(0, left);
         rest = rest.subarray(piece.length);
         left = left - piece.length;
@@ -112,7 +114,7 @@ export async function* provenContent(
         yield { file, piece };
       } while (left > 0);
     }
-    if (await hasMore()) throw snapshotDamaged(id, 'it has more bytes than its files');
+    if (await hasMore()) throw snapshotDamaged(id, 'it has extra bytes after its last file');
   } finally {
     await chunks.return?.();
   }
@@ -134,7 +136,7 @@ export function snapshotDamaged(id: string, why: string): SeqError {
     message: `the snapshot at height ${heightOfSnapshot(id)} is damaged`,
     why,
     changed: 'nothing',
-    next: [advice('take a new snapshot with seq snapshot: a damaged one is given to nobody')],
+    next: [advice('take a new snapshot with seq snapshot; the damaged one is never served')],
   });
 }
 
@@ -144,7 +146,7 @@ export function snapshotFailed(why: string): SeqError {
     message: 'no snapshot was taken',
     why,
     changed: 'nothing',
-    next: [advice('remove that cause, and ask again: the earlier snapshots stay')],
+    next: [advice('fix the cause and try again; earlier snapshots are kept')],
     retryable: true,
   });
 }
@@ -152,9 +154,9 @@ export function snapshotFailed(why: string): SeqError {
 export function noSnapshots(why: string): SeqError {
   return new SeqError({
     code: 'NO_SNAPSHOTS',
-    message: 'this sequencer takes no snapshots',
+    message: 'this sequencer does not take snapshots',
     why,
     changed: 'nothing',
-    next: [advice('run a child that says "features":["snapshot"] in its hello (docs/EXEC.md)')],
+    next: [advice('run a child process that sends "features":["snapshot"] in its hello message (docs/EXEC.md)')],
   });
 }

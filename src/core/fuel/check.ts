@@ -56,8 +56,8 @@ function leader({ view }: FuelSeen): Answer {
 
 function quorum({ view }: FuelSeen, limits: Thresholds): Answer {
   const reason =
-    `${view.answered} of ${view.configured} nodes answer, ${view.quorum} are needed: ` +
-    `${view.margin <= 0 ? 'no node may be lost' : `${view.margin} more may be lost`}`;
+    `${view.answered} of ${view.configured} nodes respond and the quorum is ${view.quorum}; ` +
+    `${view.margin <= 0 ? 'no further node can fail' : `${view.margin} more can fail`}`;
   const answer = marginAnswer(view, limits, reason);
   answer.metrics.push(metric('answered', view.answered), metric('configured', view.configured));
   return { ...answer, ...findingOf(view, 'NO_QUORUM') };
@@ -71,11 +71,11 @@ function epoch({ view }: FuelSeen): Answer {
   const metrics = [metric('epoch', Number(own ?? 0n)), metric('above', above.length)];
   const lost = nothingToJudge(view);
   if (lost !== undefined) return { ...lost, metrics };
-  if (own === null) return { ...ok('nobody holds the lease, so no epoch is in force'), metrics };
-  if (above.length === 0) return { ...ok(`no counter is above ${own}, the leader's epoch`), metrics };
+  if (own === null) return { ...ok('there is no leader, so there is no current epoch'), metrics };
+  if (above.length === 0) return { ...ok(`no node's epoch counter is above the leader's epoch ${own}`), metrics };
   const isRefused = above.length > view.configured - view.quorum;
-  const effect = isRefused ? 'a quorum refuses it' : 'writes are refused there';
-  const reason = `${above.join(', ')}: the counter is above ${own}, the leader's epoch: ${effect}`;
+  const effect = isRefused ? 'the leader cannot write to a quorum' : "the leader's writes are rejected there";
+  const reason = `the epoch counter on ${above.join(', ')} is above the leader's epoch ${own}, so ${effect}`;
   return { verdict: isRefused ? 'CRIT' : 'WARN', reason, reasonCode: 'NODE_FENCED', next: view.next, metrics };
 }
 
@@ -95,9 +95,12 @@ function stream({ view, rows }: FuelSeen): Answer {
   // The view keeps only what both probes found. A block that is being written is not in it.
   const open = findingOf(view, 'UNWINNABLE_CONFLICT', 'WINNABLE_CONFLICT', 'REPAIRABLE', 'UNDETERMINED');
   if (told.verdict === 'WARN' && told.reasonCode === 'REPAIRABLE' && open === undefined)
-    return { ...ok(`${committed}; one block is on its way, or was left behind below it`), metrics };
+    return {
+      ...ok(`${committed}; one block is still being written, or was left uncommitted at a lower height`),
+      metrics,
+    };
   if (told.verdict !== 'OK') return { ...told, metrics };
-  return { ...ok(`${committed}; in the newest ${rows.length} heights no bytes stand against each other`), metrics };
+  return { ...ok(`${committed}; no conflicts in the newest ${rows.length} heights`), metrics };
 }
 
 function lag({ view }: FuelSeen, limits: Thresholds): Answer {
@@ -105,13 +108,13 @@ function lag({ view }: FuelSeen, limits: Thresholds): Answer {
   const bounds = { warn: limits.lagWarn, crit: limits.lagCrit };
   const metrics = lags.map((one) => metric('node_lag', one.lag, { of: one.id, ...bounds }));
   const { id, lag: most, verdict } = worstLag(lags, limits);
-  const reason = most === 0 ? 'nobody is behind' : `the newest entries of ${id} end ${most} below the committed height`;
+  const reason = most === 0 ? 'no node is lagging' : `${id} is ${most} blocks behind the committed height`;
   const own = graded(verdict, { reason, reasonCode: 'NODE_LAGGING', next: [seq('stream diff', { on: id })] });
   return { ...(nothingToJudge(view) ?? own), metrics };
 }
 
 function nodes({ view }: FuelSeen, limits: Thresholds): Answer {
-  const { verdict, metrics, reason, next } = nodesAnswer(view, limits, `all ${view.configured} nodes are in order`);
+  const { verdict, metrics, reason, next } = nodesAnswer(view, limits, `all ${view.configured} nodes are healthy`);
   const reasonCode = view.nodes.find(({ state }) => state !== 'OK')?.noteCode ?? 'OK';
   return { ...(findingOf(view, 'NO_QUORUM') ?? graded(verdict, { reason, reasonCode, next })), metrics };
 }

@@ -11,16 +11,17 @@ function main(v: FuelVerdict): string {
   const [best] = v.blocks;
   const at = `height ${v.height}`;
   const share = best === undefined ? `0 of ${v.n}` : `${best.nodes.length} of ${v.n}`;
-  const differ = `the bytes differ: ${list(v.blocks.map(blockText))}`;
+  const differ = `the nodes hold different blocks (${list(v.blocks.map(blockText))})`;
   if (v.class === 'unknown') {
     if (v.n - v.silent.length < v.quorum)
-      return `${at}: only ${v.n - v.silent.length} of ${v.n} nodes could be read, ${v.quorum} are needed to tell`;
-    return `${at}: ${v.blocks.length > 1 ? differ : `${share} hold it`}; what the silent nodes hold decides`;
+      return `${at}: only ${v.n - v.silent.length} of ${v.n} nodes could be read, but ${v.quorum} are needed to decide`;
+    return `${at}: ${v.blocks.length > 1 ? differ : `${share} hold it`}; the outcome depends on the unreachable nodes`;
   }
   if (v.class === 'unwinnable-conflict') {
     return best !== undefined && best.nodes.length >= v.quorum
-      ? `${at}: two blocks are each on a quorum, ${differ}: a person must decide`
-      : `${at}: ${differ}; none can reach ${v.quorum} of ${v.n}: nothing is produced here until a person decides`;
+      ? `${at}: ${differ}, and two of them are each on a quorum; an operator must choose one`
+      : `${at}: ${differ}; none can reach ${v.quorum} of ${v.n}, so production is blocked until an operator ` +
+          'chooses one';
   }
   if (v.class === 'winnable-conflict') {
     return (
@@ -30,28 +31,28 @@ function main(v: FuelVerdict): string {
     );
   }
   if (v.class === 'repairable')
-    return `${at}: ${share} hold it, ${v.quorum} are needed, and ${list(v.empty)} can still take it`;
+    return `${at}: ${share} hold it and ${v.quorum} are needed; it can still be copied to ${list(v.empty)}`;
   if (v.committed === true) {
     const orphans = v.blocks.slice(1);
     const shadow = orphans.filter((block) => block.epoch > (best?.epoch ?? 0n));
     if (v.class === 'shadowed')
       return (
-        `${at} is committed on ${share}, and the bytes differ on ${list(shadow.map(blockText))}, above ` +
-        `the epoch ${best?.epoch} of the committed block: a reconciler may prefer it`
+        `${at} is committed on ${share} at epoch ${best?.epoch}, but a reconciler may prefer a different block ` +
+        `with a higher epoch (${list(shadow.map(blockText))})`
       );
     return (
       `${at} is committed on ` +
-      `${share}${orphans.length === 0 ? '' : `; the bytes differ on ${list(orphans.map(blockText))}`}`
+      `${share}${orphans.length === 0 ? '' : `; there is also a different block (${list(orphans.map(blockText))})`}`
     );
   }
   if (v.class === 'trimmed') {
     return v.blocks.length === 0
-      ? `${at} has left the streams`
+      ? `${at} has been trimmed from the streams`
       : `${at}: ${share} still hold ` +
-          `it${v.trimmed.length === 0 ? '' : `, ${list(v.trimmed)} may have trimmed it`}: whether it was ` +
-          'committed cannot be told any more';
+          `it${v.trimmed.length === 0 ? '' : `, ${list(v.trimmed)} may have trimmed it`}; it is no longer possible ` +
+          'to tell whether it was committed';
   }
-  return best === undefined ? `${at} is in no stream` : `${at}: ${share} hold it, and the others refuse it`;
+  return best === undefined ? `${at} is in no stream` : `${at}: ${share} hold it, and the others reject it`;
 }
 
 function extras(v: FuelVerdict): string[] {
@@ -60,17 +61,17 @@ function extras(v: FuelVerdict): string[] {
   return [
     ...v.duplicates.map(
       (one) =>
-        `${one.node} holds ${one.entries} entries here, ${one.same ? 'of the same bytes' : 'and their bytes differ'}`,
+        `${one.node} holds ${one.entries} entries here, ${one.same ? 'with identical data' : 'with different data'}`,
     ),
-    only.length === 0 ? '' : `on ${list(only)} it is missing in the index: it could be written there again`,
+    only.length === 0 ? '' : `on ${list(only)} it is missing from the index, so it could be written there again`,
     phantom.length === 0
       ? ''
-      : `on ${list(phantom)} the index has it and the stream does not: writes are refused as HEIGHT_EXISTS`,
+      : `on ${list(phantom)} it is in the index but not in the stream, so writes are rejected with HEIGHT_EXISTS`,
     v.silent.length === 0 || (v.class === 'unknown' && v.n - v.silent.length < v.quorum)
       ? ''
       : v.committed === null && v.class !== 'trimmed'
-        ? `${list(v.silent)} did not answer and could make it committed`
-        : `${list(v.silent)} did not answer`,
+        ? `${list(v.silent)} did not respond, so it may be committed`
+        : `${list(v.silent)} did not respond`,
   ];
 }
 

@@ -16,11 +16,13 @@ export function findingsOf(facts: FuelFacts, shadowed: FuelVerdict | undefined):
   const ids = silent.map((row) => row.id);
   const ofSilent = { nodes: ids, next: silent.map((row) => reachCommand(row.url, row.note)) };
   if (answered < quorum) {
-    const reason = `${answered} of ${configured} nodes answer, ${quorum} are needed: ${ids.join(', ')} did not`;
+    const reason =
+      `only ${answered} of ${configured} nodes respond, but ${quorum} are needed (no response from ` +
+      `${ids.join(', ')})`;
     return [{ verdict: 'CRIT', code: 'NO_QUORUM', reason, ...ofSilent }];
   }
   if (nodes.every((row) => row.state === 'EMPTY' || isSilent(row))) {
-    const reason = `no node that answered holds a key under ${leaseKey}`;
+    const reason = `none of the responding nodes has a key under ${leaseKey}`;
     const next = [advice('check --lease-key, and the database number in the addresses')];
     return [{ verdict: 'UNKNOWN', code: 'NO_SUCH_KEYS', reason, nodes: nodes.map((row) => row.id), next }];
   }
@@ -30,7 +32,7 @@ export function findingsOf(facts: FuelFacts, shadowed: FuelVerdict | undefined):
       .map((worst) => ofHeight(height, worst)),
   );
   if (!facts.leaderKnown) {
-    const reason = `too few nodes answered to say whether somebody holds the lease: ${ids.join(', ')} may hold a lock`;
+    const reason = `too few nodes responded to tell whether there is a leader; ${ids.join(', ')} may hold a lock`;
     found.push({ verdict: 'UNKNOWN', code: 'LEADER_UNKNOWN', reason, ...ofSilent });
   } else if (facts.leader === null) found.push(noLeader(facts));
   if (shadowed !== undefined) found.push(ofHeight(shadowed, { verdict: 'WARN', code: 'SHADOWED' }));
@@ -47,9 +49,9 @@ function noLeader({ nodes, quorum }: FuelFacts): FuelFinding {
   const holders = [...new Set(nodes.flatMap((row) => row.holder ?? []))];
   const reason =
     holders.length === 0
-      ? 'nobody holds the lease: every lock is free'
-      : `nobody holds the lease on ${quorum} nodes: ${holders.join(', ')} ` +
-        `${holders.length === 1 ? 'has' : 'have'} fewer`;
+      ? 'there is no leader, and every lock is free'
+      : `there is no leader; ${holders.join(', ')} ${holders.length === 1 ? 'has' : 'have'} locks on fewer than ` +
+        `${quorum} nodes`;
   return { verdict: 'CRIT', code: 'NO_LEADER', reason, nodes: [], next: [WATCH] };
 }
 

@@ -136,7 +136,8 @@ export class FuelSummary {
 
   verdict(): Judgement {
     const { worst } = this;
-    if (this.rows === 0) return { ...ok('no node that answered holds an entry in this range'), reasonCode: 'EMPTY' };
+    if (this.rows === 0)
+      return { ...ok('none of the responding nodes has an entry in this range'), reasonCode: 'EMPTY' };
     if (worst !== null)
       return {
         verdict: worst.concern.verdict,
@@ -146,9 +147,9 @@ export class FuelSummary {
       };
     const { committed = 0, trimmed = 0 } = this.classes;
     return ok(
-      `nothing stands in the way: of ${this.rows} ${this.rows === 1 ? 'height' : 'heights'} ` +
-        `${committed} ${committed === 1 ? 'is' : 'are'} committed everywhere or with ` +
-        `holes${trimmed === 0 ? '' : `, ${trimmed} partly trimmed`}`,
+      `no blocking problems; of ${this.rows} ${this.rows === 1 ? 'height' : 'heights'}, ${committed} ` +
+        `${committed === 1 ? 'is' : 'are'} committed on at least a ` +
+        `quorum${trimmed === 0 ? '' : `, ${trimmed} partly trimmed`}`,
     );
   }
 }

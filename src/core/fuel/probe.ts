@@ -93,14 +93,14 @@ export function refuseFuelSilence(probes: readonly FuelProbe[]): void {
   throw new SeqError({
     code: denied ? 'NODE_DENIED' : 'NO_ANSWER',
     message:
-      `none of ${probes.length} nodes ${denied ? 'lets us in' : 'answered'}: ` +
+      `none of the ${probes.length} nodes ${denied ? 'allowed access' : 'answered'}: ` +
       `${rows.map((row) => `${row.id} (${row.url}): ${row.note}`).join('; ')}`,
     why: denied
       ? 'the user or password is missing or wrong, or the user may not read these keys'
-      : 'without an answer nothing is known of them, neither good nor bad',
+      : 'the state of the nodes is unknown until one responds',
     changed: 'nothing',
     next: denied
-      ? [advice('SEQ_USERNAME and SEQ_PASSWORD_FILE, or username and passwordFile in the context')]
+      ? [advice('set SEQ_USERNAME and SEQ_PASSWORD_FILE, or username and passwordFile in the context')]
       : [seq('status', { 'node-timeout': '2s' })],
     retryable: !denied,
   });
@@ -205,9 +205,9 @@ export function summarizeFuel(
       if (row.state !== 'OK') return { ...row, lag };
       const note =
         (lag ?? 0) > 0
-          ? `its newest entries end ${lag} below the newest committed height`
+          ? `it is ${lag} blocks behind the newest committed height`
           : leader !== null && row.holder === null
-            ? 'its lock is free: the leader does not hold it'
+            ? 'the leader does not hold its lock'
             : leader !== null && row.holder !== leader.owner
               ? `its lock is held by ${row.holder}, not by the leader`
               : '';
@@ -238,8 +238,8 @@ export function summarizeFuel(
     .find((verdict) => verdict.class === 'shadowed' && verdict.height === committed?.height);
   const epoch = leader?.epoch === null || leader === null ? '' : ` under epoch ${leader.epoch}`;
   const allIsWell =
-    `${leader?.owner ?? 'nobody'} holds the lease${epoch}, height ${committed?.height ?? 'none'} is ` +
-    `committed, ${answered} of ${configured} nodes answer`;
+    `${leader?.owner ?? 'nobody'} holds the lease${epoch}, height ${committed?.height ?? 'none'} is committed, ` +
+    `${answered} of ${configured} nodes respond`;
   return { ...judgeFindings(findingsOf(facts, shadowed), allIsWell), ...facts };
 }
 

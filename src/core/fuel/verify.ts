@@ -77,7 +77,7 @@ export async function verifyFuel(options: FuelOptions, wish: MatrixWish): Promis
         node: node.id,
         height: null,
         code: 'UNREADABLE_ENTRY',
-        witness: `entry ${id}: ${why}; its readers skip it`,
+        witness: `entry ${id}: ${why}; readers skip this entry`,
       });
     total += node.unreadableTotal - node.unreadable.length;
     for (const { height, why } of node.malformed)
@@ -87,7 +87,7 @@ export async function verifyFuel(options: FuelOptions, wish: MatrixWish): Promis
         node: node.id,
         height: null,
         code: 'INDEX_MISMATCH',
-        witness: `${member}: a member should be its own score`,
+        witness: `index member ${member} does not equal its score`,
       });
     if (probe !== null && node.answered && node.epoch > (probe.epoch ?? 0n)) {
       add({
@@ -95,8 +95,8 @@ export async function verifyFuel(options: FuelOptions, wish: MatrixWish): Promis
         height: null,
         code: 'EPOCH_ABOVE_COUNTER',
         witness:
-          `an entry bears epoch ${node.epoch} and the counter is ${probe.epoch ?? 'gone'}: it forgot what ` +
-          'it had promised',
+          `an entry has epoch ${node.epoch}, but the node's epoch counter is ${probe.epoch ?? 'gone'}, so the ` +
+          'node has lost data',
       });
     }
   }

@@ -118,7 +118,8 @@ export class Call {
     const receipts: readonly Sequenced[] = unasked ? given.map(withoutResult) : given;
     if (this.caller.wantsResults)
       for (const receipt of receipts)
-        if (receipt.result === undefined) receipt.resultUnknown ??= 'the sequencer is of a release without results';
+        if (receipt.result === undefined)
+          receipt.resultUnknown ??= 'the sequencer runs an older release that does not return results';
     const from = this.done;
     this.done += receipts.length;
     this.caller.onReceipts?.({ from, receipts, duplicates, resent: from < this.#doubtUpTo || this.hasLaterReceipt });

@@ -41,7 +41,7 @@ export class Checkpoints {
     let left = from.bytes;
     const adopt = (): void => {
       if (this.resumed > 0) return;
-      if (this.#hash.copy().digest('hex') !== from.sha256) throw inputChanged(from.bytes, 'their SHA-256 differs');
+      if (this.#hash.copy().digest('hex') !== from.sha256) throw inputChanged(from.bytes, 'their SHA-256 has changed');
       const { items, bytes, sha256, terminated, first, last } = from;
       this.current = { items, bytes, sha256, terminated, first, last };
       this.resumed = items;
@@ -59,8 +59,7 @@ export class Checkpoints {
         if (rest[0] !== 0x0a)
           throw inputChanged(
             from.bytes,
-            `line ${from.items} had no newline when it was submitted and has gone on since: ` +
-              'it was sequenced as it stood',
+            `line ${from.items} had no newline when it was sequenced, and more text has been appended to it since`,
           );
         this.current = { ...this.current, bytes: this.current.bytes + 1, terminated: true };
         this.#hash.update('\n');
@@ -68,7 +67,7 @@ export class Checkpoints {
       }
       if (rest.length > 0) yield rest;
     }
-    if (left > 0) throw inputChanged(from.bytes, `it is shorter now: ${from.bytes - left} bytes`);
+    if (left > 0) throw inputChanged(from.bytes, `the input now has only ${from.bytes - left} bytes`);
     adopt();
   }
 
@@ -97,12 +96,12 @@ export function inputChanged(bytes: number, why: string): SeqError {
   return new SeqError({
     code: 'INPUT_CHANGED',
     exit: EXIT.data,
-    message: `the first ${bytes} bytes of the input are not those that were submitted`,
+    message: `the first ${bytes} bytes of the input have changed since they were submitted`,
     why,
     changed: 'nothing',
     next: [
       advice(SUBMIT_MISSING_LINES),
-      advice('only if all of it is meant to be sequenced anew: leave out --resume, and give it a new --key-prefix'),
+      advice('to sequence the whole input again on purpose, omit --resume and use a new --key-prefix'),
     ],
   });
 }
@@ -112,11 +111,11 @@ function outOfOrder(name: string, receipt: Receipt, last: Receipt): SeqError {
     code: 'OUT_OF_ORDER',
     exit: EXIT.bug,
     message:
-      `${name} stands at (${receipt.height}, ${receipt.index}), ` +
-      `not after its predecessor at (${last.height}, ${last.index})`,
+      `${name} was sequenced at (${receipt.height}, ${receipt.index}), not after the previous item at ` +
+      `(${last.height}, ${last.index})`,
     why:
-      'its key was used by another submission before, or the producer took its predecessor only when that was sent ' +
-      'again, or the sequencer broke the order of one request',
+      'either an earlier submission used its key, the producer accepted the previous item only on a retry, or ' +
+      'the sequencer reordered a request',
     changed: 'some',
     next: [seq('stream tail', { items: true, from: receipt.height }), advice(SUBMIT_MISSING_LINES)],
   });

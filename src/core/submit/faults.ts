@@ -24,7 +24,7 @@ export function accessFault(code: string | undefined, by: readonly { url: string
   return {
     code: code as ErrorCode,
     exit: EXIT.denied,
-    message: `${by.map(({ url }) => url).join(', ')} ${why === undefined ? 'asked for a' : 'refused the'} ${what}`,
+    message: `${by.map(({ url }) => url).join(', ')} ${why === undefined ? 'requires a' : 'rejected the'} ${what}`,
     why: why ?? `the sequencers run with ${runWith}`,
     next: [advice(step)],
   };
@@ -35,9 +35,11 @@ export function otherLanesFault(by: readonly { url: string }[], lane: string | u
   return {
     code: 'TOKEN_SCOPE',
     exit: EXIT.denied,
-    message: `${by.map(({ url }) => url).join(', ')} refused the token`,
-    why: lane ? `the token is not for lane ${lane}` : 'the token is only for certain lanes, and none of them was named',
-    next: [advice('name a lane of the token with --lane, or use another token')],
+    message: `${by.map(({ url }) => url).join(', ')} rejected the token`,
+    why: lane
+      ? `the token is not valid for lane ${lane}`
+      : 'the token is valid only for certain lanes, and no lane was given',
+    next: [advice("select one of the token's lanes with --lane, or use another token")],
   };
 }
 
@@ -46,9 +48,9 @@ export function scopeFault(url: string, why: string): Fault {
   return {
     code: 'TOKEN_SCOPE',
     exit: EXIT.denied,
-    message: `${url} refused the token`,
+    message: `${url} rejected the token`,
     why,
-    next: [advice('use a token that has the scope submit for this lane')],
+    next: [advice('use a token that has the submit scope for this lane')],
   };
 }
 
@@ -56,7 +58,7 @@ export function laneRemovedFault(url: string): Fault {
   return {
     code: 'LANE_REMOVED',
     message: `${url}: the lane is closed or removed`,
-    why: 'seq lane rm has closed it, so no process runs it',
+    why: 'seq lane rm closed the lane, so no sequencer runs it',
     next: [seq('lane ls')],
   };
 }
@@ -64,9 +66,9 @@ export function laneRemovedFault(url: string): Fault {
 export function wrongClusterFault(why: string, statusSteps: NextStep[]): Fault {
   return {
     code: 'WRONG_CLUSTER',
-    message: 'the addresses lead to sequencers of another cluster, generation or lane',
+    message: 'the sequencers at these addresses belong to another cluster, generation or lane',
     why,
-    next: [...statusSteps, advice('name a sequencer of that cluster and lane with --http, or leave out --lane')],
+    next: [...statusSteps, advice('point --http to a sequencer of the right cluster and lane, or omit --lane')],
   };
 }
 
@@ -74,9 +76,11 @@ export function wrongClusterFault(why: string, statusSteps: NextStep[]): Fault {
 export function laneNotFoundFault(named: boolean, why: string): Fault {
   return {
     code: 'LANE_NOT_FOUND',
-    message: named ? 'no process at these addresses runs the lane' : 'the processes run many lanes, and none is named',
+    message: named
+      ? 'no sequencer at these addresses runs the lane'
+      : 'the sequencers run several lanes, and no lane was given',
     why,
-    next: [advice('name one of their lanes with --lane: GET /v1/lanes lists them')],
+    next: [advice('select a lane with --lane (GET /v1/lanes lists them)')],
     retryable: named,
   };
 }
@@ -87,7 +91,7 @@ export function itemTooLargeFault(name: string, bytes: number, why: string): Fau
     code: 'ITEM_TOO_LARGE',
     message: `${name} has ${bytes} bytes, and does not fit into one block`,
     why,
-    next: [advice(`split ${name}, or ${RAISE_BLOCK_LIMIT}`), advice('then the same command with --resume')],
+    next: [advice(`split ${name}, or ${RAISE_BLOCK_LIMIT}`), advice('then run the same command with --resume')],
   };
 }
 
@@ -97,8 +101,8 @@ export function bodyTooLargeFault(name: string, bytes: number, why: string): Fau
     message: `${name} has ${bytes} bytes, which is more than a proxy accepts`,
     why,
     next: [
-      advice('raise the limit of the proxy before the sequencers (nginx: client_max_body_size)'),
-      advice('or name the sequencers themselves with --http'),
+      advice('raise the request body limit of the proxy in front of the sequencers (nginx: client_max_body_size)'),
+      advice('or bypass the proxy by pointing --http directly to the sequencers'),
     ],
   };
 }
@@ -106,10 +110,10 @@ export function bodyTooLargeFault(name: string, bytes: number, why: string): Fau
 export function keyConflictFault(name: string, key: string, why: string): Fault {
   return {
     code: 'KEY_CONFLICT',
-    message: `${name}: its key ${key} was used before for other bytes`,
+    message: `${name}: its key ${key} was already used for different data`,
     why,
     next: [
-      advice('other lines of this input may be in the chain: seq stream tail --items shows them'),
+      advice('other lines of this input may already be in the chain; seq stream tail --items shows them'),
       advice(SUBMIT_MISSING_LINES),
     ],
   };
@@ -121,16 +125,16 @@ export function itemRefusedFault(name: string, why: string): Fault {
     code: 'ITEM_REFUSED',
     message: `the producer refused ${name}`,
     why,
-    next: [advice('change the item, and send it alone; its key may be used again')],
+    next: [advice('fix the item and submit it separately; its key can be reused')],
   };
 }
 
 export function itemChangedFault(name: string): Fault {
   return {
     code: 'USAGE',
-    message: `the bytes of ${name} were changed while it waited`,
-    why: 'the client holds as many copies as it may, so this item was to be read when its turn came',
-    next: [advice('give each item a buffer of its own, or wait for the receipt before you use the buffer again')],
+    message: `the buffer of ${name} was modified before the item was sent`,
+    why: 'the client had reached its limit for copied data, so it kept a reference to this buffer instead of a copy',
+    next: [advice('give each item its own buffer, or wait for the receipt before you reuse the buffer')],
   };
 }
 
@@ -141,8 +145,12 @@ export function refusedFault(url: string, name: string, code: string, why: strin
     code: isErrorCode(code) ? code : 'REFUSED',
     exit: EXIT.data,
     message: `${url} refused ${name}`,
-    why: named.length === 0 ? why : `${why}; it advises: ${named.join(', ').slice(0, 500)}`,
-    next: [advice('check that the caller and seq run are of one version, and that the address is that of a sequencer')],
+    why: named.length === 0 ? why : `${why}; the sequencer suggests: ${named.join(', ').slice(0, 500)}`,
+    next: [
+      advice(
+        'check that the address belongs to a sequencer, and that the client and the sequencer run the same version',
+      ),
+    ],
   };
 }
 
@@ -165,22 +173,22 @@ export interface GivingUp {
 export function givingUpFault(facts: GivingUp): Fault {
   const { giveUpMs, sequenced, last, problem, doubt, nobody, untrusted, statusSteps } = facts;
   const next = [
-    ...(untrusted ? [advice('the same command with --http-ca FILE')] : []),
-    advice(`the same command with --resume: it goes on after ${last}`),
+    ...(untrusted ? [advice('run the same command with --http-ca FILE')] : []),
+    advice(`run the same command with --resume to continue after ${last}`),
     ...statusSteps,
   ];
-  const told = `${sequenced} items were sequenced; nothing more for ${giveUpMs} ms`;
+  const told = `${sequenced} items were sequenced, then there was no progress for ${giveUpMs} ms`;
   if (doubt !== '')
     return {
       code: 'OUTCOME_UNKNOWN',
-      message: `${told}, and the fate of those sent last is not known`,
-      why: `${doubt}; last: ${problem}`,
+      message: `${told}; the outcome of the last items sent is unknown`,
+      why: `${doubt}; last error: ${problem}`,
       next,
       retryable: true,
     };
   return {
     code: nobody ? 'NO_SEQUENCER' : 'NO_PROGRESS',
-    message: nobody ? `no sequencer answered; ${told}` : told,
+    message: nobody ? `no sequencer responded; ${told}` : told,
     why: problem,
     next,
     retryable: true,
@@ -197,8 +205,8 @@ export function interruptedFault(items: number, reason: unknown): Fault {
     why:
       reason instanceof Error
         ? reason.message
-        : 'it was asked to stop; a batch that was under way may still be sequenced',
-    next: [advice('the same command with --resume: nothing is sent twice')],
+        : 'the submission was cancelled; a batch that was already sent may still be sequenced',
+    next: [advice('run the same command with --resume; no item is sequenced twice')],
     retryable: true,
     cause: reason,
   };

@@ -33,7 +33,7 @@ function tooLarge(number: number, { binary, firstNumber }: ReadOptions, bytes: s
     changed: number > firstNumber ? 'some' : 'nothing',
     next: [
       advice(`split ${what} ${number}, or ${RAISE_BLOCK_LIMIT}`),
-      ...(binary && number === 1 ? [advice('leave out --binary if the items are lines of text')] : []),
+      ...(binary && number === 1 ? [advice('omit --binary if the items are lines of text')] : []),
       seq('submit', blank('FILE'), { resume: true }),
     ],
   });
@@ -104,8 +104,8 @@ export async function* readItems(chunks: AsyncIterable<Buffer>, options: ReadOpt
   if (options.binary) {
     throw new SeqError({
       code: 'FRAME_TRUNCATED',
-      message: `frame ${number} breaks off after ${restBytes} bytes`,
-      why: 'the input ended before the length that the frame announces',
+      message: `frame ${number} is truncated after ${restBytes} bytes`,
+      why: 'the input ended before the frame reached its declared length',
       changed: number > options.firstNumber ? 'some' : 'nothing',
       next: [advice('check how the input was written: each frame is a 4-byte big-endian length and that many bytes')],
     });

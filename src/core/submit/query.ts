@@ -113,7 +113,8 @@ export class Querier {
     const error = sequencerErrorOf(said);
     if (error === undefined) return { problem: describeForeignAnswer(answer) };
     forwarding.noteMove(url, error);
-    if (error.code === 'NO_ROUTE') return { problem: `${status.id} is of a release without queries`, lacks: true };
+    if (error.code === 'NO_ROUTE')
+      return { problem: `${status.id} runs an older release that does not support queries`, lacks: true };
     const problem = `${error.message} (${error.why})`;
     if (answer.status >= 500 || PASSING.has(error.code)) return { problem, lacks: error.code === 'NO_STATE_MACHINE' };
     throw failed(accessFault(error.code, [{ url }], problem) ?? refusal(error));
@@ -134,7 +135,7 @@ export class Querier {
       code: nobody ? 'NO_SEQUENCER' : 'STATE_NOT_READY',
       message: `no sequencer answered the query for ${this.giveUpMs} ms`,
       why,
-      next: [...this.sequencers.statusSteps, advice('ask again')],
+      next: [...this.sequencers.statusSteps, advice('retry the query')],
       retryable: true,
     };
   }
@@ -149,16 +150,21 @@ function refusal({ code, message, why, facts: { next } }: SequencerError): Fault
 function noStateMachine(why: string): Fault {
   return {
     code: 'NO_STATE_MACHINE',
-    message: 'none of the sequencers that answer has a child that takes queries',
+    message: 'none of the reachable sequencers has a child process that supports queries',
     why,
-    next: [advice('run the sequencers with --apply -- CMD, where CMD says hello with "features":["query"]')],
+    next: [advice('run the sequencers with --apply -- CMD, where CMD sends "features":["query"] in its hello message')],
   };
 }
 
 function throwIfAborted({ aborted, reason }: AbortSignal): void {
   if (!aborted) return;
-  const why = reason instanceof Error ? reason.message : 'the caller asked for it';
-  throw failed({ ...interruptedFault(0, reason), message: 'the query was ended before its answer', why, next: [] });
+  const why = reason instanceof Error ? reason.message : 'the caller cancelled it';
+  throw failed({
+    ...interruptedFault(0, reason),
+    message: 'the query was cancelled before it was answered',
+    why,
+    next: [],
+  });
 }
 
 function failed(fault: Fault): SeqError {

@@ -193,7 +193,7 @@ export class Sequencers {
     if (!silent.every((answer) => answer.code === code)) return undefined;
     if (code === 'TOKEN_SCOPE') return otherLanesFault(silent, this.#wanted.lane);
     const isRefused = code === 'TOKEN_NEEDED' && this.#credentials.token !== undefined;
-    return accessFault(code, silent, isRefused ? 'it is not in their --http-token-file, or no longer' : undefined);
+    return accessFault(code, silent, isRefused ? "the token is not in the sequencers' --http-token-file" : undefined);
   }
 
   async #probeBeforeRequest(url: string, signal: AbortSignal): Promise<StatusAnswer> {
@@ -231,10 +231,10 @@ export class Sequencers {
   #whyStranger({ id, cluster, lane, lossless }: RemoteStatus): string {
     const wanted = this.#wanted;
     if (wanted.lane !== undefined && wanted.lane !== lane)
-      return `${id} is of lane ${JSON.stringify(lane)}, not ${JSON.stringify(wanted.lane)}`;
+      return `${id} serves lane ${JSON.stringify(lane)}, not ${JSON.stringify(wanted.lane)}`;
     return wanted.cluster === undefined || continues({ cluster, lossless }, wanted.cluster)
       ? ''
-      : `${id} is of cluster ${cluster}, not ${wanted.cluster}`;
+      : `${id} belongs to cluster ${cluster}, not ${wanted.cluster}`;
   }
 }
 
@@ -244,12 +244,12 @@ function isStranger(answer: StatusAnswer): boolean {
 
 /** One clause for each address. */
 export function whyNobody(answers: readonly StatusAnswer[]): string {
-  if (answers.length === 0) return 'no sequencer has announced an address';
+  if (answers.length === 0) return 'no sequencer advertises an HTTP address';
   const clauses = answers.map((answer) => `${answer.url}: ${answer.answered ? describe(answer.status) : answer.why}`);
   return [...new Set(clauses)].join('; ');
 }
 
 function describe({ id, role, leader }: RemoteStatus): string {
   if (leader === null || leader.id === id) return `${id} is ${role}${role === 'leader' ? '' : ' and sees no leader'}`;
-  return leader.url === '' ? `${leader.id} leads, and announces no address (--http)` : `${id} is ${role}`;
+  return leader.url === '' ? `the leader ${leader.id} advertises no HTTP address (--http)` : `${id} is ${role}`;
 }

@@ -362,7 +362,7 @@ export class Session {
   #rewind(): void {
     this.#clearOverlapTimer();
     for (const flight of this.#flights.splice(0)) {
-      const why = 'the batch was given up, because the one before it had failed';
+      const why = 'the batch was cancelled because the previous batch failed';
       flight.cancel(why);
       for (const { call, to } of flight.batch.parts) call.suspect(to, why);
     }
@@ -404,7 +404,7 @@ export class Session {
     this.#fail(call, interruptedFault(call.lastNumber, reason));
     if (this.#calls.size === 0) this.#stopWaiting();
     if (this.#flights.every((flight) => flight.isDeserted))
-      for (const flight of this.#flights) flight.cancel('no call waits for the answer');
+      for (const flight of this.#flights) flight.cancel('every caller has stopped waiting for the response');
   };
 
   #stopWaiting(): void {

@@ -48,7 +48,10 @@ function utf16Of(start: Buffer): 'utf-16le' | 'utf-16be' | null {
 
 /** The warning for the user, with the remedy. */
 export function cautionOf(form: TextForm): string {
-  const remedy = form === 'blank-lines' ? "grep -v '^\\s*$' leaves them out" : '--text makes lines of UTF-8 of it';
+  const remedy =
+    form === 'blank-lines'
+      ? "filter them out with grep -v '^\\s*$'"
+      : 'use --text to convert the input to plain UTF-8 lines';
   return `${describeForm(form)}; ${remedy}`;
 }
 
@@ -56,15 +59,15 @@ export function describeForm(form: TextForm): string {
   switch (form) {
     case 'utf-16le':
     case 'utf-16be':
-      return 'the input is UTF-16: its lines are cut in the middle of characters, and each has zero bytes in it';
+      return 'the input is UTF-16, so lines are split in the middle of characters and contain zero bytes';
     case 'byte-order-mark':
-      return 'the input begins with a byte-order mark (EF BB BF): it is part of the first item';
+      return 'the input begins with a byte-order mark (EF BB BF), which becomes part of the first item';
     case 'crlf':
-      return 'lines of the input end with CR LF: the CR is part of their items';
+      return 'the input has CR LF line endings, so each such item ends with a CR';
     case 'cr':
-      return 'the lines of the input end with CR alone: without an LF between them, they are one item';
+      return 'the input has CR line endings without LF, so its lines form a single item';
     case 'blank-lines':
-      return 'the input has blank lines: each of them is an item';
+      return 'the input has blank lines, and each becomes an item';
   }
 }
 
@@ -156,11 +159,11 @@ function decoded(decoder: TextDecoder, chunk?: Buffer): Buffer {
   } catch (error) {
     throw new SeqError({
       code: 'NOT_TEXT',
-      message: 'the input begins as UTF-16 and is none',
+      message: 'the input begins like UTF-16, but is not valid UTF-16',
       why: (error as Error).message,
       changed: 'unknown',
       next: [
-        advice('leave out --text: then the bytes are sequenced as they are'),
+        advice('omit --text to sequence the bytes unchanged'),
         program('iconv', '-f', 'UTF-16', '-t', 'UTF-8', blank('FILE')),
       ],
     });

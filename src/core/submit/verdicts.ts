@@ -71,7 +71,7 @@ export function verdictsOf(answer: HttpAnswer, count: number): Verdict[] {
     if (!whole.final || typeof line !== 'number' || !(line >= 1 && line <= count)) return all(whole);
     return all({ problem: first.problem, innocent: true }).fill(whole, line - 1, line);
   }
-  const cut: Miss = { problem: `the answer broke off after the receipts of ${verdicts.length} items`, unknown: true };
+  const cut: Miss = { problem: `the response was cut off after ${verdicts.length} receipts`, unknown: true };
   while (verdicts.length < count) verdicts.push(cut);
   return verdicts;
 }

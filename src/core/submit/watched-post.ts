@@ -80,7 +80,7 @@ export class WatchedPost {
       if (isOver) return;
       missed = said.answered || (isSlow && aliveAt() > beganAt) ? 0 : missed + 1;
       if (said.answered) this.#judge(said, watch.leader);
-      else if (missed >= misses && !mayBeQueued) this.#leave(`${url} does not answer any more: ${said.why}`);
+      else if (missed >= misses && !mayBeQueued) this.#leave(`${url} stopped responding: ${said.why}`);
       timer.refresh();
     };
     const timer = setTimeout(() => void look(), timing.watchMs);
@@ -141,7 +141,7 @@ export class WatchedPost {
     const limitMs = this.sequencers.probes.limitOf(url, timing.statusMs);
     if (askedAt < this.#unconfirmedAt || performance.now() - this.#unconfirmedAt < limitMs) return;
     this.sequencers.uplink.confirmations = 'doubtful';
-    this.#leave(`${url} answers, but no longer on the kept connection`);
+    this.#leave(`${url} is reachable, but the existing keep-alive connection has stalled`);
   }
 
   #leave(why: string): void {

@@ -49,9 +49,9 @@ export class BundleFile {
       const stat = await handle.stat();
       // Reading a pipe or a device may never end.
       if (!stat.isFile())
-        throw bundleError('NOT_A_BUNDLE', path, stat.isDirectory() ? 'it is a directory' : 'it is no regular file');
+        throw bundleError('NOT_A_BUNDLE', path, stat.isDirectory() ? 'it is a directory' : 'it is not a regular file');
       if (stat.size > LIMITS.fileBytes)
-        throw bundleError('BUNDLE_TOO_LARGE', path, `${stat.size} bytes, at most ${LIMITS.fileBytes} are read`);
+        throw bundleError('BUNDLE_TOO_LARGE', path, `it has ${stat.size} bytes, and the limit is ${LIMITS.fileBytes}`);
       const { head, facts, passes } = await scan(handle, path, signal);
       return new BundleFile(handle, path, head, facts, passes);
     } catch (error) {
@@ -109,7 +109,7 @@ export class BundleFile {
     if (at < span.at || end > span.at + span.bytes.length) {
       const bytes = Buffer.allocUnsafe(Math.max(PIECE, end - at));
       const { bytesRead } = await this.handle.read(bytes, 0, bytes.length, at);
-      if (bytesRead < end - at) throw bundleError('BUNDLE_DAMAGED', this.path, 'it became shorter while it was read');
+      if (bytesRead < end - at) throw bundleError('BUNDLE_DAMAGED', this.path, 'it was truncated while being read');
       this.span = { at, bytes: bytes.subarray(0, bytesRead) };
     }
     return this.span.bytes.toString('utf8', at - this.span.at, end - this.span.at);
@@ -127,12 +127,11 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
   const take = (bytes: Buffer, at: number): void => {
     count += 1;
     if (count > LIMITS.lines) throw bundleError('BUNDLE_TOO_LARGE', path, `more than ${LIMITS.lines} lines`);
-    if (end !== null) throw bundleError('BUNDLE_DAMAGED', path, `line ${count}: something follows the last line`);
+    if (end !== null) throw bundleError('BUNDLE_DAMAGED', path, `line ${count}: unexpected data after the end marker`);
     const line = parsed(bytes, count, path);
     if (head === null) head = headOf(line, path);
     else if (isObject(line) && 'end' in line) end = formed(() => asEnd(line), count, path);
-    else if (facts !== null)
-      throw bundleError('BUNDLE_DAMAGED', path, `line ${count}: the end of the bundle is missing`);
+    else if (facts !== null) throw bundleError('BUNDLE_DAMAGED', path, `line ${count}: the end marker is missing`);
     else if (isObject(line) && 'facts' in line) facts = formed(() => asFacts(line), count, path).facts;
     else {
       const { nodes, payloads } = head;
@@ -141,7 +140,7 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
         throw bundleError(
           'BUNDLE_DAMAGED',
           path,
-          `line ${count}: payloads where none are announced, or none where they are`,
+          `line ${count}: the presence of payloads does not match the bundle header`,
         );
       const pass = passes.at(-1);
       if (pass !== undefined && pass.from + pass.offsets.length - 1 === height)
@@ -157,12 +156,11 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
   const found = facts as BundleFacts['facts'] | null;
   const last = end as BundleEnd | null;
   if (start === null) throw bundleError('NOT_A_BUNDLE', path, 'it is empty');
-  if (found === null || last === null)
-    throw bundleError('BUNDLE_DAMAGED', path, `it ends after line ${count}, in the middle`);
+  if (found === null || last === null) throw bundleError('BUNDLE_DAMAGED', path, `it is truncated after line ${count}`);
   if (last.lines !== count - 1)
-    throw bundleError('BUNDLE_DAMAGED', path, `it has ${count - 1} lines, its end says ${last.lines}`);
+    throw bundleError('BUNDLE_DAMAGED', path, `it has ${count - 1} lines, but its end marker says ${last.lines}`);
   if (last.sha256 !== digest.digest('hex'))
-    throw bundleError('BUNDLE_DAMAGED', path, 'its content does not have the digest that it names');
+    throw bundleError('BUNDLE_DAMAGED', path, 'its content does not match its digest');
   if (
     found.nodes.length !== start.nodes.length ||
     new Set(start.nodes.map((node) => node.id)).size !== start.nodes.length
@@ -206,12 +204,12 @@ async function eachLine(
       if (held > most()) throw tooLong(path, most(), lineAt === 0);
     }
   }
-  if (held > 0 && lineAt === 0) throw bundleError('NOT_A_BUNDLE', path, 'it is no file of lines');
+  if (held > 0 && lineAt === 0) throw bundleError('NOT_A_BUNDLE', path, 'it has no complete line');
 }
 
 function tooLong(path: string, most: number, first: boolean): SeqError {
   return first
-    ? bundleError('NOT_A_BUNDLE', path, 'it does not begin as one')
+    ? bundleError('NOT_A_BUNDLE', path, 'it has no bundle header')
     : bundleError('BUNDLE_TOO_LARGE', path, `a line of more than ${most} bytes`);
 }
 
@@ -220,19 +218,15 @@ function parsed(bytes: Buffer, count: number, path: string): unknown {
     return JSON.parse(bytes.toString('utf8')) as unknown;
   } catch {
     throw count === 1
-      ? bundleError('NOT_A_BUNDLE', path, 'it does not begin as one')
+      ? bundleError('NOT_A_BUNDLE', path, 'it has no bundle header')
       : bundleError('BUNDLE_DAMAGED', path, `line ${count} cannot be read`);
   }
 }
 
 function headOf(line: unknown, path: string): BundleHead {
-  if (!isObject(line) || line['format'] !== FORMAT) throw bundleError('NOT_A_BUNDLE', path, 'it does not begin as one');
+  if (!isObject(line) || line['format'] !== FORMAT) throw bundleError('NOT_A_BUNDLE', path, 'it has no bundle header');
   if (line['version'] !== VERSION)
-    throw bundleError(
-      'BUNDLE_VERSION',
-      path,
-      `it is of version ${String(JSON.stringify(line['version'])).slice(0, 20)}`,
-    );
+    throw bundleError('BUNDLE_VERSION', path, `it has version ${String(JSON.stringify(line['version'])).slice(0, 20)}`);
   return formed(() => asHead(line), 1, path);
 }
 

@@ -107,8 +107,8 @@ export class BundleWriter {
 function exists(path: string): SeqError {
   return new SeqError({
     code: 'FILE_EXISTS',
-    message: `${path} is there already`,
-    why: 'a bundle is evidence: it is never written over',
+    message: `${path} already exists`,
+    why: 'seq never overwrites a bundle, because it may be needed as evidence',
     changed: 'nothing',
     next: [advice('name another file with --file')],
   });

@@ -68,15 +68,16 @@ export async function undoDrain(options: Omit<DrainOptions, 'wait' | 'confirm' |
   if (options.dryRun || !isAsked) return plan;
   const change = { before: `${id} is being drained`, after: `${id} stays` };
   const warnings = await order(orderCall(drainOrder(id), undoToken(process.instance), operator.by), change, options);
-  options.step(`waiting until ${id} takes lanes again`);
+  options.step(`waiting until ${id} accepts lanes again`);
   for (const endAt = clock.now() + timeoutMs; clock.now() < endAt;) {
     const now = await recordOf(process, options);
     if (now?.record.role === 'stopping') throw hasEnded(id, 'some');
     if (now?.draining === false) return { ...plan, state: 'running', remaining: now.remaining, warnings };
   }
   throw unknown(
-    `${id} still drains after ${timeoutMs} ms`,
-    'a drain by a signal cannot be taken back, nor that of a process of release 0.1.0; or the process hangs',
+    `${id} is still draining after ${timeoutMs} ms`,
+    'a drain cannot be cancelled if a signal started it or the process runs release 0.1.0; otherwise the ' +
+      'process may be hung',
   );
 }
 
@@ -84,7 +85,7 @@ async function readDrain(
   options: SteerOptions & { id: string },
 ): Promise<{ process: FleetMember; plan: Drained; staying: FleetMember[]; isAsked: boolean }> {
   const { id } = options;
-  options.step('reading the lanes and the processes of the fleet');
+  options.step('reading the lanes and the running sequencers');
   const views = await requireProcessViews(options);
   const processes = liveProcesses(views);
   // The same command goes on waiting, also when the process has ended in between.
@@ -106,13 +107,13 @@ async function order(
   options: SteerOptions & { id: string },
 ): Promise<string[]> {
   const { id, nodes } = options;
-  options.step(`leaving the order for ${id} on the nodes`);
+  options.step(`writing the request for ${id} to the nodes`);
   options.changing('unknown', []);
   const stored = await askProcessLane(options, call);
   if (stored.size < quorumOf(nodes.length))
     throw unknown(
-      `${stored.size} of ${nodes.length} nodes took the order for ${id}`,
-      'it counts when a quorum has it, and silent nodes may have it',
+      `only ${stored.size} of ${nodes.length} nodes accepted the request for ${id}`,
+      'the request takes effect when a quorum has it, and nodes that did not respond may have received it',
     );
   options.changing('some', [...stored.keys()]);
   return auditChange(options, { what: 'lane drain', ...change, outcome: 'asked' });
@@ -125,8 +126,8 @@ async function recordOf({ id, instance }: FleetMember, options: SteerOptions): P
   const now = record === undefined ? null : memberOf(record);
   if (now === null || now.instance === instance) return now;
   throw unknown(
-    `${id} was started again before its end was seen`,
-    'the new process is not drained, and gets its share of the lanes',
+    `${id} was restarted before the drain was seen to finish`,
+    'the new process is not draining, and takes its share of the lanes',
   );
 }
 
@@ -152,25 +153,25 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
     if (clock.now() < stuckAt) continue;
     stuckAt = Infinity;
     const stuck = await stuckLanes(process, await lanesOf(process, options), options);
-    if (stuck.length > 0) progress(`it waits for ${stuckText(stuck)}`);
+    if (stuck.length > 0) progress(`waiting for ${stuckText(stuck)}`);
   } while (clock.now() < endAt);
   if (!now?.draining)
     throw unknown(
-      `${id} did not show the ${told === '' ? 'start' : 'end'} of its drain within ${timeoutMs} ms`,
-      'it hangs, was killed, or is cut off from the nodes',
+      `${id} did not report the ${told === '' ? 'start' : 'end'} of its drain within ${timeoutMs} ms`,
+      'the process is hung, was killed, or cannot reach the nodes',
     );
   const stuck = await stuckLanes(process, await lanesOf(process, options), options);
-  const held = stuck.length > 0 ? `; it waits for ${stuckText(stuck)}` : '';
+  const held = stuck.length > 0 ? `; it is waiting for ${stuckText(stuck)}` : '';
   throw new SeqError({
     code: 'LANES_NOT_MOVED',
     message: `${id} still has ${told} after ${timeoutMs} ms${held}`,
-    why: 'it goes on draining until another process leads each lane, also one that nobody leads',
+    why: 'the drain continues until another process leads each lane, including lanes that have no leader now',
     changed: 'some',
     next: [
       ...stuck.slice(0, 1).flatMap(({ lane }) => inLane(lane, [seq('status')])),
       seq('lane ls', { sort: 'trouble' }),
       options.command,
-      advice(`to keep the process: seq lane drain ${id} --undo`),
+      advice(`to cancel the drain: seq lane drain ${id} --undo`),
     ],
     retryable: true,
   });
@@ -186,7 +187,7 @@ function stuckText(stuck: readonly StuckLane[]): string {
 function takenBack(id: string): SeqError {
   return new SeqError({
     code: 'EXPECTATION',
-    message: `the drain of ${id} was taken back`,
+    message: `the drain of ${id} was cancelled`,
     why: 'somebody ran seq lane drain --undo',
     changed: 'some',
     next: [seq('history')],
@@ -196,10 +197,10 @@ function takenBack(id: string): SeqError {
 function hasEnded(id: string, changed: 'nothing' | 'some'): SeqError {
   return new SeqError({
     code: 'CANDIDATE_NOT_FOUND',
-    message: `${id} has ended: its drain is over`,
-    why: 'a drain can be taken back only while the process runs',
+    message: `${id} has already finished draining and exited`,
+    why: 'a drain can be cancelled only while the process is running',
     changed,
-    next: [advice(`start ${id} again: it gets its share of the lanes back`), seq('lane ls')],
+    next: [advice(`start ${id} again to give it back its share of the lanes`), seq('lane ls')],
   });
 }
 

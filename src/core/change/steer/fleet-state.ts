@@ -71,8 +71,8 @@ export async function requireProcessViews(options: ProcessAccess): Promise<NodeV
   if (views !== null) return views;
   throw new SeqError({
     code: 'NO_QUORUM',
-    message: 'fewer than a quorum of nodes showed the processes of the fleet',
-    why: 'a process may be known to the other nodes alone',
+    message: 'could not read the running sequencers from a quorum of nodes',
+    why: 'a sequencer may be known only to the nodes that could not be read',
     changed: 'nothing',
     next: [seq('status')],
     retryable: true,
@@ -86,8 +86,10 @@ export function requireProcess(id: string, processes: readonly FleetMember[]): F
   const others = processes.map((one) => one.id).join(', ');
   throw new SeqError({
     code: 'CANDIDATE_NOT_FOUND',
-    message: `the fleet has no process ${id.slice(0, 80)}: ${others === '' ? 'none shows itself' : `it has ${others}`}`,
-    why: 'a process of the fleet is a running seq run --lanes',
+    message:
+      `no sequencer ${id.slice(0, 80)} is running with --lanes ` +
+      `(${others === '' ? 'none is running' : `running: ${others}`})`,
+    why: 'this command works only on running seq run --lanes processes',
     changed: 'nothing',
     next: [seq('lane ls')],
   });

@@ -49,7 +49,7 @@ const POLL_MS = 200;
 /** Resolves when every lane's new leader has committed. Throws LANES_NOT_MOVED when that takes too long. */
 export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promise<Placed> {
   const { dryRun } = options;
-  options.step('reading the lanes and the processes of the fleet');
+  options.step('reading the lanes and the running sequencers');
   const registry = await readRegistry(options);
   const entries = entriesMeant(wish, registry.lanes, options);
   const processes = liveProcesses(await requireProcessViews(options));
@@ -73,7 +73,10 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
   const warnings =
     left.length === 0
       ? []
-      : [`${namesText(left)}: not moved: on hold, led from outside the fleet, or run by no process of it`];
+      : [
+          `${namesText(left)}: not moved, because the lane is on hold, its leader does not use --lanes, or no ` +
+            '--lanes process runs it',
+        ];
   if (!dryRun) {
     if (changed.length > 0) warnings.push(...(await write(wish, changed, registry, options)));
     await untilMoved(
@@ -94,15 +97,18 @@ function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): Lan
   refuseNewerEntries({ lanes, possible: lanes }, wish.names);
   const gone = named((entry) => entry?.state !== 'open');
   if (gone.length > 0)
-    throw refused('LANE_REMOVED', `${namesText(gone)}: closed or removed by seq lane rm`, 'nobody is to lead it', [
-      seq('lane ls'),
-    ]);
+    throw refused(
+      'LANE_REMOVED',
+      `${namesText(gone)}: closed or removed by seq lane rm`,
+      'a closed lane has no leader',
+      [seq('lane ls')],
+    );
   const pinned = named((entry) => wish.verb === 'move' && entry?.place?.pinned && entry.place.on !== wish.to);
   if (pinned.length > 0)
     throw refused(
       'LANE_PINNED',
       `${namesText(pinned)}: pinned to another process`,
-      'a pin holds until it is changed or removed',
+      'a pinned lane stays in place until the pin is changed or removed',
       [{ ...options.command, command: 'lane pin' }],
     );
   return wish.names.map((name) => lanes.get(name)!);
@@ -119,12 +125,12 @@ function whyFixed({ held, leader, sequencers }: LaneLead, processes: readonly Fl
   if (held) return 'the lane is on hold';
   const outside =
     sequencers.some(({ id, alive }) => id === leader && alive) && !processes.some(({ id }) => id === leader);
-  return outside ? `${leader} leads it, and is no process of the fleet (seq stepdown moves such a lane)` : '';
+  return outside ? `its leader ${leader} does not run with --lanes (use seq stepdown to move such a lane)` : '';
 }
 
 function whyNotReady({ sequencers }: LaneLead, id: string): string {
   const own = sequencers.find((one) => one.id === id);
-  return own === undefined ? 'it does not show itself in the lane' : own.ready ? '' : own.why;
+  return own === undefined ? 'it has no heartbeat in the lane' : own.ready ? '' : own.why;
 }
 
 /** A process that is only behind, or has not started the lane yet, is waited for. */
@@ -139,8 +145,8 @@ function refuseUnmovable(to: FleetMember, leads: readonly LaneLead[], processes:
     if (why !== '')
       throw refused(
         'CANDIDATE_NOT_READY',
-        `${to.id} cannot take ${lead.lane} over: ${why}`,
-        'a lane goes to a process that runs it and may lead it',
+        `${to.id} cannot take over ${lead.lane}: ${why}`,
+        'a lane can move only to a process that runs it and is allowed to lead it',
         [seq('status', { lane: lead.lane })],
       );
   }
@@ -157,7 +163,7 @@ async function write(
   // The least writer loses a tie. So a lane that is closed at the same moment stays closed.
   const stamp = { writer: `00000000${random.hex(4)}`, by: operator.by, atMs: Math.floor(clock.wall()) };
   const entries = changed.map((entry) => ({ ...entry, ...stamp, version: nextVersion(registry, entry.name) }));
-  options.step('writing where the lanes belong');
+  options.step('writing the lane placement');
   options.changing('unknown', []);
   options.changing('some', (await changeLanes(options, registry, entries, [command])).stored);
   const before = namesText(changed.map(({ name }) => name));
@@ -179,17 +185,17 @@ async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options:
     if (first === undefined || clock.now() < endAt) continue;
     const to = open.get(first.lane)!;
     const starting = liveProcesses((await processViews(options)) ?? []).some((one) => one.id === to && one.starting);
-    const unready = whyNotReady(first, to) || (starting ? 'it has just started, and still catches up' : '');
+    const unready = whyNotReady(first, to) || (starting ? 'it has just started and is still catching up' : '');
     throw new SeqError({
       code: 'LANES_NOT_MOVED',
       exit: wrote ? EXIT.partial : EXIT.tryAgain,
       message:
-        `${open.size} of ${moves.length} lanes were not seen to move within ${timeoutMs} ms: ` +
+        `${open.size} of ${moves.length} lanes did not finish moving within ${timeoutMs} ms: ` +
         `${namesText([...open.keys()])}`,
       why:
         (unready === ''
-          ? `${to} has not committed in ${first.lane} yet`
-          : `${to} cannot lead ${first.lane}: ${unready}`) + '; the fleet goes on trying',
+          ? `${to} has not committed a block in ${first.lane} yet`
+          : `${to} cannot lead ${first.lane}: ${unready}`) + '; the sequencers keep trying',
       changed: wrote ? 'some' : 'nothing',
       next: [seq('status', { lane: first.lane }), options.command],
       retryable: true,

@@ -85,7 +85,7 @@ export async function claimDeparture(
     if (refusal !== undefined && staying.length === others.length) throw refusal;
     await sleep(options, random.unit() * RETRY_WITHIN_MS);
   }
-  throw noSuccessor(`the processes that would take the lanes of ${process.id} are being drained, too`, options);
+  throw noSuccessor(`the processes that could take over the lanes of ${process.id} are also being drained`, options);
 }
 
 /** Reads why each lane that holds up the drain has no other leader. */
@@ -104,13 +104,13 @@ function whyStuck(id: string, { leader, held, sequencers }: LaneLead): string {
   const others = sequencers.filter((one) => one.id !== id && one.alive && one.role !== 'stopping');
   const [other] = others;
   const why = held
-    ? 'promotion is held'
+    ? 'the lane is on hold'
     : other === undefined
       ? 'no other process runs it'
       : others.some(({ ready }) => ready)
-        ? 'no other process has taken it'
+        ? 'no other process has taken it over'
         : `${other.id} is not ready: ${other.why}`;
-  return leader === null ? `nobody leads it, and ${why}` : why;
+  return leader === null ? `it has no leader, and ${why}` : why;
 }
 
 function lanesWithout(processes: readonly FleetMember[], lanes: readonly string[]): string[] {
@@ -121,7 +121,7 @@ function noSuccessor(message: string, { command }: SteerOptions): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
     message,
-    why: 'a drain hands lanes to other processes; SIGTERM ends a process without them',
+    why: 'a drain needs another process to take over the lanes; to stop this one anyway, send it SIGTERM',
     changed: 'nothing',
     next: [advice('start another process for these lanes with seq run --lanes'), command],
   });
