@@ -73,3 +73,29 @@ test.each([
   writeFileSync(path, 'token-of-all\n');
   expect(within(120)).toEqual([expect.stringMatching(/^info /)]);
 });
+
+test.each([
+  [' submit,read', false],
+  ['submit,read,metrics', false],
+  [' read:t-*', false],
+  [' submit:,read:', false],
+  [' read:t-*, submit', false],
+  [' submit,raed', false],
+  ['${TENANT_TOKEN} read', false],
+  ['{{tenant_token}}', false],
+  ['reader-token read', true],
+  ['submitter,1 submit', true],
+  ['tenant:read:9f3a read:t-*', true],
+])('token file: the second line %j → holds a token: %s', (line, isToken) => {
+  const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const path = join(folder, 'token');
+  writeFileSync(path, 'token-of-all\n');
+  const running = new TokenFile(path);
+  writeFileSync(path, `token-of-all\n${line}\n`);
+  expect(running.current()).toHaveLength(isToken ? 2 : 1);
+  if (isToken) return;
+  const refusal = { code: 'HTTP_TOKEN_FILE', exit: 78, message: expect.stringContaining('line 2 ') };
+  expect(running.problem()).toMatchObject(refusal);
+  expect(() => new TokenFile(path)).toThrow(expect.objectContaining(refusal));
+});

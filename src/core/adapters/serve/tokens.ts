@@ -117,6 +117,8 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
     .filter(({ line }) => line !== '' && !line.startsWith('#'))
     .map(({ line, number }): HttpToken => {
       const [token = '', words, ...rest] = line.split(/\s+/);
+      const missing = whyNoToken(token);
+      if (missing !== undefined) throw refuse(`line ${number} of the token file ${path} has no token`, missing);
       const named = words?.split(',') ?? SCOPES;
       const scopes = named.filter(isScope);
       const laneScopes = named.flatMap((word) => laneScopeOf(word) ?? []);
@@ -130,6 +132,13 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
     });
   if (first === undefined) throw refuse(`the token file ${path} is empty`, 'it needs at least one token');
   return [first, ...others];
+}
+
+/** A template that was rendered without its variable leaves text that anybody can guess. */
+function whyNoToken(word: string): string | undefined {
+  if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!)))
+    return 'the line begins with scopes, as a template leaves it when the variable for the token is empty';
+  return /^(\$\{.*\}|\{\{.*\}\})$/.test(word) ? 'the line begins with a template variable that was not expanded' : undefined;
 }
 
 function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {
