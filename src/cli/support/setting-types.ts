@@ -21,7 +21,7 @@ export interface SettingType<T> {
 
 /** A duration, or `all`. Older data is removed, so the error does not suggest seconds for a bare number. */
 export const asAge: Parser<number> = (text, what) => {
-  if (/^[1-9]\d*[wy]?$/.test(text)) throw badValue(what, text, 'an age like 12h or 90d, or all');
+  if (/^[1-9]\d*$/.test(text)) throw badValue(what, text, 'an age like 12h or 90d, or all');
   return text === 'all' ? Infinity : parseDuration(text, what);
 };
 

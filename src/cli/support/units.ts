@@ -7,7 +7,12 @@ import { SIZE_UNITS } from '../../core/base/units.js';
 
 export { formatDuration, formatSize } from '../../core/base/units.js';
 
-const DURATION_UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const DAY_MS = 86_400_000;
+/** The units of Prometheus, where a year has 365 days. */
+const DURATION_UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS, w: 7 * DAY_MS, y: 365 * DAY_MS };
+
+/** RFC 3339, and the forms that PostgreSQL, GNU date, git, journalctl and Go print. */
+const TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d):?(\d\d)?(?: [A-Z]{3,5})?)$/;
 
 /** A value that cannot be parsed: 64 on the command line, 78 in a file. `meant`: the value that was probably meant. */
 export function badValue(
@@ -29,8 +34,8 @@ export function badValue(
 
 /** `2026-03-01T12:00:00Z` → ms since 1970. Without a zone the same text would mean another moment on each host. */
 export function parseTime(text: string, what: string): number {
-  const [, day] = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text) ?? [];
-  const ms = Date.parse(text);
+  const [, day, clock = '', hours = '+00', minutes = '00'] = TIME.exec(text.toUpperCase()) ?? [];
+  const ms = Date.parse(`${day}T${clock.replace(',', '.')}${hours}:${minutes}`);
   // Date.parse takes the 30th of February for a day in March.
   if (day !== undefined && !Number.isNaN(ms) && new Date(day).toISOString().startsWith(day)) return ms;
   throw badValue(what, text, 'a time with a zone, like 2026-03-01T12:00:00Z or 2026-03-01T13:00:00+01:00');
@@ -40,7 +45,7 @@ export function parseTime(text: string, what: string): number {
 export function parseDuration(text: string, what = 'duration'): number {
   const wanted = 'a duration like 500ms, 2s or 1h30m (a bare number has no unit)';
   if (text === '0') return 0;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d)/gy)];
+  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w|y)/gy)];
   const read = parts.map((part) => part[0]).join('');
   const meant = /^\d+(\.\d+)?$/.test(text) ? `${text}s` : undefined;
   if (parts.length === 0 || read !== text) throw badValue(what, text, wanted, EXIT.usage, meant);
@@ -55,10 +60,13 @@ export function parseDuration(text: string, what = 'duration'): number {
   return ms;
 }
 
-/** `1000`, `256KiB`, `16MiB` → bytes. Without a unit: bytes. */
+/**
+ * `1000`, `256KiB`, `1.2Gi` → bytes, rounded. Without a unit: bytes. `10G` and `10gb` are refused, because Redis,
+ * Docker and Kubernetes disagree on whether they are powers of 1000 or of 1024.
+ */
 export function parseSize(text: string, what = 'size'): number {
-  const match = /^(\d+(?:\.\d+)?)(B|[KMG]B|[KMG]iB)?$/.exec(text);
-  const bytes = match ? Number(match[1]) * (SIZE_UNITS[match[2] ?? 'B'] ?? 0) : NaN;
+  const [, amount, unit = 'B'] = /^(\d+(?:\.\d+)?)(?: ?(B|kB|[KMGT](?:B|iB?)))?$/.exec(text) ?? [];
+  const bytes = unit === 'B' ? Number(amount) : Math.round(Number(amount) * SIZE_UNITS[unit]!);
   if (!Number.isSafeInteger(bytes)) throw badValue(what, text, 'a size like 1000, 256KiB or 16MiB');
   return bytes;
 }
@@ -80,7 +88,7 @@ export function parseBound(
   what = 'bound',
 ): { unit: 'ms' | 'bytes' | 'blocks'; amount: number; text: string } {
   const wanted = 'an age like 30d (1s or more), a size like 10GiB (1MiB or more), or a number of blocks';
-  const unit = /^\d+$/.test(text) ? 'blocks' : text.endsWith('B') ? 'bytes' : 'ms';
+  const unit = /^\d+$/.test(text) ? 'blocks' : /[Bi]$/.test(text) ? 'bytes' : 'ms';
   const [parse, least] = (
     { blocks: [parseCount, 1], bytes: [parseSize, 1024 ** 2], ms: [parseDuration, 1000] } as const
   )[unit];
