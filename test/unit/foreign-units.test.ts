@@ -34,9 +34,16 @@ test.each([
   ['2026-03-01 17:30:00 +0530', 0],
   ['2026-03-01 04:00:00 -0800 PST', 0],
   ['2026-03-01T13:00:00,5+01:00', 500],
-])('time %s → noon UTC and %d ms', (text, ms) => expect(parseTime(text, '--to-time')).toBe(Date.UTC(2026, 2, 1, 12) + ms));
+])('time %s → noon UTC and %d ms', (text, ms) =>
+  expect(parseTime(text, '--to-time')).toBe(Date.UTC(2026, 2, 1, 12) + ms),
+);
 
-test.each(['2026-03-01 12:00:00', '2026-03-01 12:00:00 CST', '2026-03-01 12:00 UTC+1', '2026-02-30 12:00 UTC', '2026-03-01'])(
-  'time %s → refused',
-  (text) => expect(() => parseTime(text, '--to-time')).toThrow(expect.objectContaining({ code: 'BAD_VALUE' })),
+test.each([
+  '2026-03-01 12:00:00',
+  '2026-03-01 12:00:00 CST',
+  '2026-03-01 12:00 UTC+1',
+  '2026-02-30 12:00 UTC',
+  '2026-03-01',
+])('time %s → refused', (text) =>
+  expect(() => parseTime(text, '--to-time')).toThrow(expect.objectContaining({ code: 'BAD_VALUE' })),
 );

@@ -29,6 +29,8 @@ export interface PeerRange {
   anchor?: Hash;
   token?: string;
   tls?: ClientTls;
+  /** The reader is a sequencer or a backup. The peer keeps feeds free for those. */
+  isReplication?: boolean | undefined;
   signal: AbortSignal;
   /** The longest time in which nothing arrives. */
   idleMs?: number;
@@ -39,6 +41,8 @@ export interface PeerRange {
   /** Called when the feed has begun, which may be long before its first block. */
   onOpen?(): void;
 }
+
+export const REPLICATION_HEADER = 'seq-replication';
 
 const MAX_OTHER_BYTES = 64 * 1024;
 const MAX_LINE_BYTES = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
@@ -212,7 +216,8 @@ function notAFeed(
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {
   const idleMs = range.idleMs ?? 10_000;
   const target = targetOf(range.url, `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`) as URL;
-  const request = openRequest(target, { token: range.token, tls: range.tls });
+  const headers: Record<string, string> = range.isReplication ? { [REPLICATION_HEADER]: '1' } : {};
+  const request = openRequest(target, { token: range.token, tls: range.tls, headers });
   const stop = () => request.destroy(new Error('given up by the caller'));
   range.signal.addEventListener('abort', stop, { once: true });
   let timer: NodeJS.Timeout | undefined;

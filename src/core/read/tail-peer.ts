@@ -11,6 +11,10 @@ import { NotReached, type Archive } from './tail-archive.js';
 export interface PeerAccess {
   token?: string;
   tls?: ClientTls;
+  /** Reads the token and the certificates again. A tail may need a peer months after its start. */
+  renew?: () => Pick<PeerAccess, 'token' | 'tls'>;
+  /** The reader is a backup. The peer keeps feeds free for it. */
+  isReplication?: boolean;
   /** The longest time in which nothing arrives. */
   limitMs: number;
   /** The blocks may come from the sequencer that a drained one names. Never where they are evidence of one store. */
@@ -20,8 +24,7 @@ export interface PeerAccess {
 const MOST_MOVES = 3;
 
 export function peerArchive(id: string, url: string, access: PeerAccess): Archive {
-  const { token, tls, limitMs } = access;
-  const secrets = { token, tls };
+  const { limitMs, isReplication } = access;
   /**
    * Continues after the last block, at the lane's new address as a drained process gives it. Later reads begin there.
    */
@@ -46,6 +49,8 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
     name: id === '' ? `the peer at ${url}` : `${id} at ${url}`,
     id: id === '' ? url : id,
     async *read(from: Height, to: Height, signal: AbortSignal | undefined): AsyncIterable<CommittedBlock> {
+      const { token, tls } = access.renew?.() ?? access;
+      const secrets = { token, tls };
       const first = await httpCall({
         url,
         path: `/v1/blocks/${from}`,
@@ -74,6 +79,7 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
         ...secrets,
         signal: signal ?? new AbortController().signal,
         idleMs: limitMs,
+        isReplication,
       });
     },
   };

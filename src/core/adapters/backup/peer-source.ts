@@ -40,7 +40,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
   if (!answer.answered) return answer.why;
   const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
   if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it names a lane that cannot be one';
-  const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS });
+  const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS, isReplication: true });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
     first: firstHeight,

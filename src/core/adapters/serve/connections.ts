@@ -4,14 +4,23 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { readProc } from '../../base/processes.js';
+import { MAX_CONSUMERS } from './limits.js';
 
-const MOST = 1024;
+/** Connections for submissions, queries and other requests that end. */
+export const REQUEST_CONNECTIONS = 1024;
+/** The consumers of all lanes together get twice the limit of one lane. */
+const MOST = REQUEST_CONNECTIONS + 2 * MAX_CONSUMERS;
 const FEWEST = 64;
 
 /** Half of the descriptors that this process may have: nodes, store, log and health checks need the others. */
 export function mostConnections(): number {
   const [, files] = /^Max open files +(\d+)/m.exec(readProc('self/limits')) ?? [];
   return files === undefined ? MOST : Math.min(MOST, Math.max(FEWEST, Math.floor(Number(files) / 2)));
+}
+
+/** Consumers leave connections to peers, submitters and health checks. All lanes together get twice the limit. */
+export function consumerLimit(connections: number, hasManyLanes: boolean): number {
+  return Math.min(MAX_CONSUMERS, Math.max(FEWEST, Math.floor(connections / (hasManyLanes ? 3 : 2))));
 }
 
 export function limitConnections(server: Server, most: number, secure: boolean): void {

@@ -1,25 +1,30 @@
-// The routes whose answers may never end: `GET /v1/blocks` and `GET /v1/items`. They share a lane's places for feeds.
+// The routes whose answers may never end: `GET /v1/blocks` and `GET /v1/items`.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import { parseCursor, type Cursor } from '../../format/cursor.js';
+import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
-import { failureFrom, HttpError, malformed, stopping, unavailable } from '../../routing/envelope.js';
+import { failureFrom, HttpError, malformed, stopping } from '../../routing/envelope.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions } from './feed.js';
+import type { FeedKind, FeedSlots } from './feed-slots.js';
 import { AS_ARRAY, AS_EVENTS, AS_LINES, itemFeed, type Framing } from './item-feed.js';
+import type { LargeBlocks } from './large-blocks.js';
 import type { HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { ReadIndex } from '../../routing/read-index.js';
+import type { Pace } from './pace.js';
 import { heightOf, rangeFacts } from './read-routes.js';
 import { EVENT_STREAM, JSON_TYPE } from './routes.js';
-import type { Shares } from './shares.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
   /** Who answers this request. Throws for a lane that does not run here. */
   apiOf(request: FastifyRequest): SequencerApi;
   /** In front of every path. */
   prefix: string;
-  /** The feeds that are being served now: how many, and their weight by lane. */
-  feeds: { open: number; shares: Shares };
+  feeds: FeedSlots;
+  largeBlocks: LargeBlocks;
+  /** Consumers queue apart from all other readers, whose turn would otherwise come after a thousand of them. */
+  consumerPace: Pace;
   limitsOf(api: SequencerApi): HttpLimits;
   indexOf(api: SequencerApi): ReadIndex;
   authorize(request: FastifyRequest): void;
@@ -31,9 +36,6 @@ interface Range {
   to: Height;
   after?: Cursor;
 }
-
-/** What the feeds of one lane may weigh together. A feed of larger blocks weighs more. */
-const FEEDS_WEIGHT = 1 << 20;
 
 export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): void {
   const { apiOf, prefix } = options;
@@ -113,6 +115,12 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
   return { from: cursor.height, to: range.to, after: cursor };
 }
 
+function kindOf({ headers }: FastifyRequest, form: FeedForm, isStored: boolean): FeedKind {
+  if (form !== BLOCK_FEED) return 'consumer';
+  if (headers[REPLICATION_HEADER] !== undefined) return 'replication';
+  return isStored ? 'range' : 'consumer';
+}
+
 async function serve(
   api: SequencerApi,
   reply: FastifyReply,
@@ -125,29 +133,40 @@ async function serve(
   if (request.method === 'HEAD') return reply.headers(feedHeaders(form)).send();
   const { feeds, closing } = options;
   if (closing.aborted) throw stopping();
-  const { lane } = api.status();
-  const weight = Math.floor(FEEDS_WEIGHT / options.limitsOf(api).maxFeeds);
-  if (!feeds.shares.hasRoom(lane, weight, FEEDS_WEIGHT))
-    throw unavailable(
-      'TOO_MANY_FEEDS',
-      "this lane's share of the feeds is taken",
-      'each holds memory of its own',
-      5000,
-    );
-  feeds.shares.add(lane, weight);
+  const { lane, height, firstHeight: firstStored = 1 } = api.status();
+  const limits = options.limitsOf(api);
+  const kind = kindOf(request, form, to <= height);
+  const isConsumer = kind === 'consumer';
+  const freeSlot = feeds.take(kind, lane, limits);
+  let freeBackupSlot = (): void => undefined;
   feeds.open += 1;
   try {
+    // Each reader of the backup holds a file of it in memory.
+    if (isConsumer && from < firstStored) freeBackupSlot = feeds.take('range', lane, limits);
     if (after) await options.indexOf(api).requireCursor(after);
     // A feed of blocks waits for any height, as it was released.
     else if (form !== BLOCK_FEED) await options.indexOf(api).requireNear(from);
     const authorize = (): void => options.authorize(request);
-    await new Feed(api, reply, form, { ...options, from, to, authorize, draining: options.draining() }).run();
+    await new Feed(api, reply, form, {
+      ...options,
+      from,
+      to,
+      authorize,
+      draining: options.draining(),
+      firstStored,
+      onStoreReached: freeBackupSlot,
+      ...(isConsumer && {
+        pace: options.consumerPace,
+        memory: { blocks: options.largeBlocks, lane, maxBytes: limits.maxFeedBlockBytes },
+      }),
+    }).run();
   } catch (error) {
     const failure = failureFrom(error);
     if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(api) };
     throw new HttpError(failure);
   } finally {
     feeds.open -= 1;
-    feeds.shares.add(lane, -weight);
+    freeSlot();
+    freeBackupSlot();
   }
 }

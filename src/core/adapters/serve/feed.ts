@@ -9,6 +9,8 @@ import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/p
 import { asBuffer } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
 import { envelope, failureFrom, unavailable, type HttpFailure } from '../../routing/envelope.js';
+import { jsonLine } from './json-line.js';
+import type { BlockLease, BlockRequest, LargeBlocks } from './large-blocks.js';
 import { movedLine, onMoved } from './moved.js';
 import type { Pace } from './pace.js';
 import { NDJSON } from './routes.js';
@@ -18,6 +20,9 @@ export const PIECE_BYTES: number = 64 * 1024;
 
 /** Longer data is encoded slice by slice, because its text has up to six times its size. Base64 needs threes. */
 export const SLICE_BYTES: number = 48 * 1024;
+
+/** A feed that is behind writes for this long in one turn, so that many small blocks cost one system call. */
+const BURST_MS = 1;
 
 /** Whole lines, in parts. */
 export type Piece = readonly string[] | Generator<string>;
@@ -62,7 +67,7 @@ function beforeData({ height, hash, parent, timestamp, epoch }: CommittedBlock):
 export const BLOCK_FEED: FeedForm = {
   type: NDJSON,
   piecesOf: (block) => [block.data.length > SLICE_BYTES ? longBlockLine(block) : [`${blockLine(block)}\n`]],
-  failed: (failure) => `${JSON.stringify(envelope(failure))}\n`,
+  failed: (failure) => `${jsonLine(envelope(failure))}\n`,
   moved: movedLine,
 };
 
@@ -74,6 +79,12 @@ export interface FeedOptions {
   stallMs: number;
   heartbeatMs: number;
   pace: Pace;
+  /** For a consumer. Other feeds are few, so each may hold a block of its own. */
+  memory?: { blocks: LargeBlocks; lane: string; maxBytes: number } | undefined;
+  /** The first height that comes from the store, and not from the backup. */
+  firstStored: Height;
+  /** Called when a feed that began below `firstStored` gets there. */
+  onStoreReached(): void;
   /** Throws when the reader's token does not allow the feed any more. */
   authorize(): void;
   /** Aborted when the server closes. */
@@ -95,6 +106,12 @@ export class Feed {
   #moved: SequencerStatus | undefined;
   #failure: { error: unknown } | undefined;
   #isWriting = false;
+  #source: AsyncIterator<CommittedBlock> | undefined;
+  /** For the block at `#next`, if it is large. */
+  #lease: BlockLease | undefined;
+  #burstEndsAt = 0;
+  /** Heartbeats that have passed since the reader last took data, while the feed waits for it. */
+  #blockedBeats: number | undefined;
   /** The store's height at the last heartbeat, if the sequencer was cut off then. */
   #cutOffAt: Height | undefined;
 
@@ -133,31 +150,71 @@ export class Feed {
   }
 
   async #copy(): Promise<void> {
-    const { from, to, pace } = this.options;
+    const { from, to, memory, firstStored, onStoreReached } = this.options;
     const { signal } = this.#over;
     const { height } = this.api.status();
-    const blocks = this.api.follow(from, signal)[Symbol.asyncIterator]();
     try {
       // The first block may be refused (below the store), and that must become a status. So the headers wait for it,
       // unless it does not exist yet.
       if (from > height) this.#start();
       while (this.#next <= to && !signal.aborted) {
-        const { done, value: block } = await blocks.next();
-        if (done || signal.aborted) return;
-        if (to > height) this.#start();
-        for (const piece of this.form.piecesOf(block)) {
-          this.options.authorize();
-          if (signal.aborted) return;
-          await this.#write(piece);
-        }
-        this.#next = block.height + 1;
-        // Neither a stored block nor one without items lets the event loop turn by itself.
-        await pace.turn();
+        if (this.#next === firstStored) onStoreReached();
+        const outcome = await this.#copyNext(to > height);
+        if (outcome === 'ended') return;
+        if (outcome === 'copied') continue;
+        this.#start();
+        this.#lease = await memory!.blocks.lease(outcome, signal);
       }
     } finally {
-      // Not awaited: a source that hangs while it cleans up must not keep the response open.
-      void Promise.resolve(blocks.return?.()).catch(() => {});
+      this.#closeSource();
+      this.#lease?.release();
     }
+  }
+
+  /** Returns a request for memory if the block does not fit now. The block is read again when it does. */
+  async #copyNext(isLive: boolean): Promise<'copied' | 'ended' | BlockRequest> {
+    const { signal } = this.#over;
+    const block = await this.#read();
+    if (block === undefined || signal.aborted) return 'ended';
+    if ('maxBytes' in block) return block;
+    if (isLive) this.#start();
+    // Neither a stored block nor one without items lets the event loop turn by itself.
+    await this.#takeTurn();
+    for (const piece of this.form.piecesOf(block)) {
+      this.options.authorize();
+      if (signal.aborted) return 'ended';
+      await this.#write(piece);
+    }
+    this.#next = block.height + 1;
+    this.#lease?.release();
+    this.#lease = undefined;
+    return 'copied';
+  }
+
+  async #read(): Promise<CommittedBlock | BlockRequest | undefined> {
+    const { memory, firstStored } = this.options;
+    this.#source ??= this.api.follow(this.#next, this.#over.signal)[Symbol.asyncIterator]();
+    const next = await this.#source.next();
+    if (next.done) return undefined;
+    const block = next.value;
+    if (memory === undefined || block.data.length <= PIECE_BYTES || block.height < firstStored) return block;
+    // The suspended source would keep its own copy of the block alive.
+    this.#closeSource();
+    const request = { lane: memory.lane, maxBytes: memory.maxBytes, hash: block.hash, bytes: block.data.length };
+    this.#lease ??= memory.blocks.tryLease(request);
+    return this.#lease?.share(block) ?? request;
+  }
+
+  #closeSource(): void {
+    // Not awaited: a source that hangs while it cleans up must not keep the response open.
+    void Promise.resolve(this.#source?.return?.()).catch(() => {});
+    this.#source = undefined;
+  }
+
+  async #takeTurn(): Promise<void> {
+    if (performance.now() < this.#burstEndsAt) return;
+    await this.options.pace.turn();
+    this.#burstEndsAt = performance.now() + BURST_MS;
   }
 
   #start(status = 200): void {
@@ -177,7 +234,7 @@ export class Feed {
       const bytes = Buffer.from(part);
       for (let at = 0; at < bytes.length; at += PIECE_BYTES)
         if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
-      await this.options.pace.turn();
+      await this.#takeTurn();
     }
     this.#isWriting = false;
   }
@@ -185,12 +242,18 @@ export class Feed {
   async #drained(): Promise<void> {
     // The reader takes no data, so a clean end would not reach it either. Its connection's end aborts the signal.
     const stalled = setTimeout(() => this.#drop(), this.options.stallMs);
+    this.#blockedBeats = 0;
     await once(this.#response, 'drain', { signal: this.#over.signal }).catch(() => undefined);
+    this.#blockedBeats = undefined;
     clearTimeout(stalled);
   }
 
   #beat(): void {
     const { heartbeat } = this.form;
+    const { memory } = this.options;
+    // A reader that took nothing for a whole interval must not keep memory that other consumers wait for.
+    const isStalled = this.#blockedBeats !== undefined && ++this.#blockedBeats > 1;
+    if (isStalled && this.#lease && memory?.blocks.hasWaiters(memory.lane)) return this.#drop();
     try {
       this.options.authorize();
       if (heartbeat === undefined || this.#isWriting || this.#response.writableNeedDrain) return;

@@ -8,7 +8,7 @@ import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js
 export function httpPeers(access: () => Pick<SequencerAccess, 'token' | 'tls'>): PeerPort {
   return {
     blocks: (url, from, to, signal) =>
-      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, ...access() }),
+      fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, isReplication: true, ...access() }),
     async lowestHeights(url, signal) {
       const answer = await askStatus(url, access(), TIMES.peerStatusMs, signal);
       if (!answer.answered) throw new Error(answer.why);

@@ -8,6 +8,7 @@ import { asBuffer, blockUnreadable, eachItemOf, type TakenItem } from '../../for
 import type { Height } from '../../protocol/types.js';
 import { envelope, stopping, type HttpFailure } from '../../routing/envelope.js';
 import { PIECE_BYTES, SLICE_BYTES, slicesOf, type FeedForm, type Piece } from './feed.js';
+import { jsonLine } from './json-line.js';
 import { movedFailure } from './moved.js';
 import { EVENT_STREAM, JSON_TYPE, NDJSON } from './routes.js';
 
@@ -17,8 +18,11 @@ export interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'closing' |
   error(json: string, isFirst: boolean): string;
 }
 
+/** Without it, clients such as Python's requests decode `text/*` as Latin-1. */
+const CHARSET = '; charset=utf-8';
+
 export const AS_LINES: Framing = {
-  type: NDJSON,
+  type: `${NDJSON}${CHARSET}`,
   heartbeat: '\n',
   beforeItem: () => '',
   afterItem: '\n',
@@ -26,7 +30,7 @@ export const AS_LINES: Framing = {
 };
 
 export const AS_EVENTS: Framing = {
-  type: EVENT_STREAM,
+  type: `${EVENT_STREAM}${CHARSET}`,
   // A reader connects again after this many ms. Its default is several seconds.
   opening: 'retry: 1000\n\n',
   heartbeat: ':\n\n',
@@ -50,7 +54,7 @@ export const AS_ARRAY: Framing = {
 
 export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height): FeedForm {
   let isEmpty = true;
-  const failed = (failure: HttpFailure): string => framing.error(JSON.stringify(envelope(failure)), isEmpty);
+  const failed = (failure: HttpFailure): string => framing.error(jsonLine(envelope(failure)), isEmpty);
   /** The cursor of the last item that was written. */
   let reached = after && cursorText(after, after.index);
   return {
@@ -101,7 +105,7 @@ function placeOf(block: CommittedBlock, index: number, item: Item | TakenItem): 
 function contentOf(item: Item | TakenItem): string {
   if (!('data' in item)) return `"digest":"${item.digest}"`;
   const bytes = asBuffer(item.data);
-  return isUtf8(bytes) ? `"data":${JSON.stringify(bytes.toString())}` : `"base64":"${bytes.toString('base64')}"`;
+  return isUtf8(bytes) ? `"data":${jsonLine(bytes.toString())}` : `"base64":"${bytes.toString('base64')}"`;
 }
 
 /** The text of `contentOf` in parts, between `before` and `after`. */
@@ -111,6 +115,6 @@ function* longItem(before: string, bytes: Buffer, after: string): Generator<stri
   const decoder = new StringDecoder();
   yield `${before}"${isText ? 'data' : 'base64'}":"`;
   for (const slice of slicesOf(bytes))
-    yield isText ? JSON.stringify(decoder.write(slice)).slice(1, -1) : slice.toString('base64');
+    yield isText ? jsonLine(decoder.write(slice)).slice(1, -1) : slice.toString('base64');
   yield `"${after}`;
 }

@@ -16,11 +16,19 @@ export interface HttpLimits {
   maxBodyBytes: number;
   /** Bytes of request bodies that one lane holds at once, at most (shares.ts). Beyond its share it answers 503. */
   maxHeldBytes: number;
-  /** Most live feeds of one lane. Each feed may hold one encoded block and the buffers of its socket. */
+  /** Consumers of one lane at once. */
   maxFeeds: number;
+  /** Feeds of one lane that each hold a block of their own: those for replication, and as many for ranges. */
+  maxRangeFeeds: number;
+  /** Bytes of large blocks that the consumers of one lane hold together (large-blocks.ts). */
+  maxFeedBlockBytes: number;
 }
 
-export function httpLimits(maxBlockBytes: number): HttpLimits {
+export const MAX_CONSUMERS = 1024;
+/** A third of 256 MiB, because a block is also held as text while it is written. */
+const FEED_BLOCK_BYTES = Math.floor((256 * MIB) / 3);
+
+export function httpLimits(maxBlockBytes: number, maxFeeds: number = MAX_CONSUMERS): HttpLimits {
   // An item of the largest size must fit even when JSON escapes double it, with its key and braces.
   const maxBodyBytes = Math.max(4 * MIB, 2 * maxBlockBytes + 64 * 1024);
   return {
@@ -28,7 +36,9 @@ export function httpLimits(maxBlockBytes: number): HttpLimits {
     maxBatchItems: 20_000,
     maxBodyBytes,
     maxHeldBytes: Math.max(32 * MIB, 2 * maxBodyBytes),
-    maxFeeds: Math.max(4, Math.min(64, Math.floor((256 * MIB) / (3 * maxBlockBytes)))),
+    maxFeeds,
+    maxRangeFeeds: Math.max(4, Math.min(64, Math.floor(FEED_BLOCK_BYTES / maxBlockBytes))),
+    maxFeedBlockBytes: Math.max(FEED_BLOCK_BYTES, 4 * maxBlockBytes),
   };
 }
 

@@ -81,9 +81,9 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
 function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf }: ReadRouteOptions): void {
   app.get(`${prefix}/status`, async (request) => {
     const api = apiOf(request);
-    const { maxBlockBytes, maxBatchItems, maxBodyBytes } = limitsOf(api);
+    const { maxBlockBytes, maxBatchItems, maxBodyBytes, maxFeeds } = limitsOf(api);
     const item = { maxItemBytes: maxItemBytes(maxBlockBytes, MAX_KEY_BYTES), maxKeyBytes: MAX_KEY_BYTES };
-    const limits = { maxBlockBytes, ...item, maxBatchItems, maxBodyBytes };
+    const limits = { maxBlockBytes, ...item, maxBatchItems, maxBodyBytes, maxFeeds };
     return { ...api.status(), limits, features: api.submitInOrder ? ['chain', 'after'] : ['chain'] };
   });
 }

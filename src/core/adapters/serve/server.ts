@@ -11,15 +11,18 @@ import type { ErrorCode } from '../../base/error-codes.js';
 import type { SeqEvent } from '../../base/events.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
-import { mostConnections, limitConnections } from './connections.js';
+import { consumerLimit, mostConnections, limitConnections, REQUEST_CONNECTIONS } from './connections.js';
 import { envelope, failureFrom, HttpError, retryAfter } from '../../routing/envelope.js';
 import { ID_HEADER } from '../../routing/leader-port.js';
 import { systemClock } from '../../nodes/system-clock.js';
 import { HttpLeaders } from './http-leaders.js';
+import { jsonLine } from './json-line.js';
 import { httpLimits, type HttpLimits } from './limits.js';
 import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { feedRoutes } from './feed-routes.js';
+import { FeedSlots } from './feed-slots.js';
+import { LargeBlocks } from './large-blocks.js';
 import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
 import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies } from './load.js';
 import { openApiText } from './openapi/document.js';
@@ -156,20 +159,24 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     status: () => directory.only!.status(),
     childVersion: () => directory.only!.machine?.replica?.version,
   };
+  const maxConsumers = consumerLimit(bounds.connections, only === undefined);
+  const requestConnections = Math.min(bounds.connections, REQUEST_CONNECTIONS);
   const limitsOf = (api: SequencerApi): HttpLimits => ({
-    ...httpLimits(directory.maxBlockBytes(api.status().lane)),
+    ...httpLimits(directory.maxBlockBytes(api.status().lane), maxConsumers),
     ...options.limits,
   });
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
+  metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
   const app = createApp(options, access, bounds, true);
   const rest = new Rest();
   const pace = new Pace(READING_SLICE_MS, rest);
   paceCostlyRoutes(app, pace);
   paceUnreadBodies(app, pace);
-  const feeds = { open: 0, shares: new Shares() };
+  const feeds = new FeedSlots((kind) => metrics.feedRefused(kind));
+  const consumers = { largeBlocks: new LargeBlocks(), consumerPace: new Pace(READING_SLICE_MS, rest) };
   // A lane that is alone has nobody to leave connections to.
-  const mostOfLane = only ? Infinity : Math.floor((bounds.connections * WAITING_GREED) / (WAITING_GREED + 1));
+  const mostOfLane = only ? Infinity : Math.floor((requestConnections * WAITING_GREED) / (WAITING_GREED + 1));
   const submissions = {
     shares: new Shares(WAITING_GREED),
     items: new Shares(ITEMS_GREED),
@@ -187,7 +194,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   );
   app.addHook('onClose', () => leaders.close());
   const outgoing = { clock: systemClock, leaders };
-  const reads = { shares: new Shares(), mostOfLane: Math.ceil(bounds.connections / 4) };
+  const reads = { shares: new Shares(), mostOfLane: Math.ceil(requestConnections / 4) };
   const readMs = Math.max(bounds.headMs, bounds.holdMs);
   const indexOf = readIndexes({
     ...outgoing,
@@ -203,7 +210,16 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     const shared = { ...one, limitsOf, metrics, authorize, closing: closing.signal };
     const { headMs, stallMs, heartbeatMs } = bounds;
     readRoutes(app, { ...shared, headMs });
-    feedRoutes(app, { ...shared, feeds, indexOf, pace, stallMs, heartbeatMs, draining: () => directory.draining });
+    feedRoutes(app, {
+      ...shared,
+      ...consumers,
+      feeds,
+      indexOf,
+      pace,
+      stallMs,
+      heartbeatMs,
+      draining: () => directory.draining,
+    });
     queryRoutes(app, { ...shared, indexOf, bodies: queryBodies, reads, readMs });
     termsRoute(app, one);
     traceRoute(app, { ...one, recent, readable });
@@ -432,7 +448,7 @@ function sendFailure(reply: FastifyReply, error: unknown): void {
   void reply
     .code(failure.status)
     .type('application/json')
-    .send(JSON.stringify(envelope(failure)));
+    .send(jsonLine(envelope(failure)));
 }
 
 function tokensOf({ token, tokens }: HttpServerOptions): HttpServerOptions['tokens'] {

@@ -19,6 +19,7 @@ import {
   type HttpFailure,
 } from '../../routing/envelope.js';
 import { HOP_HEADER } from '../../routing/leader-port.js';
+import { escapeLineBreaks, jsonLine } from './json-line.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
@@ -137,7 +138,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           routed.by === 'self'
             ? answer(reply, items, routed.outcomes, batch, metrics)
             : handBack(reply, routed, api.status().id);
-        return results ? await withResults(answered.toString(), api, request, resultPace) : answered;
+        return results ? escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace)) : answered;
       } catch (error) {
         recent.failed(record, error);
         throw error;
@@ -209,7 +210,7 @@ function answer(
     if (last === undefined || !isSameRefusal(last.refusal, outcome)) {
       const failure = failureOf(outcome, items[at]?.key !== undefined);
       first ??= failure;
-      last = { refusal: outcome, code: failure.code, line: `${JSON.stringify(envelope(failure))}\n` };
+      last = { refusal: outcome, code: failure.code, line: `${jsonLine(envelope(failure))}\n` };
     }
     metrics.submitted(last.code, 1);
     text += last.line;

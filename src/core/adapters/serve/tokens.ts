@@ -138,7 +138,9 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
 function whyNoToken(word: string): string | undefined {
   if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!)))
     return 'the line begins with scopes, as a template leaves it when the variable for the token is empty';
-  return /^(\$\{.*\}|\{\{.*\}\})$/.test(word) ? 'the line begins with a template variable that was not expanded' : undefined;
+  return /^(\$\{.*\}|\{\{.*\}\})$/.test(word)
+    ? 'the line begins with a template variable that was not expanded'
+    : undefined;
 }
 
 function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {

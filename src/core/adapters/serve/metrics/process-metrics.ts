@@ -6,6 +6,7 @@ import { printableLines } from '../../../base/printable.js';
 import type { SeqEvent } from '../../../base/events.js';
 import { withOldMetrics } from '../../../format/old-names.js';
 import type { HostStatus } from '../../../host/directory.js';
+import { FEED_KINDS, type FeedKind } from '../feed-slots.js';
 import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
 
 /** From a part of a millisecond to some seconds: commits, syncs of the store, requests, phases of a takeover. */
@@ -38,6 +39,7 @@ export abstract class ProcessMetrics {
     producer: this.counter('producer_failures_total', 'Failures of the producer'),
     backfilled: this.counter('backfilled_blocks_total', 'Blocks copied to a node that lacked them', ['node']),
     submissions: this.counter('submissions_total', 'Submitted items over HTTP, by outcome', ['outcome']),
+    feedRefusals: this.counter('feed_refusals_total', 'Feeds refused with TOO_MANY_FEEDS, by kind of reader', ['kind']),
     requests: this.counter('http_requests_total', 'HTTP requests that were answered', ['route', 'method', 'status']),
   };
   readonly #gauges = {
@@ -56,6 +58,7 @@ export abstract class ProcessMetrics {
       'code',
     ]),
     feeds: this.gauge('feeds', 'Live feeds being served'),
+    feedLimit: this.gauge('feeds_limit', 'Consumers that may read one lane at once'),
   };
   readonly #times = {
     commit: this.histogram('commit_seconds', 'From proposal to acceptance by a quorum, blocks of this leader'),
@@ -78,6 +81,7 @@ export abstract class ProcessMetrics {
   constructor(private readonly options: MetricsOptions = {}) {
     // The first promotion must be a step from 0, not a series that begins with 1.
     for (const result of ['won', 'failed']) this.#counters.elections.inc({ result }, 0);
+    for (const kind of FEED_KINDS) this.#counters.feedRefusals.inc({ kind }, 0);
     for (const phase of ['claim', 'first_block']) this.#times.takeover.zero({ phase });
     if (options.readCluster) this.#cluster = new ClusterMetrics(this.#registry, options.readCluster);
   }
@@ -163,6 +167,14 @@ export abstract class ProcessMetrics {
     // A lane of a fleet rests until it has work, so its first block says nothing about the takeover.
     if (this.#phases.length >= MOST_NOTED || (phase === 'first_block' && lane !== DEFAULT_LANE)) return;
     this.#phases.push({ phase, seconds: (performance.now() - takeover.since) / 1000 });
+  }
+
+  feedRefused(kind: FeedKind): void {
+    this.#counters.feedRefusals.inc({ kind });
+  }
+
+  setFeedLimit(consumers: number): void {
+    this.#gauges.feedLimit.set(consumers);
   }
 
   submitted(outcome: string, items: number): void {

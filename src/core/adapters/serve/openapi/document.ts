@@ -15,8 +15,12 @@ const ERRORS: Record<number, string> = {
   421: 'WRONG_CLUSTER, or LANE_MOVED to a sequencer without an address.',
   422: 'The child refused the item or the query, or failed at it.',
   501: 'NO_STATE_MACHINE: no child of this sequencer answers queries.',
-  503: 'Nothing was done. Send the request again after Retry-After, to any sequencer.',
-  504: 'OUTCOME_UNKNOWN: the items may be sequenced. Send them again with the same keys.',
+  503:
+    'Retry after Retry-After, at any sequencer. The request had no effect, except that a line of a batch with ' +
+    'OUTCOME_UNKNOWN may be sequenced.',
+  504:
+    'OUTCOME_UNKNOWN: the items may be sequenced. Send them again with the same keys. An item without a key would ' +
+    'be sequenced twice.',
 };
 const ERROR_HEADERS: Record<number, Answer['headers']> = {
   307: { Location: text() },

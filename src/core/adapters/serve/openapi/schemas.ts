@@ -24,7 +24,9 @@ function object(fields: Record<string, Schema>): Schema {
 
 const HASH: Schema = { type: 'string', pattern: '^[0-9a-f]{64}$' };
 const TIME = long('ms since 1970');
-const FENCE = text('The fencing token of a term. Compare two of them as text.');
+const FENCE = text(
+  'The fencing token of a term, in decimal digits. Compare two fences of one lane as signed 64-bit integers.',
+);
 const ROLE = text('follower, promoting, leader or stopping');
 const SEEN_LEADER = orNull(object({ id: text(), epoch: long(), url: text() }));
 const PROVENANCE = object({ generation: whole(), 'timeUs?': text() });
@@ -68,7 +70,7 @@ export const SCHEMAS: Record<string, Schema> = {
     index: whole(),
     key: orNull(text()),
     timestamp: TIME,
-    cursor: text('Opaque. Save it with what was made of the item, and pass it as `after`.'),
+    cursor: text('Opaque, and not sortable. Save it together with the effect of the item, and resume with `after`.'),
     'data?': text('The bytes of the item, where they are UTF-8.'),
     'base64?': base64('The bytes of the item otherwise.'),
     'digest?': { ...HASH, description: 'In place of the bytes, with --producer exec: their SHA-256.' },
@@ -78,7 +80,7 @@ export const SCHEMAS: Record<string, Schema> = {
     hash: HASH,
     parent: HASH,
     timestamp: TIME,
-    epoch: long('No fencing token.'),
+    epoch: long('The term that wrote this copy of the block. Do not use it as a fencing token.'),
     data: base64('The data of the block.'),
   }),
   Head: object({ height: long(), hash: HASH, epoch: long() }),
@@ -118,6 +120,7 @@ export const SCHEMAS: Record<string, Schema> = {
       maxKeyBytes: whole(),
       maxBatchItems: whole(),
       maxBodyBytes: whole(),
+      'maxFeeds?': whole('How many consumers may read this lane from this sequencer at once.'),
     }),
     features: list(text()),
   }),
