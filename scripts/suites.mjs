@@ -60,6 +60,7 @@ export const LONG = {
   'test/cli/every-command.test.ts': COMMANDS,
   'test/cli/launcher.test.ts': COMMANDS,
   'test/cli/package.test.ts': COMMANDS,
+  'test/cli/production-checklist.test.ts': COMMANDS,
   'test/cli/runbooks.test.ts': COMMANDS,
   'test/integration/acl.test.ts': COMMANDS,
   'test/integration/addresses.test.ts': LEASES,

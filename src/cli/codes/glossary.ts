@@ -152,7 +152,7 @@ export const CONCEPTS: Record<string, Term[]> = {
       'receipt, acknowledged, acknowledgement, ack',
       'The reply to a submitted item, with its position in the chain. It is sent only after the block is ' +
         'committed and synced to the disk of the sequencer that replies.',
-      'docs/PERSISTENCE.md',
+      'docs/GUARANTEES.md',
     ),
     term(
       'idempotency key, key, de-duplication, de-duplication window, dedup, dedup window, exactly once',
@@ -278,7 +278,7 @@ export const CONCEPTS: Record<string, Term[]> = {
       'Two leaders that each commit their own chain. Quorums and epochs prevent this during crashes, pauses and ' +
         'network partitions. It remains possible if a quorum of nodes is rolled back unnoticed, or if an operator ' +
         'overrides a safety check.',
-      'docs/PERSISTENCE.md',
+      'docs/GUARANTEES.md',
       'seq explain TWO_LEADERS',
     ),
   ],
