@@ -246,7 +246,7 @@ describe.each([
   test('lanes: a part of the pattern fits none → refused', async () => {
     const target = memoryTarget();
     await save(target, new Lanes(['', 't-1'], level).grow(3).source());
-    await expect(restore(target, { lanes: 't-1,t-9' })).rejects.toThrow('lacks a lane that fits t-9');
+    await expect(restore(target, { lanes: 't-1,t-9' })).rejects.toThrow('lacks a lane that matches t-9');
     expect((await restore(target, { lanes: 'default,t-*,!t-9' })).ranges).toEqual([' 1-3', 't-1 1-3']);
   });
 });

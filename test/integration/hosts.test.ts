@@ -149,7 +149,7 @@ describe('environment', () => {
     const nfs = `import fs from 'node:fs'; import { syncBuiltinESMExports } from 'node:module';
       const real = fs.statfsSync; fs.statfsSync = (dir) => ({ ...real(dir), type: 0x6969 }); syncBuiltinESMExports();`;
     const one = start(args, { env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(nfs)}` } });
-    await one.line(/network disk \(NFS\).* STORE_ON_NETWORK$/);
+    await one.line(/network file system \(NFS\).* STORE_ON_NETWORK$/);
   });
 
   test('run: a variable that is nearly a setting → named in the log', async () => {

@@ -312,7 +312,7 @@ describe('the nodes', () => {
     await nodes.r1.restart({ wipe: true });
     const short = lock(nodes, FENCE, ['--no-wait']);
     expect(await fenceOf(short)).toBe(ahead + 1n);
-    expect(short.stderr).toContain('has brought r1 up to date');
+    expect(short.stderr).toContain('brought r1 up to date');
     const first = lock(nodes, HOLD, ['--ttl', '4s']);
     await holding(first);
     for (const server of [nodes.r2, nodes.r3]) {

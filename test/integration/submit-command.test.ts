@@ -249,7 +249,7 @@ describe('seq submit', () => {
 
   test('submit: CR alone, and a blank line far into a file → said; --text cuts at CR', async () => {
     const path = file('mac.txt', 'a\rb\r');
-    expect((await submit([path])).stderr).toContain('CR alone');
+    expect((await submit([path])).stderr).toContain('CR line endings without LF');
     await submit([path, '--text']);
     expect(texts()).toEqual(['a\rb\r', 'a', 'b']);
     api.intercept = (items) => items.map(() => ({ outcome: 'refused', reason: 'key-conflict', why: 'ends the run' }));
@@ -316,6 +316,9 @@ describe('seq submit', () => {
     const ran = await submit([file('in.txt', 'a\n'), '-o', 'json'], {
       env: { XDG_STATE_HOME: file('not-a-folder', '') },
     });
-    expect([ran.code, JSON.parse(ran.stdout).warnings]).toEqual([0, [expect.stringContaining('no state is kept')]]);
+    expect([ran.code, JSON.parse(ran.stdout).warnings]).toEqual([
+      0,
+      [expect.stringContaining('progress is not saved')],
+    ]);
   });
 });

@@ -69,9 +69,12 @@ export async function restoreBackup(request: Restore): Promise<PlannedLane[]> {
     const names = new Set([...catalog.chains, ...lost].map((one) => one.lane));
     const chosen = [...names].filter(fits);
     const unmet = pattern && (chosen.length === 0 ? pattern : partWithoutLane(pattern, [...names]));
-    if (unmet !== undefined) throw backupNotFound(target.name, `a lane that fits ${unmet}`);
+    if (unmet !== undefined) throw backupNotFound(target.name, `a lane that matches ${unmet}`);
     if (toHeight !== undefined && chosen.length > 1)
-      throw usageError(`--to-height needs --lane: the backup has ${names.size} lanes, each with its own heights`, []);
+      throw usageError(
+        `--to-height needs --lane, because the backup has ${names.size} lanes, each with its own heights`,
+        [],
+      );
     const isWanted = (name: string): boolean => (lane === undefined ? fits(name) : name === catalog.lane);
     const { lanes, damages, warnings } = await planRestore(catalog, { ...request, isWanted }, spoilt);
     if (damages.length > 0) throw restoreRefused(catalog, request, { planned: lanes, damages });
@@ -149,7 +152,10 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
         signal.throwIfAborted();
         const { lane } = piece.want.chain;
         if ('entries' in piece) yield { lane, entries: piece.entries };
-        else request.warn?.(`a part of the history of ${laneName(lane)} is left out: ${piece.damaged} is damaged`);
+        else
+          request.warn?.(
+            `part of the history of ${laneName(lane)} was not restored, because ${piece.damaged} is damaged`,
+          );
       }
     },
     async snapshots(store) {

@@ -77,7 +77,7 @@ function lockNodesOf(cluster: OpenCluster, { name, ttlMs, operator, note }: Lock
         .slice(0, 48);
       const options = { ...shared, expectedCluster: cluster.identity.cluster, random: systemRandom, operator, host };
       const done = await readmitAlone(nodes, options);
-      if (done.length > 0) note(`no sequencer runs, so seq lock has brought ${done.join(', ')} up to date`);
+      if (done.length > 0) note(`no sequencer is running, so seq lock brought ${done.join(', ')} up to date itself`);
     },
   });
 }

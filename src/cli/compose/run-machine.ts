@@ -47,9 +47,12 @@ function onUnexpected(fail: (error: SeqError) => void): () => void {
       new SeqError({
         code: 'BUG',
         message: cause instanceof Error ? cause.message : String(cause),
-        why: 'something happened that the program rules out',
+        why: 'an unexpected internal error occurred',
         changed: 'unknown',
-        next: [advice('start it again: the store and the cluster are as they were'), advice('report it with the log')],
+        next: [
+          advice('restart the sequencer; the store and the cluster are unaffected'),
+          advice('report the bug, and include the log'),
+        ],
         cause,
       }),
     );

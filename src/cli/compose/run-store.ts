@@ -42,7 +42,9 @@ export async function openRunStore(
     signal,
     progress: progressOf('moving to the new layout of', dir, log),
     heldBack: (pid) => {
-      const text = `process ${pid} stands still in a read of ${dir}: the store grows fast until it goes on or ends`;
+      const text =
+        `process ${pid} is stalled while reading ${dir}; the store grows quickly until that process continues or ` +
+        'exits';
       log.line('warn', text, { event: 'store', reader: pid });
     },
     lossAccepted: () => log.line('warn', lossAcceptedWarning(dir), { event: 'store' }),
@@ -50,7 +52,8 @@ export async function openRunStore(
     noJournal: () =>
       log.line(
         'warn',
-        `the disk of ${dir} has no room for a journal: until a restart, each receipt waits for two syncs`,
+        `the disk of ${dir} has no space for a journal, so each receipt waits for two disk syncs until the ` +
+          'next restart',
         { event: 'store' },
       ),
   });
@@ -64,7 +67,7 @@ export async function openRunStore(
   await stores.markFleet(isFleet).catch(() => undefined);
   const shared = networkDisk(dir);
   if (shared !== null)
-    log.line('warn', `the store lies on a network disk (${shared}): ${dir}; LMDB needs a disk of this machine`, {
+    log.line('warn', `the store ${dir} is on a network file system (${shared}), but LMDB needs a local disk`, {
       code: 'STORE_ON_NETWORK',
     });
   // A fleet only holds the default lane, without its child.

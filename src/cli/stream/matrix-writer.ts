@@ -72,10 +72,14 @@ export class MatrixWriter<Row> {
     if (this.held <= MOST_ROWS) return row;
     throw new SeqError({
       code: 'DOCUMENT_TOO_LARGE',
-      message: `-o ${this.options.format} is one answer, and this one passes ${MOST_ROWS} heights`,
-      why: 'it would have to be held in memory whole',
+      message: `the result has more than ${MOST_ROWS} heights, which is too large for -o ${this.options.format}`,
+      why: 'this format must hold the entire result in memory',
       changed: 'nothing',
-      next: [advice('-o ndjson streams'), advice('--differing'), advice('narrow it with --from, --to or --limit')],
+      next: [
+        advice('use -o ndjson, which streams the result'),
+        advice('--differing'),
+        advice('narrow the range with --from, --to or --limit'),
+      ],
     });
   }
 

@@ -133,11 +133,14 @@ export class TailWriter {
       throw new SeqError({
         code: 'DOCUMENT_TOO_LARGE',
         message:
-          `-o ${this.options.format} is one document, and this one passes ` +
-          `${MOST_DOCUMENT_BYTES / 1024 / 1024} MiB`,
-        why: 'it would have to be held in memory whole',
+          `the result exceeds ${MOST_DOCUMENT_BYTES / 1024 / 1024} MiB, which is too large for -o ` +
+          `${this.options.format}`,
+        why: 'this format must hold the entire result in memory',
         changed: 'nothing',
-        next: [advice('-o ndjson streams'), advice('narrow it with --from, --to or --limit')],
+        next: [
+          advice('use -o ndjson, which streams the result'),
+          advice('narrow the range with --from, --to or --limit'),
+        ],
       });
     }
     this.collected.push(data);

@@ -35,9 +35,9 @@ export async function earlierRun(resuming: Resuming): Promise<ResumeState | unde
   const other = run.keyPrefix === undefined ? ofChain.find(({ state }) => state)?.state : undefined;
   if (other === undefined) return undefined;
   throw unsafe(
-    `${run.path} was submitted with other flags, under the keys ${other.keyPrefix}:N`,
-    'with these flags its lines have other keys, and would be sequenced again',
-    [advice('add the --key-prefix, --text or --binary of that run, and leave out the others')],
+    `${run.path} was previously submitted with different flags, using the keys ${other.keyPrefix}:N`,
+    'with the current flags its lines get different keys, and would be sequenced again',
+    [advice('use the same --key-prefix, --text and --binary flags as in that run')],
   );
 }
 
@@ -51,13 +51,13 @@ function isEarlier({ cluster, lane }: Pick<Run, 'cluster' | 'lane'>, run: Run): 
 }
 
 function refuseUnusable({ path, problem }: StateFile, run: Run): void {
-  if (problem === 'newer') throw formatNewer(`the state in ${path} was written by a later release of seq`);
+  if (problem === 'newer') throw formatNewer(`the resume state in ${path} was written by a newer release of seq`);
   // With a given prefix the keys do not depend on the state.
   if (problem === 'damaged' && run.keyPrefix === undefined)
     throw unsafe(
-      `the state in ${path} cannot be read`,
-      'it alone has the keys under which the earlier lines were sent',
-      [program('cat', path), advice('if the earlier run printed its keys, PREFIX:1 …, add --key-prefix PREFIX')],
+      `the resume state in ${path} cannot be read`,
+      'only that file records the keys that the earlier lines were sent with',
+      [program('cat', path), advice('if the earlier run printed its keys as PREFIX:1 …, add --key-prefix PREFIX')],
     );
 }
 
@@ -68,11 +68,12 @@ async function acrossRecovery(state: ResumeState, { run, remembers }: Resuming):
   // Keys are forgotten oldest first. While the first is known, every line that was kept is recognised.
   if (await remembers(`${keyPrefix}:1`)) return { ...state, ...NOTHING_DONE };
   throw unsafe(
-    `the earlier run sequenced ${items} items in ${state.cluster}, and ${run.cluster} does not show that it has them`,
-    'the recovery has left them out, or their keys are older than the dedup window, or this token may not read',
+    `cannot confirm that ${run.cluster} has the ${items} items that the earlier run sequenced in ${state.cluster}`,
+    'either the recovery discarded them, their keys have left the de-duplication window, or this token has no ' +
+      'read access',
     [
       advice(`look for the last of them in block ${state.last?.height}: seq stream tail --items --from HEIGHT`),
-      advice(`if it is there, submit only what follows item ${items}, under a --key-prefix of its own`),
+      advice(`if it is there, submit only the items after item ${items}, with a new --key-prefix`),
     ],
   );
 }
@@ -83,6 +84,6 @@ function unsafe(message: string, why: string, steps: NextStep[]): SeqError {
     message,
     why,
     changed: 'nothing',
-    next: [...steps, advice('to sequence the whole input as new, leave out --resume')],
+    next: [...steps, advice('to sequence the whole input as new items, omit --resume')],
   });
 }

@@ -44,7 +44,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       ? null
       : (keyProblem(keyPrefix) ??
         (Buffer.byteLength(keyPrefix) > MAX_PREFIX_BYTES
-          ? `a prefix is at most ${MAX_PREFIX_BYTES} bytes long`
+          ? `a prefix must be at most ${MAX_PREFIX_BYTES} bytes long`
           : null));
   if (problem !== null) throw usageError(`--key-prefix: ${problem}`, [advice('--key-prefix NAME')]);
   const source: SourceIdentity =
@@ -69,10 +69,11 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       const found = input.resume ? await earlierRun({ stateHome: home, run, own, remembers }) : undefined;
       if (input.resume && !found)
         input.caution(
-          'this machine has no state of an earlier run, so everything is sent. Lines that were sequenced before are ' +
+          'this machine has no resume state from an earlier run, so all lines are sent. Lines that were ' +
+            'already sequenced are ' +
             (keyPrefix === undefined
-              ? 'recognised only if the file has not changed or grown since'
-              : 'recognised by their keys within the dedup window'),
+              ? 'detected as duplicates only if the file has not changed or grown since'
+              : 'detected as duplicates by their keys, within the de-duplication window'),
         );
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
       job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? (await ownPrefix(source, input));
@@ -89,11 +90,11 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       if (source.size === null && keyPrefix === undefined) state = undefined;
       else if (own.problem === 'newer') {
         state = undefined;
-        input.warning(`no state is kept for --resume: ${path} was written by a newer version of seq`);
+        input.warning(`progress is not saved for --resume, because ${path} was written by a newer version of seq`);
       } else
         await prepareState(path).catch((error: Error) => {
           state = undefined;
-          input.warning(`no state is kept for --resume: ${error.message}`);
+          input.warning(`progress is not saved for --resume: ${error.message}`);
         });
       // Saved before anything is sent. The keys of a first batch whose answer is never received must outlive this
       // process, and the file may grow meanwhile.
@@ -111,7 +112,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
         writeState(path, { ...checkpoint, ...state });
       } catch (error) {
         state = undefined;
-        input.warning(`no state is kept for --resume from here on: ${(error as Error).message}`);
+        input.warning(`progress is no longer saved for --resume: ${(error as Error).message}`);
       }
     },
   };
@@ -144,7 +145,8 @@ async function chunksOf(source: SourceIdentity, input: SubmitInput): Promise<Asy
 async function checkBegun(source: SourceIdentity, begun: ResumeState, input: SubmitInput): Promise<void> {
   const { size } = begun;
   if (size === null || size === undefined) return;
-  if (source.size !== null && source.size < size) throw inputChanged(size, `it is shorter now: ${source.size} bytes`);
+  if (source.size !== null && source.size < size)
+    throw inputChanged(size, `the input now has only ${source.size} bytes`);
   if ((await ownPrefix({ ...source, size }, input)) !== begun.keyPrefix)
-    throw inputChanged(size, 'their SHA-256 differs');
+    throw inputChanged(size, 'their SHA-256 has changed');
 }
