@@ -30,13 +30,13 @@ async function loadCatalogue() {
   return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`);
 }
 
+/** A step that is only a command line, without prose. */
+const COMMAND_LINE = /^(?:(?:redis-cli|openssl) .*|seq(?: [a-z]+){1,2}(?: --?[a-z-]+(?: [A-Za-z]+)?| [A-Z_]+)*)$/;
+
 /** Terminal text as Markdown: special characters outside code spans are escaped, and pages become links. */
 function markdown(text) {
-  const prose = (part) =>
-    part
-      .replace(/[*<[\\]/g, '\\$&')
-      .replace(/(?<![\w-])--[a-z][a-z-]*/g, '`$&`')
-      .replace(/\bdocs\/([A-Z]+\.md)/g, '[$1]($1)');
+  if (COMMAND_LINE.test(text)) return `\`${text}\``;
+  const prose = (part) => part.replace(/[*<[\\]/g, '\\$&').replace(/\bdocs\/([A-Z]+\.md)/g, '[$1]($1)');
   return text
     .split(/(`[^`]*`)/)
     .map((part, index) => (index % 2 === 1 ? part : prose(part)))

@@ -49,9 +49,20 @@ describe('explain', () => {
     ['FENCING_ERROR', 'FENCING_ERROR'],
     ['fencing-error', 'FENCING_ERROR'],
     ['r2 refuses: NOT_ADMITTED: wiped', 'NOT_ADMITTED'],
-    ['the lease ran out', 'FENCING_ERROR'],
+    ['the lease expired during a pause, and another sequencer was elected', 'FENCING_ERROR'],
   ])('explain: %s → %s', (text, code) => {
     expect(explain(text).map((entry) => entry.code)).toContain(code);
+  });
+
+  test.each([
+    ['There is no leader', 'NO_LEADER'],
+    ['what is a lane', 'LANE'],
+    ['connection refused', 'ECONNREFUSED'],
+    ['out of memory', 'OOM'],
+    ['the port is in use', 'PORT_IN_USE'],
+    ['the backup in /mnt/backup is damaged', 'BACKUP_DAMAGED'],
+  ])('explain: the text "%s" → %s comes first', (text, code) => {
+    expect(explain(text)[0]?.code).toBe(code);
   });
 
   test('explain: what nobody knows → nothing', () => {

@@ -18,6 +18,7 @@ import { LOCKS } from './locks.js';
 import { OPERATOR } from './operator.js';
 import { REFUSALS } from './refusals.js';
 import { RESULTS } from './results.js';
+import { search } from './search.js';
 import { SHELL } from './shell.js';
 import { TERMS } from './terms.js';
 import { CONNECTION } from './connection.js';
@@ -115,7 +116,7 @@ export function lookUp(name: string): Explained[] {
 
 /**
  * Finds the entries for a code, a term or the text of a message: the exact name first, then codes named in the text,
- * then the entries that share the most words with it.
+ * then the entries that resemble it.
  */
 export function explain(text: string): Explained[] {
   const exact = lookUp(text);
@@ -127,21 +128,5 @@ export function explain(text: string): Explained[] {
   const named = [...new Set(text.match(/[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)*/g) ?? [])].flatMap(
     (word) => byName.get(word) ?? [],
   );
-  if (named.length > 0) return named;
-  const words = new Set(text.toLowerCase().match(/[a-z]{4,}/g) ?? []);
-  if (words.size === 0) return [];
-  const scored = [...all.values()].map((entry) => {
-    const own = new Set(
-      `${entry.code.replaceAll('_', ' ')} ${entry.meaning} ${entry.causes.join(' ')}`
-        .toLowerCase()
-        .match(/[a-z]{4,}/g) ?? [],
-    );
-    return { entry, score: [...words].filter((word) => own.has(word)).length };
-  });
-  const minScore = Math.max(1, Math.ceil(words.size / 3));
-  return scored
-    .filter(({ score }) => score >= minScore)
-    .sort((a, b) => b.score - a.score)
-    .slice(0, 3)
-    .map(({ entry }) => entry);
+  return named.length > 0 ? named : search(text, [...all.values()]);
 }

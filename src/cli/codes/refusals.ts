@@ -216,7 +216,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: ['free space or fix the permissions on that server', 'redis-cli info persistence'],
   },
   OOM: {
-    meaning: 'The Redis server rejects writes because it has reached maxmemory.',
+    meaning: 'The Redis server rejects writes because it is out of memory (it has reached maxmemory).',
     causes: ['maxmemory is smaller than the retained blocks', 'the server also holds other data'],
     todo: ['raise maxmemory on the server, or lower --retain-bytes on the sequencers'],
   },
