@@ -403,7 +403,7 @@ test('run --backup: one lane is damaged → only the others may be trimmed, and 
   });
   expect(['damaged', 'sound'].map((lane) => backup.blocksOf({ cluster: 'c1.2', lane }).savedTo())).toEqual([0, 10]);
   vi.advanceTimersByTime(180_000);
-  expect(facts.backupBehind).toContain('lane damaged is not saved');
+  expect(facts.backupBehind).toContain('lane damaged was not backed up');
 });
 
 test('backup: one lane is asked for → no file of another is listed, and a list that is in use is kept', async () => {

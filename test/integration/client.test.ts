@@ -358,7 +358,7 @@ describe('cursors', () => {
     ['12', 'is not a cursor'],
     [`c1-0-0-${'a'.repeat(64)}`, 'is not a cursor'],
     [`c1-3-0-${'a'.repeat(63)}`, 'is not a cursor'],
-    ['c2-anything', 'a later release'],
+    ['c2-anything', 'a newer release'],
   ])('cursor: "%s" → USAGE', async (after, message) => {
     const error = await failure(all(clientOf([NOBODY]).followItems({ after })));
     expect(error).toMatchObject({ code: 'USAGE', message: expect.stringContaining(message) });

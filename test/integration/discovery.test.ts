@@ -86,7 +86,7 @@ describe('discovery', () => {
     ]);
     expect([code, stderr]).toEqual([
       69,
-      expect.stringMatching(/^NO_ANSWER: none of 2 nodes answered.*\n {2}why: .*\n {2}changed: nothing/),
+      expect.stringMatching(/^NO_ANSWER: none of the 2 nodes responded.*\n {2}why: .*\n {2}changed: nothing/),
     ]);
   });
 });

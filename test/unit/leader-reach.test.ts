@@ -15,6 +15,6 @@ test('leader reach: said at the second miss; an address that has answered is lef
     const leader = { id: 'a', url };
     said.push((await reach.round([leader, leader])).map(({ why }) => why).join());
   }
-  expect(said).toEqual(['', 'silent', '', '', '', 'b answers there']);
+  expect(said).toEqual(['', 'silent', '', '', '', 'a different sequencer, b, responds at that address']);
   expect(asked).toEqual(['dead', 'dead', 'right', 'other', 'other']);
 });
