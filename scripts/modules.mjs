@@ -124,7 +124,7 @@ export const PUBLIC_FILES = {
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
-  'core/produce': 'apply batch child-deadline child-feed child-host child-messages exec',
+  'core/produce': 'apply batch child-feed child-host child-messages exec',
   'core/replay': 'replay-lanes',
   'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `

@@ -1,6 +1,7 @@
 // Bundles test/sim/run.ts (the shipped engine on simulated ports) and runs it in one process. Stack traces of a failing
 // run name source lines.
 // `--lanes` takes test/sim/lanes/run.ts instead: a fleet of processes with many lanes.
+// `--children` takes test/sim/children/run.ts: one child that serves many lanes, and is slow, hangs or crashes.
 // `--break NAME` bundles it with one rule of the engine broken. The simulation must then find an anomaly
 // (test/sim/broken.mjs lists the rules).
 import { spawn } from 'node:child_process';
@@ -41,7 +42,9 @@ const plugin = {
 const dir = mkdtempSync(join(tmpdir(), 'seq-sim-'));
 const outfile = join(dir, 'sim.mjs');
 await build({
-  entryPoints: [join(root, args.includes('--lanes') ? 'test/sim/lanes/run.ts' : 'test/sim/run.ts')],
+  entryPoints: [
+    join(root, 'test/sim', ['lanes', 'children'].find((kind) => args.includes(`--${kind}`)) ?? '', 'run.ts'),
+  ],
   outfile,
   bundle: true,
   platform: 'node',

@@ -12,7 +12,7 @@ import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
 
 const CHILD = fileURLToPath(new URL('../support/exec-lanes-child.mjs', import.meta.url));
-const RESTART_MS = 5000;
+const SKIPPED_MS = 4000;
 const DEADLINE_MS = 60_000;
 const HELLO_MS = 600_000;
 const producers: Producer[] = [];
@@ -23,6 +23,12 @@ const itemOf = (text: string) => ({ data: Buffer.from(text) });
 
 function twoLanes(...args: string[]) {
   const lines: string[] = [];
+  const clock = new ManualClock();
+  // The pause before a restart passes by itself.
+  let skipped = 0;
+  const after = (ms: number, run: () => void) =>
+    ms < SKIPPED_MS ? systemClock.after(0, () => ((skipped += ms), run())) : clock.after(ms, run);
+  const time = { now: () => clock.now() + skipped, wall: () => clock.wall(), after };
   const host = new ChildHost({
     spawn: childSpawner({
       command: process.execPath,
@@ -33,16 +39,11 @@ function twoLanes(...args: string[]) {
     id: 'seq-a',
     manyLanes: true,
     maxBlockBytes: 4096,
-    clock: systemClock,
+    clock: time,
   });
   const open = (lane: string) => {
-    const clock = new ManualClock();
     const chain = new MemoryStore({ cluster: 'c1', lane: '', clock: systemClock });
     const identity = { cluster: 'c1.1', lane };
-    // The pause before a restart passes by itself.
-    const after = (ms: number, run: () => void) =>
-      ms <= RESTART_MS ? systemClock.after(0, run) : clock.after(ms, run);
-    const time = { now: () => clock.now(), wall: () => clock.wall(), after };
     const producer = execProducer({ host, identity, chain, clock: time, maxBlockBytes: 4096, helloMs: HELLO_MS });
     const failures: string[] = [];
     producer.onFailure((why) => failures.push(why));
@@ -138,9 +139,10 @@ test('a child that hangs beside a quiet lane → replaced when it does not open 
   const refused = expect(a.ask('hangs')).rejects.toThrow();
   await a.clock.advance(DEADLINE_MS);
   await refused;
-  await until(() => JSON.stringify(a.producer.ready()).includes('not said hello'));
+  await until(() => JSON.stringify(a.producer.ready()).includes('not opened the lane'));
   await a.clock.advance(HELLO_MS);
-  expect(b.failures).toEqual([expect.stringContaining('says nothing')]);
+  await until(() => b.failures.length > 0);
+  expect(b.failures).toEqual([expect.stringContaining('stopped responding')]);
   await ready();
   await b.ask('j');
 });

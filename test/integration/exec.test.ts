@@ -268,7 +268,7 @@ describe('exec: failures end the term with a reason; the child is started again'
 
   test.each([
     ['silent ack', /did not acknowledge block 1 within 200 ms/],
-    ['acks twice', /not told of/],
+    ['acks twice', /not sent/],
   ])('exec: %s → failed with the reason; committed resolves all the same', async (mode, why) => {
     const producer = start({ mode }, { ackMs: 200 });
     await ready(producer);

@@ -196,7 +196,7 @@ test('snapshot: six fail, with sound blocks between them → no cool-down', asyn
   for (let at = 1; at <= 6; at++) {
     await lane.ready();
     await lane.commit(`item ${at}`);
-    await expect(lane.machine.replica.snapshot('never-written')).rejects.toThrow('did not say snapshotted');
+    await expect(lane.machine.replica.snapshot('never-written')).rejects.toThrow('did not finish the snapshot');
   }
   await lane.ready();
 });
@@ -209,18 +209,15 @@ test("query: it hangs the child of two lanes → one new child, and the other la
   await Promise.all([a.ready(), b.ready()]);
   const outcomes = await Promise.all([a.ask('hang'), b.ask('count')]);
   expect(outcomes.map(({ outcome }) => outcome)).toEqual(['failed', 'down']);
-  expect(b.failures).toEqual([expect.stringContaining('hangs at a query of lane a')]);
+  expect(b.failures).toEqual([expect.stringContaining('serving another lane, a')]);
   await b.ready();
 });
 
-test('query: it hangs while a snapshot is written → busy, and the child is ended afterwards', async () => {
-  const host = hostOf();
-  const lane = await start(host, { answerMs: 100 });
-  await lane.ready();
-  host.snapshotting.add({});
+test('query: it waits behind a snapshot for longer than its timeout → busy, and the child goes on', async () => {
+  const lane = await start(hostOf({ features: ['query', 'snapshot'] }), { answerMs: 100 });
+  await lane.commit('a');
+  lane.machine.replica.snapshot('never-written').catch(() => {});
   expect([(await lane.machine.query('"hang"', 0, 400)).outcome, lane.failures]).toEqual(['busy', []]);
-  host.snapshotting.clear();
-  await until(() => expect(lane.failures).toEqual([expect.stringContaining('did not answer a query')]));
 });
 
 async function lanesOfOneChild(count: number, options: Partial<MachineOptions> = {}) {

@@ -69,7 +69,7 @@ export class Deployment {
       folder: this.folders.get(id)!,
       every: { blocks: Infinity, ms: Infinity },
       peer: (url) => this.running.get(new URL(url).host)?.sequencer.snapshots ?? new MemorySnapshots(),
-      turns: { child: (work) => work(), disk: (work) => work() },
+      turns: { disk: (work) => work() },
     };
   }
 

@@ -35,6 +35,10 @@ export async function producersOf(
     // Each lane agrees on its own size, also one that is added later.
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     warn: (text) => log.line('warn', text, { event: 'producer' }),
+    progress: ({ ready, total, elapsedMs }) => {
+      const text = `the child has loaded ${ready} of ${total} lanes in ${Math.round(elapsedMs / 1000)} s`;
+      log.line('info', text, { event: 'loading', ready, total });
+    },
   });
   const replay = { store: resolve(storeDir), command: shownCommand([exec.command, ...exec.args]) };
   return ({ identity, store, backup, maxBlockBytes, emit }) => {

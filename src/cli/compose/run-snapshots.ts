@@ -17,7 +17,7 @@ export function snapshotsOf(
   { backup, files, snapshotEvery }: RunSettings,
   host: { dir: string; signal: AbortSignal; onClose(close: () => Promise<void> | void): void },
 ): NonNullable<HostPorts['snapshots']> {
-  const turns = { child: turnsOf(AT_ONCE), disk: turnsOf(AT_ONCE) };
+  const turns = { disk: turnsOf(AT_ONCE) };
   let target: Promise<BackupTarget> | undefined;
   return ({ cluster, lane }) => {
     const chain = { cluster: familyOf(cluster), lane };

@@ -22,6 +22,8 @@ export interface ChildFailure {
   replay?: ReplayPlan | undefined;
   /** The child has ended or hangs at a message of that lane. */
   otherLane?: string | undefined;
+  /** The child failed at a block that no replica is known to have applied, so this build is no worse than the last. */
+  isPoison?: true | undefined;
 }
 
 export interface ChildReport {

@@ -78,8 +78,8 @@ export interface SnapshotPorts {
   every: SnapshotEvery;
   peer(url: string, signal: AbortSignal): SnapshotSource;
   backup?: (() => Promise<SnapshotSource>) | undefined;
-  /** The lanes of a process take turns with its one child, and with its disk. */
-  turns: { child: InTurn; disk: InTurn };
+  /** The lanes of a process take turns with its disk. */
+  turns: { disk: InTurn };
 }
 
 /** Runs `work` when few others run. */
@@ -122,6 +122,8 @@ export interface ChildWatcher {
   unusable(how: 'declined' | 'died'): void;
   /** Asked at each acknowledgement, before `applied`. Returns why the block's results must not be given. */
   judge(height: Height, applied: Applied, stage?: DigestStage): string | undefined;
+  /** A replica is known to have applied this block. */
+  wasApplied(height: Height): boolean;
   /** There is a digest of this block with which the child's should be compared. */
   needsDigest(height: Height): boolean;
   /** `readiness`: it has caught up, or has fallen behind. */
@@ -149,8 +151,11 @@ export interface ChildState {
   /** It has applied every block of the store, and wants one with at least this timestamp. */
   readonly wakeAt: number | undefined;
   report(): ChildReport;
-  /** Lets it write its state as of `toldHeight` into an empty folder. Rejects when the child fails or is late. */
-  snapshot(path: string): Promise<Pick<SnapshotManifest, 'height' | 'state'>>;
+  /**
+   * Lets the child write its state into an empty folder, when it is the lane's turn. `begin` is called then, with the
+   * height of that state. Rejects when `begin` throws, or when the child fails.
+   */
+  snapshot(path: string, begin?: (height: Height) => void): Promise<Pick<SnapshotManifest, 'height' | 'state'>>;
   /** Ends the child's session, so that the next one begins with another snapshot. */
   reopen(why: string): void;
   /** While there is a reason, this state gives no results and no answers. '' ends that. */

@@ -22,6 +22,8 @@ export interface FeedOptions {
   /** A producing child gets a block's data. A child of `--apply` gets its items. */
   produces: boolean;
   isOpen(): boolean;
+  /** The next block may be sent now. If not, `tell` is called again when it may. */
+  isAdmitted(): boolean;
   wantsEmptyBlocks(): boolean;
   /** The child is asked for its digest of this block. */
   needsDigest(height: Height): boolean;
@@ -30,7 +32,7 @@ export interface FeedOptions {
   skipped?(): void;
   fail(why: string): void;
   /** The child owed no acknowledgement, and owes one now. */
-  beginsToOwe(): void;
+  beginsToOwe?(): void;
   /** Blocks may have been passed over, which count as applied. */
   fed(): void;
 }
@@ -42,8 +44,8 @@ interface SentBlock {
 }
 
 /** How many blocks and bytes may be sent before they are acknowledged. */
-const TOLD_AHEAD_BLOCKS = 64;
-const TOLD_AHEAD_BYTES = 8 * 1024 * 1024;
+const MAX_UNACKED_BLOCKS = 64;
+const MAX_UNACKED_BYTES = 8 * 1024 * 1024;
 /** Empty blocks that are passed over in one turn of the event loop. */
 const SKIPPED_AT_ONCE = 1000;
 
@@ -52,8 +54,6 @@ export class ChildFeed {
   target: Height;
   /** The last block that the present child was sent, or that was skipped. */
   told: Height = 0;
-  /** Nothing is sent until the child has read what it was sent. */
-  pipeFull = false;
   private unacked: SentBlock[] = [];
   private unackedBytes = 0;
   private cancelSkipping = (): void => {};
@@ -76,7 +76,6 @@ export class ChildFeed {
   reset(): void {
     this.told = this.unackedBytes = 0;
     this.unacked = [];
-    this.pipeFull = false;
   }
 
   stop(): void {
@@ -94,11 +93,10 @@ export class ChildFeed {
   tell(): void {
     const { options } = this;
     let skipped = 0;
-    while (options.isOpen() && this.told < this.target && this.hasRoom) {
+    while (options.isOpen() && this.told < this.target && this.hasRoom && options.isAdmitted()) {
       const block = options.chain.get(this.told + 1);
       if (block === undefined && this.fetches(this.told + 1)) break;
-      if (block === undefined)
-        return options.fail(`block ${this.told + 1} is not in the store, so that it cannot be told of it`);
+      if (block === undefined) return options.fail(`block ${this.told + 1} is needed next, but is not in the store`);
       this.told++;
       if (options.produces || block.data.length > 0 || options.wantsEmptyBlocks()) {
         this.tellBlock(block);
@@ -115,7 +113,7 @@ export class ChildFeed {
   }
 
   private get hasRoom(): boolean {
-    return !this.pipeFull && this.unacked.length < TOLD_AHEAD_BLOCKS && this.unackedBytes < TOLD_AHEAD_BYTES;
+    return this.unacked.length < MAX_UNACKED_BLOCKS && this.unackedBytes < MAX_UNACKED_BYTES;
   }
 
   /** True when the block is below the store, and is being fetched from the backup. */
@@ -141,6 +139,6 @@ export class ChildFeed {
     if (options.produces) options.send({ type: 'committed', block, digest, data });
     else if (content.format === 'items') options.send({ type: 'committed', block, digest, items: content.items });
     else return options.fail(`block ${height} is not a batch of items, and --apply needs a lane of batches`);
-    if (this.unacked.length === 1) options.beginsToOwe();
+    if (this.unacked.length === 1) options.beginsToOwe?.();
   }
 }

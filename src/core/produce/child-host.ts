@@ -1,90 +1,114 @@
 // One exec child for the lanes of a process (docs/EXEC.md). Each lane has a session with it, from `open` to `close`.
 // The child is started with the first session and ended with the last one. So a lane that fails alone is opened again
-// in the same child, and the only lane of a process gets a new child. A failure that cannot be attributed to one lane
-// fails all lanes.
+// in the same child, and the only lane of a process gets a new child. A crash or a hang of the process fails all lanes.
 import type { ChildProcess, SpawnChild } from '../base/child-process.js';
 import type { Interruptible } from '../base/interruptible.js';
 import type { Clock } from '../base/ports.js';
+import type { Cancel } from '../base/schedule.js';
+import type { SnapshotOffer } from '../base/snapshots.js';
 import { lineOf, NEWEST_PROTOCOL, parseLongLine, readChildLine, RESULTS_BYTES } from './child-messages.js';
-import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage, SnapshotPlace } from './child-messages.js';
+import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage } from './child-messages.js';
+import { ChildScheduler } from './child-scheduler.js';
 import { ChildWarnings } from './child-warnings.js';
-import { HangingLanes } from './hanging-lanes.js';
 import { LateDigests } from './late-digests.js';
-import { OwedReplies } from './owed-replies.js';
+import { watchLoading, type LoadProgress } from './load-progress.js';
+import { PendingRequests, type ChildTraits, type Request, type RequestKind } from './pending-requests.js';
+import { Quarantine } from './quarantine.js';
 import { QueryPipe } from './queries.js';
 import { ResultMemory } from './results.js';
+import { DEFAULT_TIMEOUTS, describeTimeout, FLUSH_HINT, requestOf, type Timeouts } from './timeouts.js';
 
 export interface HostOptions {
   spawn: SpawnChild;
   clock: Clock;
-  /** Of the sequencer. */
+  /** The sequencer's id. */
   id: string;
   /** The process runs many lanes, so its child has to speak version 2. */
   manyLanes: boolean;
   /** The child only applies items (`--apply`), so it has to speak version 2. */
   applies?: boolean;
-  /** Of the lane with the largest blocks. */
+  /** The largest block size among the lanes. */
   maxBlockBytes: number;
   /** A mistake of the child that concerns all its lanes, and does not end it. */
   warn?: (text: string) => void;
+  progress?: (progress: LoadProgress) => void;
 }
 
-/** `hung`: at a query. `late`: with a block. `killed`: from outside, so nothing that it was asked is to blame. */
-export type FailureKind = 'failed' | 'hung' | 'late' | 'killed';
+/** `killed`: by a signal from outside, so no query is to blame. */
+export type FailureKind = 'failed' | 'timeout' | 'killed';
+
+/** What a lane's failure is attributed to. `unknown`: the child was working for several lanes, or for none. */
+export type Cause = 'own' | 'previous session' | 'unknown' | { otherLane: string };
 
 /** One lane as the host knows it. */
 export interface Session {
   cluster: string;
   lane: string;
+  timeouts?: Partial<Timeouts>;
   /** The child has said hello. */
   greeted?(hello: Hello): void;
   /** The snapshot that `open` offers, if any. Null: the session has ended meanwhile. */
-  snapshot(): Promise<SnapshotPlace | undefined | null>;
+  snapshot(): Promise<SnapshotOffer | undefined | null>;
+  /** The lane waits for its turn. */
+  queued?(): void;
+  /** It is the lane's turn, and `open` is being sent. */
+  opening?(): void;
   hear(message: LaneMessage): void;
-  /** The child failed as a whole. `ended` follows when it is gone. */
+  /** A request has timed out, or the child has failed as a whole. The session must call `close`. */
   broken(why: string, kind?: FailureKind): void;
-  /** The pipe takes lines again. */
-  drained(): void;
+  /** The lane may send blocks again. */
+  resume(): void;
   /** The next session of this lane may begin. */
   ended(): void;
 }
 
-/** One life of the child. */
+/** One child process. */
 interface Run {
   child: ChildProcess;
   /** Null before its hello. */
   protocol: 1 | 2 | null;
   features: readonly Feature[];
-  /** When it wrote its last line. */
-  heardAt: number;
   ending: boolean;
+  /** After a failure of the process: the lane that it is attributed to. */
+  culprit?: string | undefined;
+  hasAcknowledged: boolean;
+  /** The time that it has spent on opening lanes and on catching them up. */
+  reloadMs: number;
+  /** The lanes whose last line found the pipe full. */
+  backlogged: Set<string>;
   sessions: Map<string, Session>;
-  /** For each lane that was ever opened: true until its `opened`. Answers before that are of its former session. */
+  /** For each lane that was ever opened: true until its `opened`. Replies before that are of its previous session. */
   opening: Map<string, boolean>;
-  /** Lanes whose `open` was sent after the last line of the child. */
-  unheard: Set<string>;
-  owed: OwedReplies;
+  /** The lanes that have caught up. */
+  serving: Set<string>;
+  pending: PendingRequests;
+  scheduler: ChildScheduler;
+  cancelHello: Cancel;
+  cancelProgress?: Cancel;
 }
 
 /** Space in a line for everything except the base64 of the block's data. */
 const LINE_MARGIN_BYTES = 64 * 1024;
-/** A child that misses a deadline, and has been silent this long, hangs for all its lanes. */
-const HUNG_MS = 1000;
 /** Each lane has its own back-off. Together they start a child at most this often. */
-const LEAST_LIFE_MS = 1000;
+const MIN_START_INTERVAL_MS = 1000;
+const REQUEST_OF_REPLY: Partial<Record<LaneMessage['type'], RequestKind>> = {
+  opened: 'open',
+  ack: 'committed',
+  block: 'produce',
+  answer: 'query',
+  snapshotted: 'snapshot',
+  digested: 'digest',
+};
 
 export class ChildHost {
   readonly resultMemory = new ResultMemory();
   readonly queryPipe = new QueryPipe();
-  /** The lanes whose snapshot the child is writing. It may answer for no lane meanwhile. */
-  readonly snapshotting = new Set<object>();
-  /** When the child last finished a snapshot. */
-  snapshottedAt = -Infinity;
   /** As in the last hello. */
   version: string | undefined;
   readonly warnings = new ChildWarnings((text) => this.options.warn?.(text));
-  readonly hanging: HangingLanes;
+  readonly quarantine: Quarantine;
   readonly digests: LateDigests;
+  private readonly traits: ChildTraits = { isConcurrent: false };
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
@@ -92,11 +116,16 @@ export class ChildHost {
   private cancelStart = (): void => {};
 
   constructor(private readonly options: HostOptions) {
-    this.hanging = new HangingLanes(options.clock);
-    this.digests = new LateDigests(options.clock, () => this.snapshotting.size > 0);
+    this.quarantine = new Quarantine(options.clock);
+    this.digests = new LateDigests(options.clock, () => this.run?.scheduler.hasRoomForDigest === false);
   }
 
-  /** The former session of the lane must have ended. A session whose snapshot was declined is opened once more. */
+  /** No request is unanswered. */
+  get isIdle(): boolean {
+    return this.run?.pending.head === undefined;
+  }
+
+  /** The previous session of the lane must have ended. A session whose snapshot was declined is opened once more. */
   open(session: Session): void {
     const { run } = this;
     if (run === null || run.ending) {
@@ -107,35 +136,49 @@ export class ChildHost {
     if (run.protocol !== null) this.greet(run, session);
   }
 
-  /**
-   * Of a lane that is failing now. `elsewhere`: the child has ended or hangs at a message of that other lane.
-   * `isStuck`: it is still at a block of this lane's former session. A lane gets the last words only when they cannot
-   * be about another one.
-   */
-  circumstances({ lane }: Session): {
-    elsewhere?: string | undefined;
-    isStuck?: boolean;
-    lastWords?: string | undefined;
-  } {
-    const { run } = this;
-    if (run?.sessions.has(lane) !== true) return {};
-    const { oldest } = run.owed;
-    const isOwn = (oldest?.lane ?? lane) === lane;
-    const lastWords = run.sessions.size === 1 || (run.ending && isOwn) ? run.child.stderrTail : undefined;
-    const elsewhere = !isOwn && (run.ending || this.isSilent(run)) ? oldest?.lane : undefined;
-    const isStuck = isOwn && oldest?.request === 'committed' && run.opening.get(lane) === true;
-    return { elsewhere, isStuck, lastWords };
+  /** From now on the lane's blocks go ahead of the work that can wait. */
+  caughtUp({ lane }: Session): void {
+    this.run?.serving.add(lane);
+    this.quarantine.caughtUp(lane);
   }
 
-  /** False when the pipe is full: wait for `drained`. */
-  send({ lane }: Session, message: SeqMessage): boolean {
+  /** For a lane that is failing now. It gets the stderr tail only when that cannot be about another lane. */
+  diagnose({ lane }: Session): { cause: Cause; stderrTail?: string | undefined } {
     const { run } = this;
-    if (run?.protocol == null || run.ending) return true;
-    const { type } = message;
-    if (type === 'open' || type === 'committed' || type === 'produce' || type === 'digest') run.owed.asked(lane, type);
-    if (type === 'query') run.owed.asked(lane, type, message.id);
+    if (run?.sessions.has(lane) !== true) return { cause: 'own' };
+    const own = run.pending.hasStale(lane) ? 'previous session' : 'own';
+    const { stderrTail } = run.child;
+    const isAlone = run.sessions.size === 1;
+    if (!run.ending) return { cause: own, stderrTail: isAlone ? stderrTail : undefined };
+    const { culprit = isAlone ? lane : undefined } = run;
+    if (culprit === lane) return { cause: own, stderrTail };
+    if (culprit !== undefined) return { cause: { otherLane: culprit } };
+    return { cause: 'unknown', stderrTail: run.pending.head === undefined ? stderrTail : undefined };
+  }
+
+  /** Whether the lane may send a block now. If not, its session is resumed when it may. */
+  admitBlock(session: Session): boolean {
+    const { run } = this;
+    if (run === null || run.ending || run.backlogged.has(session.lane)) return false;
+    return run.sessions.size === 1 || run.scheduler.admitBlock(session.lane, () => session.resume());
+  }
+
+  /** Calls `send` when it is the lane's turn to write a snapshot, unless its session ends first. */
+  scheduleSnapshot({ lane }: Session, send: () => void): void {
+    this.run?.scheduler.scheduleSnapshot(lane, send);
+  }
+
+  send({ lane, timeouts = {} }: Session, message: SeqMessage): void {
+    const { run } = this;
+    if (run?.protocol == null || run.ending) return;
+    const asked = requestOf(message, timeouts, !this.isIdle);
+    if (asked !== undefined) {
+      const request: Request = { ...asked, lane, sentAt: this.options.clock.now(), state: 'live' };
+      run.scheduler.sent(request);
+      run.pending.add(request);
+    }
     const line = lineOf(message, run.protocol, lane);
-    return line === '' || run.child.send(line);
+    if (line !== '' && !run.child.send(line)) run.backlogged.add(lane);
   }
 
   /** Whether the present child has named this feature. */
@@ -144,55 +187,38 @@ export class ChildHost {
   }
 
   /**
-   * The child owes an older reply than the one to this lane's `produce`, or to its query with this id. If the child
-   * fails now, those items or that query are not suspected.
+   * An older request than this lane's `produce`, or than its query with this id, is unanswered. If the child fails now,
+   * those items or that query are not suspected.
    */
   isBehindOthers({ lane }: Session, queryId?: number): boolean {
-    const owed = this.run?.owed;
-    if (queryId === undefined) return owed?.isBehind(['produce', 'query', 'digest'], lane, 'produce') ?? false;
-    return owed?.isBehind(['open', 'committed', 'produce', 'query', 'digest'], lane, 'query', queryId) ?? false;
+    return this.run?.pending.isWaiting(lane, queryId === undefined ? 'produce' : 'query', queryId) ?? false;
   }
 
-  /** When the child last got done with its oldest message or a snapshot, and when with a query that was the oldest. */
-  get progress(): Pick<OwedReplies, 'advancedAt' | 'answeredAt'> {
-    return this.run?.owed ?? { advancedAt: -Infinity, answeredAt: -Infinity };
+  /** The oldest unanswered request is one of this kind for this lane. */
+  isWorkingOn({ lane }: Session, kind: RequestKind): boolean {
+    const head = this.run?.pending.head;
+    return head?.lane === lane && head.kind === kind;
   }
 
   /** Resolves when the session has ended; after the last one, when the child is gone. */
-  async close(session: Session, how: FailureKind | 'done'): Promise<void> {
+  async close(session: Session): Promise<void> {
     const { run } = this;
     const { lane } = session;
-    // Also for a lane that had failed before: no `opened` will ever say that the child is done with its messages.
-    if (how === 'done' && (run?.sessions.get(lane) ?? session) === session) run?.owed.forget(lane);
     if (this.waiting.delete(session)) {
       if (this.waiting.size === 0) this.cancelStart();
       return session.ended();
     }
     if (run?.sessions.get(lane) !== session) return;
-    const isMute = how === 'failed' && (run.protocol === null || run.unheard.has(lane));
-    const hungAt = isMute || how === 'late' ? this.laneOfHang(run, lane) : undefined;
-    if (hungAt !== undefined) this.hanging.hung(hungAt);
-    if (run.sessions.size === 1) run.ending = true;
-    if (isMute || hungAt !== undefined) this.fail(run, 'it says nothing any more');
-    if (how === 'hung' && this.isSilent(run)) this.fail(run, `it hangs at a query of lane ${lane}`);
-    if (run.ending) return run.child.end();
-    this.send(session, { type: 'close' });
+    if (run.ending || run.sessions.size === 1) return this.end(run);
+    if (run.opening.has(lane)) this.send(session, { type: 'close' });
     run.sessions.delete(lane);
+    run.serving.delete(lane);
+    run.scheduler.cancel(lane);
+    run.pending.cancel(lane);
     session.ended();
-  }
-
-  private isSilent({ heardAt }: Run): boolean {
-    return this.options.clock.now() - heardAt >= HUNG_MS;
-  }
-
-  /**
-   * The lane at whose block the child hangs as a whole, when `lane` has missed a deadline. A lane's own late block does
-   * not show that: the child may serve the others meanwhile. A message that has waited in vain behind that block does.
-   */
-  private laneOfHang(run: Run, lane: string): string | undefined {
-    const { oldest } = run.owed;
-    if (run.ending || oldest?.request !== 'committed' || !this.isSilent(run)) return undefined;
-    return oldest.lane !== lane || (run.unheard.has(lane) && run.sessions.size > 1) ? oldest.lane : undefined;
+    // Not at once: when the sequencer stops, the other lanes are about to close too.
+    await Promise.resolve();
+    run.scheduler.dispatch();
   }
 
   /** The next child starts only when the last one is gone, because two would write to one state. */
@@ -204,7 +230,7 @@ export class ChildHost {
       this.cancelStart = clock.after(this.notBefore - clock.now(), () => this.startSoon());
       return;
     }
-    if (manyLanes) this.notBefore = clock.now() + LEAST_LIFE_MS;
+    if (manyLanes) this.notBefore = clock.now() + MIN_START_INTERVAL_MS;
     const sessions = [...this.waiting];
     this.waiting.clear();
     try {
@@ -218,18 +244,63 @@ export class ChildHost {
   }
 
   private start(sessions: readonly Session[]): Run {
+    const { clock, manyLanes, progress } = this.options;
+    const { traits, quarantine } = this;
+    const { helloMs = DEFAULT_TIMEOUTS.helloMs } = sessions[0]!.timeouts ?? {};
+    const run: Run = {
+      child: this.spawn(() => run),
+      protocol: null,
+      features: [],
+      ending: false,
+      hasAcknowledged: false,
+      reloadMs: 0,
+      backlogged: new Set(),
+      sessions: new Map(sessions.map((session) => [session.lane, session])),
+      opening: new Map(),
+      serving: new Set(),
+      pending: new PendingRequests(clock, traits, {
+        settled: (request, ownMs) => {
+          if (!run.serving.has(request.lane)) run.reloadMs += ownMs ?? 0;
+          run.scheduler.settled(request, ownMs);
+        },
+        timedOut: (request) =>
+          run.sessions.get(request.lane)?.broken(describeTimeout(request, run.hasAcknowledged), 'timeout'),
+        unresponsive: () => this.fail(run, 'it stopped responding', 'timeout'),
+      }),
+      scheduler: new ChildScheduler({
+        clock,
+        traits,
+        isServing: (lane) => run.serving.has(lane),
+        isSuspect: (lane) => quarantine.isSuspect(lane),
+      }),
+      cancelHello: clock.after(helloMs, () =>
+        this.fail(run, `it did not say hello within ${helloMs} ms; ${FLUSH_HINT}`, 'timeout'),
+      ),
+    };
+    if (manyLanes && progress !== undefined)
+      run.cancelProgress = watchLoading(clock, () => ({ ready: run.serving.size, total: run.sessions.size }), progress);
+    run.child.onDrain(() => {
+      const lanes = [...run.backlogged];
+      run.backlogged.clear();
+      for (const lane of lanes) run.sessions.get(lane)?.resume();
+    });
+    return run;
+  }
+
+  private spawn(runOf: () => Run): ChildProcess {
     const { spawn, maxBlockBytes } = this.options;
     const maxLineBytes = Math.ceil(maxBlockBytes / 3) * 4 + LINE_MARGIN_BYTES;
-    const child = spawn(
+    return spawn(
       { env: { SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL) }, maxLineBytes },
       {
-        line: (text) => this.read(run, text),
+        line: (text) => this.read(runOf(), text),
         tooLong: (start, maxBytes) => {
           const message = parseLongLine(start);
-          if (message === null) this.fail(run, `it wrote a line longer than ${maxBytes} bytes`);
-          else this.hear(run, message);
+          if (message === null) this.fail(runOf(), `it wrote a line longer than ${maxBytes} bytes`);
+          else this.hear(runOf(), message);
         },
         ended: (how, signal) => {
+          const run = runOf();
           this.fail(run, `it ${how}`, signal === 'SIGKILL' || signal === 'SIGTERM' ? 'killed' : 'failed');
           this.run = null;
           for (const session of run.sessions.values()) session.ended();
@@ -237,19 +308,6 @@ export class ChildHost {
         },
       },
     );
-    child.onDrain(() => run.sessions.forEach((session) => session.drained()));
-    const run: Run = {
-      child,
-      protocol: null,
-      ending: false,
-      opening: new Map(),
-      unheard: new Set(),
-      features: [],
-      heardAt: this.options.clock.now(),
-      owed: new OwedReplies(this.options.clock),
-      sessions: new Map(sessions.map((session) => [session.lane, session])),
-    };
-    return run;
   }
 
   private *read(run: Run, line: string): Interruptible {
@@ -259,63 +317,86 @@ export class ChildHost {
 
   private hear(run: Run, message: ChildMessage): void {
     if (run.ending) return;
-    run.unheard.clear();
-    run.heardAt = this.options.clock.now();
     if (message.type === 'hello') return this.hello(run, message);
     const [lane] = run.protocol === 1 ? run.sessions.keys() : [message.lane];
-    const opening = lane === undefined ? undefined : run.opening.get(lane);
-    if (lane === undefined || opening === undefined) {
+    if (lane === undefined || !run.opening.has(lane)) {
       const when = run.protocol === null ? 'before its hello' : 'without a lane that was opened';
       return this.fail(run, `it wrote ${message.type === 'garbage' ? message.why : `${message.type} ${when}`}`);
     }
-    if (message.type === 'ack') run.owed.replied(lane, 'committed');
-    if (message.type === 'block') run.owed.replied(lane, 'produce');
-    if (message.type === 'answer') run.owed.replied(lane, 'query', message.id);
-    if (message.type === 'digested') run.owed.replied(lane, 'digest');
-    if (message.type === 'snapshotted') run.owed.advancedAt = run.heardAt;
-    const isReply = message.type !== 'opened' && message.type !== 'failed' && message.type !== 'garbage';
-    if (opening && isReply) return;
-    if (!isReply) run.owed.forget(lane);
-    if (message.type === 'opened') run.opening.set(lane, false);
-    run.sessions.get(lane)?.hear(message);
+    if (this.settle(run, lane, message)) run.sessions.get(lane)?.hear(message);
+    run.scheduler.dispatch();
+  }
+
+  /** Matches a message to its request. Returns false when it is a late reply to the lane's previous session. */
+  private settle(run: Run, lane: string, message: LaneMessage): boolean {
+    const kind = REQUEST_OF_REPLY[message.type];
+    if (kind === undefined) return run.pending.givenUp(lane);
+    run.hasAcknowledged ||= kind === 'committed';
+    if (!run.pending.answered(lane, kind, message.type === 'answer' ? message.id : undefined)) return false;
+    if (kind === 'digest') this.quarantine.digested(lane);
+    if (kind === 'open') run.opening.set(lane, false);
+    return run.opening.get(lane) === false;
   }
 
   private hello(run: Run, hello: Hello): void {
     const { protocol, height, features } = hello;
     if (run.protocol !== null) return this.fail(run, 'it said hello twice');
     if (protocol === 1 && this.options.manyLanes)
-      return this.fail(run, 'it speaks protocol 1, which knows one lane; --lanes needs protocol 2');
+      return this.fail(run, 'it speaks protocol 1, which supports only one lane; --lanes needs protocol 2');
     if (protocol === 1 && this.options.applies)
       return this.fail(run, 'it speaks protocol 1, which has no items in `committed`; --apply needs protocol 2');
+    run.cancelHello();
     run.protocol = protocol;
     run.features = features;
     this.version = hello.version;
     this.warnings.hello(hello);
     if (protocol === 2) run.child.allowMore(RESULTS_BYTES);
     for (const session of run.sessions.values()) {
-      run.opening.set(session.lane, false);
       session.greeted?.(hello);
-      if (protocol === 1) session.hear({ type: 'opened', height });
-      else this.greet(run, session);
+      if (protocol === 2) this.greet(run, session);
+      else {
+        run.opening.set(session.lane, false);
+        session.hear({ type: 'opened', height });
+      }
     }
   }
 
   private greet(run: Run, session: Session): void {
     const { lane, cluster } = session;
-    run.opening.set(lane, true);
-    const open = (snapshot?: SnapshotPlace | null): void => {
-      if (snapshot === null) return;
-      run.unheard.add(lane);
-      this.send(session, { type: 'open', cluster, id: this.options.id, ...(snapshot && { snapshot }) });
+    if (run.opening.has(lane)) run.opening.set(lane, true);
+    const schedule = (offer?: SnapshotOffer | null): void => {
+      if (offer === null || run.ending || run.sessions.get(lane) !== session) return;
+      session.queued?.();
+      const snapshot = offer && { height: offer.height, path: offer.path, version: offer.version };
+      run.scheduler.scheduleOpen(lane, offer?.bytes ?? 0, () => {
+        run.opening.set(lane, true);
+        session.opening?.();
+        this.send(session, { type: 'open', cluster, id: this.options.id, snapshot, bytes: offer?.bytes });
+      });
     };
-    if (this.has('snapshot')) void session.snapshot().then(open);
-    else open();
+    if (this.has('snapshot')) void session.snapshot().then(schedule);
+    else schedule();
   }
 
-  private fail(run: Run, why: string, kind?: FailureKind): void {
-    if (run.ending) return;
+  private end(run: Run): Promise<void> {
     run.ending = true;
-    void run.child.end();
+    run.cancelHello();
+    run.cancelProgress?.();
+    run.pending.stop();
+    run.scheduler.stop();
+    return run.child.end();
+  }
+
+  private fail(run: Run, why: string, kind: FailureKind = 'failed'): void {
+    if (run.ending) return;
+    void this.end(run);
+    const candidates = run.pending.candidates;
+    const lanes = new Set(candidates.map(({ lane }) => lane));
+    run.culprit = lanes.size === 1 ? candidates[0]!.lane : run.scheduler.laneOnTrial;
+    const request = candidates.find(({ lane }) => lane === run.culprit);
+    if (request === undefined) for (const lane of lanes) this.quarantine.suspect(lane);
+    else if ([...run.sessions.keys()].some((lane) => lane !== request.lane))
+      this.quarantine.strike(request, kind === 'timeout' ? 'hang' : 'crash', run.reloadMs);
     for (const session of run.sessions.values()) session.broken(why, kind);
   }
 }

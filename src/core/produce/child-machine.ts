@@ -7,31 +7,30 @@ import type { ChildFailure, ReplayPlan } from '../base/child-report.js';
 import type { Applied } from '../base/state-history.js';
 import type { Height } from '../protocol/types.js';
 import { BlockWaiters } from './block-waiters.js';
-import { ChildDeadline, type DeadlineTimes } from './child-deadline.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';
-import type { ChildHost, FailureKind, Session } from './child-host.js';
+import type { Cause, ChildHost, FailureKind, Session } from './child-host.js';
 import { APPLY_LAG_BLOCKS, ChildLag } from './child-lag.js';
 import { appliedOf, type Ack, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
-import { whyNotUp, type Phase } from './child-phase.js';
+import { BUSY, whyNotUp, type Phase } from './child-phase.js';
 import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
 import { describeFailure, workOf, type Work } from './child-work.js';
 import type { DigestLane } from './late-digests.js';
 import { Queries } from './queries.js';
+import { DEFAULT_TIMEOUTS, type Timeouts } from './timeouts.js';
 
-export interface MachineOptions extends DeadlineTimes, RestartTimes {
+/** A block's own timeout comes first, so that a lane is only called delayed when it waits for other work. */
+const DELAY_MARGIN_MS = 250;
+
+export interface MachineOptions extends Partial<Timeouts>, RestartTimes {
   host: ChildHost;
   identity: ClusterIdentity;
   chain: FeedChain;
-  /** Time to answer a query. */
-  answerMs?: number;
   /** The child was started again and has caught up. */
   onRestarted?: () => void;
   /** A mistake of the child that does not end it. */
   warn?: (text: string) => void;
-  /** Time to write a snapshot. */
-  snapshotMs?: number;
   /** The lane makes no empty blocks by itself. */
   rests?: boolean;
   /** For the `seq replay` line of a failure. */
@@ -54,28 +53,24 @@ export class ChildMachine implements StateMachine {
   readonly replica: ChildReplica;
   private readonly feed: ChildFeed;
   private state: Phase = { phase: 'starting' };
-  /** The blocks that the present child began with, and has applied. Skipped blocks count as applied. */
-  private openedAt: Height = 0;
+  /** The last block that the present child has applied. Skipped blocks count as applied. */
   private acked: Height = 0;
   private readonly waiters: BlockWaiters;
   private readonly kept: ChildResults;
-  private readonly deadline: ChildDeadline;
+  private cancelDelayCheck = (): void => {};
   private readonly restarts: ChildRestarts;
   private readonly queries: Queries;
   private readonly lag: ChildLag;
   private readonly digestLane: DigestLane = {
     isIdle: () => this.feed.owed === undefined,
     ask: () => this.send({ type: 'digest' }),
-    fail: (why) => this.fail(why),
   };
   /** The last block that the child has acknowledged, if its digest may follow. */
   private undigested: { height: Height; applied: Applied } | undefined;
   private failure: ChildFailure | undefined;
-  /** The child has missed a deadline while it wrote a snapshot, and has said nothing of this lane since. */
-  private isAbsent = false;
+  /** A request has waited too long behind other work, and the child has said nothing about this lane since. */
+  private isDelayed = false;
   private distrusted = '';
-  /** A child that does not flush is starting nearly all the time, so its failure alone would seldom be seen. */
-  private wasUnheard = false;
   private readonly failureListeners: ((why: string) => void)[] = [];
 
   /** `maker` null: the child only applies items. Call `start` next. */
@@ -83,29 +78,23 @@ export class ChildMachine implements StateMachine {
     private readonly options: MachineOptions,
     private readonly maker: BlockMaker | null,
   ) {
-    const { host, clock, answerMs = 5000 } = options;
+    const { host, clock, answerMs = DEFAULT_TIMEOUTS.answerMs } = options;
     this.feed = new ChildFeed({
       chain: options.chain,
       clock,
       produces: maker !== null,
       isOpen: () => this.isOpen,
+      isAdmitted: () => host.admitBlock(this.session),
       wantsEmptyBlocks: () => this.has('empty-blocks'),
       needsDigest: (height) => this.has('digest') && this.replica.needsDigest(height),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
-      beginsToOwe: () => this.watchSilence(),
+      beginsToOwe: () => this.watchDelay(),
       fed: () => this.advance(),
     });
     this.waiters = new BlockWaiters(clock);
     this.kept = new ChildResults(host.resultMemory, options.warn);
     this.restarts = new ChildRestarts(options);
-    this.deadline = new ChildDeadline(options, () => host.progress, {
-      unopened: (why) => {
-        this.wasUnheard = true;
-        this.fail(why);
-      },
-      unacknowledged: (why) => this.missed(why, 'late'),
-    });
     this.queries = new Queries({
       clock,
       answerMs,
@@ -116,9 +105,6 @@ export class ChildMachine implements StateMachine {
       applied: () => this.acked,
       send: (id, json) => this.send({ type: 'query', id, json }),
       isBehindOthers: (id) => host.isBehindOthers(this.session, id),
-      advancedAt: () => host.progress.advancedAt,
-      isExcused: () => host.snapshotting.size > 0,
-      hung: (why) => this.fail(why, 'hung'),
     });
     const head = (): Height => options.chain.head().height;
     this.lag = new ChildLag({
@@ -129,8 +115,7 @@ export class ChildMachine implements StateMachine {
     });
     this.replica = new ChildReplica({
       host,
-      clock,
-      snapshotMs: options.snapshotMs,
+      scheduleSnapshot: (send) => host.scheduleSnapshot(this.session, send),
       rests: options.rests === true,
       isAtHead: () => this.acked >= head(),
       behind: () => (this.lag.isBehind ? `the producer has applied block ${this.acked} of ${head()}` : undefined),
@@ -145,13 +130,13 @@ export class ChildMachine implements StateMachine {
     options.chain.borrowFrom?.((from) => this.replica.lend(from));
     this.session = {
       ...options.identity,
+      timeouts: options,
       snapshot: () => this.prepare(),
+      queued: () => (this.state = { phase: 'starting', step: 'queued' }),
+      opening: () => (this.state = { phase: 'starting', step: 'loading' }),
       hear: (message) => this.hear(message),
       broken: (why, kind) => this.fail(why, kind),
-      drained: () => {
-        this.feed.pipeFull = false;
-        this.feed.tell();
-      },
+      resume: () => this.feed.tell(),
       ended: () => this.restartLater(),
     };
   }
@@ -181,8 +166,7 @@ export class ChildMachine implements StateMachine {
       snapshot: this.replica.offered?.height,
       applied: this.acked,
       target: this.feed.target,
-      isAbsent: this.isAbsent,
-      wasUnheard: this.wasUnheard,
+      isDelayed: this.isDelayed,
       failure: this.failure,
     });
     return { ready: false, why };
@@ -217,7 +201,7 @@ export class ChildMachine implements StateMachine {
   query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
     const eligibility = this.ready();
     if (this.distrusted !== '') return Promise.resolve({ outcome: 'diverged', why: this.distrusted });
-    if (!eligibility.ready && (!this.isOpen || this.isAbsent))
+    if (!eligibility.ready && (!this.isOpen || this.isDelayed))
       return Promise.resolve({ outcome: 'down', why: eligibility.why });
     if (!this.has('query'))
       return Promise.resolve({ outcome: 'unsupported', why: 'its child has not named the feature "query" in hello' });
@@ -247,7 +231,7 @@ export class ChildMachine implements StateMachine {
     this.queries.close('it is stopping');
     this.waiters.releaseAll();
     this.kept.drop(0);
-    await this.options.host.close(this.session, 'done');
+    await this.options.host.close(this.session);
   }
 
   start(): void {
@@ -255,13 +239,12 @@ export class ChildMachine implements StateMachine {
     this.restarts.started();
     this.feed.reset();
     this.acked = 0;
-    this.isAbsent = false;
-    this.deadline.awaitHello();
+    this.isDelayed = false;
     this.options.host.open(this.session);
   }
 
   send(message: SeqMessage): void {
-    if (!this.options.host.send(this.session, message)) this.feed.pipeFull = true;
+    this.options.host.send(this.session, message);
   }
 
   /** The child has done what it is there for: its next failure is the first in a row. */
@@ -270,26 +253,27 @@ export class ChildMachine implements StateMachine {
   }
 
   /**
-   * The child has missed a deadline. One that is writing a snapshot loses only its leadership: were it ended, a large
-   * state would never get a snapshot. The snapshot has a deadline of its own.
+   * A request is late because it waits behind other work in the child. That is no failure of this lane, so the session
+   * goes on. The sequencer only gives up the lead, so that another one can serve the lane meanwhile.
    */
-  missed(why: string, kind?: FailureKind): void {
-    if (this.options.host.snapshotting.size === 0 || !this.isOpen) return this.fail(why, kind);
-    this.watchSilence();
-    if (this.isAbsent) return;
-    this.isAbsent = true;
+  delayed(why: string): void {
+    if (this.state.phase !== 'up') return;
+    this.isDelayed = true;
     this.state = { phase: 'catching-up' };
     this.lag.stop();
     this.waiters.childIsAway();
-    for (const listener of this.failureListeners) listener(`the producer is busy with a snapshot: ${why}`);
+    for (const listener of this.failureListeners) listener(`${BUSY}: ${why}`);
   }
 
   /** Ends the session. The next one begins when the host says that this one has ended. */
   fail(why: string, kind: FailureKind = 'failed'): void {
     if (this.isEnded) return;
-    this.failure = this.explain(why);
+    const { cause, stderrTail } = this.options.host.diagnose(this.session);
+    // The failure of the previous session is the cause, and says more than a timeout of this `open`.
+    if (cause !== 'previous session' || this.failure === undefined) this.failure = this.explain(why, cause, stderrTail);
     // Snapshots have a pace of their own, and the child works between them. A cool-down would only stall the lane.
-    if (this.work().at === 'snapshot') this.restarts.forgive();
+    // Nor does a lane cool down for the failures of another one.
+    if (this.work().at === 'snapshot' || typeof cause === 'object') this.restarts.forgive();
     const told = `the producer failed: ${this.failure.why}`;
     this.state = { phase: 'down', why: told };
     // The next child does not meet that query again. A few mistyped queries must not cost a cool-down.
@@ -297,7 +281,7 @@ export class ChildMachine implements StateMachine {
     this.restarts.failed();
     this.maker?.failed(why);
     this.endSession(told);
-    void this.options.host.close(this.session, kind);
+    void this.options.host.close(this.session);
     for (const listener of this.failureListeners) listener(told);
   }
 
@@ -310,7 +294,7 @@ export class ChildMachine implements StateMachine {
     this.queries.close(told);
     this.maker?.failed(why);
     this.endSession(told);
-    void this.options.host.close(this.session, 'done');
+    void this.options.host.close(this.session);
     this.replica.changed('readiness');
   }
 
@@ -319,18 +303,18 @@ export class ChildMachine implements StateMachine {
   }
 
   /** The failure that is happening now, with what the child was doing. It may count against the offered snapshot. */
-  private explain(cause: string): ChildFailure {
-    const { host, replay } = this.options;
+  private explain(why: string, cause: Cause, lastWords: string | undefined): ChildFailure {
+    const { replay } = this.options;
     const { offered } = this.replica;
-    const { elsewhere, isStuck, lastWords } = host.circumstances(this.session);
-    if (isStuck === true && this.failure !== undefined) return this.failure;
-    const isElsewhere = elsewhere !== undefined;
-    const work: Work = isElsewhere ? { at: 'other lane', lane: elsewhere } : this.work();
+    const otherLane = typeof cause === 'object' ? cause.otherLane : undefined;
+    const ownWork: Work = cause === 'own' ? this.work() : { at: 'nothing' };
+    const work: Work = otherLane === undefined ? ownWork : { at: 'other lane', lane: otherLane };
     const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
     const plan = canReplay ? { ...replay, fromSnapshot: offered !== undefined } : undefined;
-    const gotNowhere = work.at === 'open' || (this.isOpen && !isElsewhere && offered === undefined && this.acked === 0);
+    const gotNowhere = work.at === 'open' || (this.isOpen && cause === 'own' && !offered && this.acked === 0);
     if (work.at === 'load' || gotNowhere) this.replica.unusable('died');
-    return { why: describeFailure(cause, work), lastWords, isOver: false, replay: plan, otherLane: elsewhere };
+    const isPoison = (work.at === 'apply' && !this.replica.wasApplied(work.height)) || undefined;
+    return { why: describeFailure(why, work), lastWords, isOver: false, replay: plan, otherLane, isPoison };
   }
 
   private work(): Work {
@@ -342,39 +326,35 @@ export class ChildMachine implements StateMachine {
       applied: this.acked,
       produce: this.maker?.asked(),
       snapshot: this.replica.writes,
+      digest: this.options.host.isWorkingOn(this.session, 'digest'),
     });
   }
 
-  /** The time that `seq` takes to find the snapshot is not the child's. */
-  private async prepare(): ReturnType<Session['snapshot']> {
-    this.deadline.cancel();
+  private prepare(): ReturnType<Session['snapshot']> {
     this.state = { phase: 'starting', step: 'preparing' };
-    const offer = await this.replica.offer();
-    if (offer === null) return null;
-    this.state = { phase: 'starting', step: 'loading' };
-    this.deadline.awaitOpened(offer?.bytes);
-    return offer && { height: offer.height, path: offer.path, version: offer.version };
+    return this.replica.offer();
   }
 
   private hear(message: LaneMessage): void {
     if (this.isEnded) return;
-    if (this.isAbsent) {
-      this.isAbsent = false;
+    if (this.isDelayed) {
+      this.isDelayed = false;
       this.advance();
     }
     switch (message.type) {
       case 'garbage':
         return this.fail(`it wrote ${message.why}`);
       case 'failed':
-        return this.fail(`it gave the lane up: ${message.reason}`);
+        return this.fail(`it gave up on the lane: ${message.reason}`);
       case 'opened':
         return message.declined ? this.declined() : this.opened(message);
       case 'ack':
         return this.ack(message);
       case 'block':
-        return this.maker ? this.maker.made(message) : this.fail(`it sent block ${message.height} unasked`);
+        return this.maker ? this.maker.made(message) : this.fail(`it sent block ${message.height} without a request`);
       case 'answer':
-        if (!this.queries.answered(message.id, message.json)) this.fail(`it answered query ${message.id} unasked`);
+        if (!this.queries.answered(message.id, message.json))
+          this.fail(`it answered query ${message.id}, which it was not sent`);
         return;
       case 'digested':
         return this.digested(message.state);
@@ -395,11 +375,8 @@ export class ChildMachine implements StateMachine {
     if (height > this.feed.target)
       return this.fail(
         `it says that it has applied block ${height}, but the chain here ends at ${this.feed.target}: its ` +
-          'state is of another chain, or this store was lost',
+          'state belongs to another chain, or this store was lost',
       );
-    this.deadline.cancel();
-    this.wasUnheard = false;
-    this.openedAt = height;
     this.feed.told = height;
     this.kept.opened(height);
     this.state = { phase: 'catching-up' };
@@ -413,7 +390,7 @@ export class ChildMachine implements StateMachine {
   private ack(message: Ack): void {
     const { results, wakeAt } = message;
     const block = this.feed.acknowledged();
-    if (block === undefined) return this.fail('it acknowledged a block that it was not told of');
+    if (block === undefined) return this.fail('it acknowledged a block that it was not sent');
     const { height, items } = block;
     const applied = appliedOf(message, items);
     const lacksDigest = applied.digest === undefined && this.has('digest');
@@ -426,7 +403,7 @@ export class ChildMachine implements StateMachine {
     else if (this.distrusted === '') this.kept.rewritten(height, rewritten);
     else this.kept.drop(height);
     this.replica.wished(wakeAt, items > 0);
-    this.watchSilence();
+    this.watchDelay();
     this.advance(applied.digest === undefined ? undefined : { height, state: applied.digest });
     this.feed.tell();
     this.maker?.applied();
@@ -434,7 +411,7 @@ export class ChildMachine implements StateMachine {
 
   /** A child keeps the order of its answers, so this is the state after its last acknowledgement. */
   private digested(state: string | undefined): void {
-    if (!this.options.host.digests.answered(this.digestLane)) return this.fail('it said digested unasked');
+    if (!this.options.host.digests.answered(this.digestLane)) return this.fail('it said digested without a request');
     if (this.undigested === undefined) return;
     const { height, applied } = this.undigested;
     this.undigested = undefined;
@@ -453,10 +430,10 @@ export class ChildMachine implements StateMachine {
     if (!this.isOpen) return;
     const before = this.acked;
     this.acked = this.feed.applied;
-    if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.isAbsent) {
+    if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.isDelayed) {
       // From now on the child can lead while it keeps acknowledging. Whether it should is for `lag` to say.
       this.state = { phase: 'up' };
-      this.options.host.hanging.forgive(this.session.lane);
+      this.options.host.caughtUp(this.session);
       this.failure &&= { ...this.failure, isOver: true };
       if (this.restarts.hasRestarted) this.options.onRestarted?.();
       this.replica.changed('readiness');
@@ -475,12 +452,17 @@ export class ChildMachine implements StateMachine {
     return this.waiters.forAnyChild(height, limitMs);
   }
 
-  private watchSilence(): void {
-    this.deadline.awaitAck(this.feed.owed?.height, this.acked === this.openedAt);
+  private watchDelay(): void {
+    const { clock, ackMs = DEFAULT_TIMEOUTS.ackMs } = this.options;
+    const { owed } = this.feed;
+    this.cancelDelayCheck();
+    if (owed === undefined || this.state.phase !== 'up') return;
+    const why = `block ${owed.height} has waited for more than ${ackMs} ms`;
+    this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => this.delayed(why));
   }
 
   private endSession(why: string): void {
-    this.deadline.cancel();
+    this.cancelDelayCheck();
     this.feed.stop();
     this.options.host.digests.forget(this.digestLane);
     this.lag.stop();
@@ -492,13 +474,13 @@ export class ChildMachine implements StateMachine {
     if (this.state.phase !== 'down') return;
     const { coolDown } = this.restarts;
     if (coolDown !== undefined) this.state = { phase: 'down', why: `${this.state.why} (${coolDown})` };
-    this.restarts.later(() => this.startUnlessHanging());
+    this.restarts.later(() => this.startUnlessQuarantined());
   }
 
-  private startUnlessHanging(): void {
-    const leftMs = this.options.host.hanging.leftMs(this.session.lane);
+  private startUnlessQuarantined(): void {
+    const leftMs = this.options.host.quarantine.remainingMs(this.session.lane);
     if (leftMs === 0) return this.start();
-    const pause = `it has held up all lanes, so this one stays closed for ${Math.ceil(leftMs / 1000)} s`;
+    const pause = `this interrupted all lanes, so this lane stays closed for ${Math.ceil(leftMs / 1000)} s`;
     this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
     this.restarts.later(() => this.start(), leftMs);
   }

@@ -29,7 +29,7 @@ export const FEATURES = ['query', 'snapshot', 'empty-blocks', 'digest'] as const
 export type Feature = (typeof FEATURES)[number];
 
 /** A folder with the state as of a height. */
-export interface SnapshotPlace {
+interface SnapshotPlace {
   height: Height;
   path: string;
   /** Of the child that wrote it. */
@@ -79,7 +79,8 @@ export type ChildMessage = (LaneMessage | Hello) & { lane?: string };
 
 /** What `seq` says about one lane. */
 export type SeqMessage =
-  | { type: 'open'; cluster: string; id: string; snapshot?: SnapshotPlace }
+  /** `bytes`, the size of the snapshot, is not sent. */
+  | { type: 'open'; cluster: string; id: string; snapshot?: SnapshotPlace | undefined; bytes?: number | undefined }
   /** `digest`: the acknowledgement should have one. */
   | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; data: Uint8Array }
   /** To a child of `--apply`. */
@@ -130,7 +131,7 @@ function fieldsOf(message: SeqMessage, protocol: 1 | 2): object | null {
       if (protocol === 1) return { reason: message.reason };
       return message.epoch === null ? null : message;
     case 'open':
-      return protocol === 1 ? null : { protocol, ...message };
+      return protocol === 1 ? null : { protocol, ...message, bytes: undefined };
     default:
       return protocol === 1 ? null : message;
   }

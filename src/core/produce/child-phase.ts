@@ -2,41 +2,41 @@
 // Pure: child-machine.ts moves from one phase to the next.
 import type { ChildFailure } from '../base/child-report.js';
 import type { Height } from '../protocol/types.js';
-import { FLUSH_HINT } from './child-deadline.js';
 
 export type Phase =
-  /** `preparing`: its snapshot is being checked or fetched. `loading`: it has been sent `open` after that. */
-  | { phase: 'starting'; step?: 'preparing' | 'loading' }
+  /** `preparing`: its snapshot is being checked or fetched. `queued`: it waits for its turn. `loading`: `open` is sent. */
+  | { phase: 'starting'; step?: 'preparing' | 'queued' | 'loading' }
   /** The child is getting the blocks that it lacked when it started. */
   | { phase: 'catching-up' }
   | { phase: 'up' }
   | { phase: 'down'; why: string }
   | { phase: 'closed' };
 
+export const BUSY = 'the producer is busy with a snapshot or with other lanes';
+
 interface Progress {
   /** The snapshot that the child was offered. */
   snapshot: Height | undefined;
   applied: Height;
   target: Height;
-  /** It has missed a deadline while it wrote a snapshot. */
-  isAbsent: boolean;
-  /** It did not open the lane in time at its last start. */
-  wasUnheard: boolean;
+  /** Its requests are waiting behind other work in the child. */
+  isDelayed: boolean;
   failure: ChildFailure | undefined;
 }
 
 export function whyNotUp(state: Exclude<Phase, { phase: 'up' }>, progress: Progress): string {
-  const { snapshot, applied, target, isAbsent, wasUnheard, failure } = progress;
+  const { snapshot, applied, target, isDelayed, failure } = progress;
   // A child that fails at every start is starting most of the time, so its failure is told then, too.
   const before = failure?.isOver === false ? `, after it failed: ${failure.why}` : '';
   const notYet = (doing: string): string => `the producer ${doing}${before}`;
   switch (state.phase) {
     case 'starting':
       if (state.step === 'preparing') return notYet('is getting its snapshot');
+      if (state.step === 'queued') return notYet('is loading other lanes first');
       if (snapshot !== undefined) return notYet(`is loading the snapshot at height ${snapshot}`);
-      return notYet(`has not said hello yet${wasUnheard ? `, as at its last start; ${FLUSH_HINT}` : ''}`);
+      return notYet(`has not ${state.step === 'loading' ? 'opened the lane' : 'said hello'} yet`);
     case 'catching-up':
-      return isAbsent ? 'the producer is busy with a snapshot' : notYet(`has applied block ${applied} of ${target}`);
+      return isDelayed ? BUSY : notYet(`has applied block ${applied} of ${target}`);
     case 'down':
       return state.why;
     case 'closed':

@@ -1,19 +1,16 @@
 // What a lane and its child say to each other about the child's state as a whole: the snapshot that `open` offers, the
 // snapshots that it writes, its digests and its timer (docs/EXEC.md). The lane decides about them (lane/state).
-import type { Clock } from '../base/ports.js';
 import type { ChildState, ChildWatcher, LendBlocks, SnapshotOffer } from '../base/snapshots.js';
 import type { ChildFailure, ChildReport } from '../base/child-report.js';
 import type { Applied, DigestStage } from '../base/state-history.js';
 import type { Height } from '../protocol/types.js';
-import { SNAPSHOT_MS } from './child-deadline.js';
 import type { ChildHost } from './child-host.js';
 import type { SeqMessage } from './child-messages.js';
 
 export interface ReplicaOptions {
   host: ChildHost;
-  clock: Clock;
-  /** Time to write a snapshot. */
-  snapshotMs?: number | undefined;
+  /** Calls `send` when it is the lane's turn to write a snapshot. */
+  scheduleSnapshot(send: () => void): void;
   /** Null while no child has the lane open. */
   told(): Height | null;
   /** Whether the child has applied every block of the store. */
@@ -29,6 +26,12 @@ export interface ReplicaOptions {
   distrust(why: string): void;
 }
 
+interface SnapshotWrite {
+  /** Undefined while the lane waits for its turn. */
+  height?: Height;
+  end(outcome: Error | { state: string | undefined }): void;
+}
+
 export class ChildReplica implements ChildState {
   doubted = '';
   /** The snapshot that the last `open` named. */
@@ -36,7 +39,7 @@ export class ChildReplica implements ChildState {
   private wish: number | undefined;
   private watcher: ChildWatcher | undefined;
   private session = new AbortController();
-  private writing: { height: Height; end(outcome: Error | { state: string | undefined }): void } | null = null;
+  private writing: SnapshotWrite | null = null;
 
   constructor(private readonly options: ReplicaOptions) {}
 
@@ -88,27 +91,34 @@ export class ChildReplica implements ChildState {
     this.doubted = why;
   }
 
-  snapshot(path: string): ReturnType<ChildState['snapshot']> {
-    const { host, clock, send, fail, snapshotMs = SNAPSHOT_MS } = this.options;
-    const height = this.toldHeight;
-    if (height === null || !this.takesSnapshots || this.writing !== null)
+  snapshot(path: string, begin?: (height: Height) => void): ReturnType<ChildState['snapshot']> {
+    if (!this.takesSnapshots || this.writing !== null)
       return Promise.reject(new Error('the child cannot take a snapshot now'));
     return new Promise((resolve, reject) => {
-      const cancel = clock.after(snapshotMs, () => fail(`it did not say snapshotted within ${snapshotMs} ms`));
-      host.snapshotting.add(this);
-      this.writing = {
-        height,
+      const writing: SnapshotWrite = {
         end: (outcome) => {
-          cancel();
-          host.snapshotting.delete(this);
           this.writing = null;
-          if (outcome instanceof Error) return reject(outcome);
-          host.snapshottedAt = clock.now();
-          resolve({ height, state: outcome.state });
+          if (outcome instanceof Error) reject(outcome);
+          else resolve({ height: writing.height!, state: outcome.state });
         },
       };
-      send({ type: 'snapshot', height, path });
+      this.writing = writing;
+      this.options.scheduleSnapshot(() => {
+        const height = this.toldHeight!;
+        try {
+          begin?.(height);
+        } catch (error) {
+          return writing.end(error as Error);
+        }
+        writing.height = height;
+        this.options.send({ type: 'snapshot', height, path });
+      });
     });
+  }
+
+  /** Whether a replica is known to have applied this block. */
+  wasApplied(height: Height): boolean {
+    return this.watcher?.wasApplied(height) ?? false;
   }
 
   neededFrom(): Height {
@@ -175,7 +185,7 @@ export class ChildReplica implements ChildState {
   }
 
   snapshotted(state: string | undefined): void {
-    if (this.writing === null) this.options.fail('it said snapshotted unasked');
+    if (this.writing?.height === undefined) this.options.fail('it said snapshotted without a request');
     else this.writing.end({ state });
   }
 

@@ -4,7 +4,7 @@ import type { Height } from '../protocol/types.js';
 export type Work =
   | { at: 'load' | 'apply' | 'produce' | 'snapshot'; height: Height }
   | { at: 'other lane'; lane: string }
-  | { at: 'open' | 'query' | 'nothing' };
+  | { at: 'open' | 'query' | 'digest' | 'nothing' };
 
 /** What the child owed one lane. */
 export interface Debts {
@@ -17,12 +17,14 @@ export interface Debts {
   applied: Height;
   produce: Height | undefined;
   snapshot: Height | undefined;
+  digest: boolean;
 }
 
 /** A child takes the messages of a lane in order. Only a snapshot may go on beside later ones. */
-export function workOf({ open, query, block, applied, produce, snapshot }: Debts): Work {
+export function workOf({ open, query, block, applied, produce, snapshot, digest }: Debts): Work {
   if (open !== undefined) return open.snapshot === undefined ? { at: 'open' } : { at: 'load', height: open.snapshot };
   if (snapshot !== undefined && snapshot === applied) return { at: 'snapshot', height: snapshot };
+  if (digest) return { at: 'digest' };
   if (query) return { at: 'query' };
   if (block !== undefined) return { at: 'apply', height: block };
   if (produce !== undefined) return { at: 'produce', height: produce };
@@ -48,6 +50,8 @@ function doingOf(work: Work): string | undefined {
       return `writing the snapshot at height ${work.height}`;
     case 'query':
       return 'answering a query';
+    case 'digest':
+      return 'computing a digest';
     case 'other lane':
       return `serving another lane, ${work.lane}`;
     case 'nothing':

@@ -9,9 +9,6 @@ import { ChildMachine, type MachineOptions } from './child-machine.js';
 import type { LaneMessage } from './child-messages.js';
 import { Suspects } from './suspects.js';
 
-/** After a snapshot, a child has at least this long to make a block. */
-const AFTER_SNAPSHOT_MS = 1000;
-
 export interface ExecOptions extends MachineOptions {
   maxBlockBytes: number;
 }
@@ -68,16 +65,15 @@ class ExecProducer implements Producer {
     if (this.build !== null) return Promise.reject(failed(`it is still asked for block ${this.build.request.height}`));
     return new Promise((resolve, reject) => {
       const { clock, host } = this.options;
-      const overdue = (): void => {
-        // A snapshot that has just ended used up the lease. The term may end for that, but the child is not at fault.
-        const graceMs = host.snapshottedAt + AFTER_SNAPSHOT_MS - clock.now();
-        if (graceMs > 0) cancel = clock.after(graceMs, overdue);
-        else this.machine.missed(this.overdue(request));
-      };
-      let cancel = clock.after(request.deadlineMs, overdue);
-      const cancelDeadline = (): void => cancel();
-      this.build = { request, offered: this.fitting(request.items), sent: false, resolve, reject, cancelDeadline };
+      const { items, deadlineMs } = request;
+      const build = { request, offered: this.fitting(items), sent: false, resolve, reject, cancelDeadline() {} };
+      const wasIdle = host.isIdle;
+      this.build = build;
       this.ask();
+      // The child's own time is for the host to enforce. A request that has to wait may use up the lease before that.
+      if (wasIdle && build.sent) return;
+      const why = `block ${request.height} was not made within ${Math.floor(deadlineMs)} ms`;
+      build.cancelDeadline = clock.after(deadlineMs, () => this.machine.delayed(why));
     });
   }
 
@@ -103,9 +99,8 @@ class ExecProducer implements Producer {
           retryable: true,
         }),
       );
-      // Its deadline stays: the child still owes the answer.
+      build.cancelDeadline();
       if (build.sent) this.voidBuild = build;
-      else build.cancelDeadline();
     }
     if (this.machine.isOpen) this.machine.send({ type: 'revoked', epoch: this.leads, reason });
     this.leads = null;
@@ -136,11 +131,10 @@ class ExecProducer implements Producer {
     const { build, machine } = this;
     const { maxBlockBytes } = this.options;
     if (this.voidBuild !== null) {
-      this.voidBuild.cancelDeadline();
       this.voidBuild = null;
       return this.ask();
     }
-    if (build === null || !build.sent) return machine.fail(`it sent block ${height} unasked`);
+    if (build === null || !build.sent) return machine.fail(`it sent block ${height} without a request`);
     const { request, offered } = build;
     if (height !== request.height) return machine.fail(`it sent block ${height} when asked for ${request.height}`);
     if (taken > offered.length) return machine.fail(`it says that it took ${taken} of ${offered.length} items`);
@@ -162,15 +156,6 @@ class ExecProducer implements Producer {
     return items.slice(0, count);
   }
 
-  private overdue(request: ProduceRequest): string {
-    if (this.machine.applied < request.height - 1)
-      return (
-        `it has applied block ${this.machine.applied}, too late for block ${request.height} within ` +
-        `${Math.floor(request.deadlineMs)} ms`
-      );
-    return `it did not answer for block ${request.height} within ${Math.floor(request.deadlineMs)} ms`;
-  }
-
   /** The `produce` that the child has yet to answer. */
   private get asked(): BuildRequest | null {
     return this.voidBuild ?? (this.build?.sent === true ? this.build : null);
@@ -185,7 +170,6 @@ class ExecProducer implements Producer {
   }
 
   private dropBuilds(why: string): void {
-    this.voidBuild?.cancelDeadline();
     this.voidBuild = null;
     const build = this.build;
     this.build = null;
@@ -205,7 +189,7 @@ function failed(why: string): SeqError {
     message: 'the producer made no block',
     why,
     changed: 'nothing',
-    next: [advice("look at the producer's own messages in this log; it is started again by itself")],
+    next: [advice("see the producer's own messages in this log; it is restarted automatically")],
     retryable: true,
   });
 }

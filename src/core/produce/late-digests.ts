@@ -9,20 +9,18 @@ const QUIET_MS = 50;
 const PAUSE_FACTOR = 20;
 /** A process that was suspended has measured more than the digest. */
 const LONGEST_PAUSE_MS = 60_000;
-const ANSWER_MS = 60_000;
 const AT_STOP_MS = 1000;
 
 export interface DigestLane {
   /** The child has applied every block that it was sent. */
   isIdle(): boolean;
   ask(): void;
-  fail(why: string): void;
 }
 
 export class LateDigests {
   /** When each lane applied its last block, the earliest first. */
   private readonly due = new Map<DigestLane, number>();
-  private readonly asked = new Map<DigestLane, { at: number; cancel: Cancel; done?: () => void }>();
+  private readonly asked = new Map<DigestLane, { at: number; cancel?: Cancel; done?: () => void }>();
   private notBefore = -Infinity;
   private cancelTurn: Cancel | undefined;
 
@@ -55,7 +53,6 @@ export class LateDigests {
     const asked = this.asked.get(lane);
     if (asked === undefined || asked.done !== undefined) return undefined;
     return new Promise((resolve) => {
-      asked.cancel();
       asked.cancel = this.clock.after(AT_STOP_MS, resolve);
       asked.done = resolve;
     });
@@ -63,7 +60,7 @@ export class LateDigests {
 
   forget(lane: DigestLane): void {
     const asked = this.asked.get(lane);
-    asked?.cancel();
+    asked?.cancel?.();
     asked?.done?.();
     this.asked.delete(lane);
     this.due.delete(lane);
@@ -93,8 +90,7 @@ export class LateDigests {
   }
 
   private ask(lane: DigestLane): void {
-    const cancel = this.clock.after(ANSWER_MS, () => lane.fail(`it did not say digested within ${ANSWER_MS} ms`));
-    this.asked.set(lane, { at: this.clock.now(), cancel });
+    this.asked.set(lane, { at: this.clock.now() });
     lane.ask();
   }
 }

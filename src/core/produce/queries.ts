@@ -11,8 +11,6 @@ const MOST_SENT = 16;
 /** Of all lanes together. One lane whose queries hang in a thread leaves room for the others. */
 const MOST_SENT_BY_ALL = 2 * MOST_SENT;
 const SLOW_MS = 10;
-/** After a pause of this process, timers run before the pipe is read. */
-const LAST_LOOK_MS = 50;
 /** A query at which the child has failed twice does not reach it for this time. */
 const SET_ASIDE_MS = 60_000;
 const MOST_SUSPECTS = 1000;
@@ -40,7 +38,7 @@ export interface QueriesOptions {
   clock: Clock;
   pipe: QueryPipe;
   mostSent?: number;
-  /** Time for the oldest query that was sent. */
+  /** The child's time for a query, which child-host.ts enforces. */
   answerMs: number;
   /** The last block that was sent to the child, and the last one that it has applied. */
   told(): Height;
@@ -48,11 +46,6 @@ export interface QueriesOptions {
   send(id: number, json: string): void;
   /** The child owes an older reply, in any lane. */
   isBehindOthers(id: number): boolean;
-  /** When the child last got done with older work, in any lane. */
-  advancedAt(): number;
-  /** The child is writing a snapshot, which has a deadline of its own. It may answer nothing meanwhile. */
-  isExcused(): boolean;
-  hung(why: string): void;
 }
 
 interface Query {
@@ -60,8 +53,6 @@ interface Query {
   atLeast: Height;
   /** Set when it is sent: the child applies the blocks up to this one first. */
   behind: Height;
-  /** Its caller's limit has passed. */
-  isLate?: true;
   /** Only the first call counts. */
   resolve(outcome: QueryOutcome): void;
 }
@@ -75,18 +66,21 @@ export class Queries {
   private window = 1;
   /** When the child could begin with the oldest query. */
   private beganAt = 0;
-  private cancelDeadline = (): void => {};
   private readonly turn = (): void => this.sendNext();
 
   constructor(private readonly options: QueriesOptions) {}
 
   ask(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
-    const { clock } = this.options;
+    const { clock, answerMs } = this.options;
     const suspect = this.suspects.size === 0 ? undefined : this.suspects.get(nameOf(json));
     if (suspect !== undefined && clock.now() < suspect.asideUntil)
       return Promise.resolve({ outcome: 'failed', why: `the child has failed at it twice: ${suspect.why}` });
     return new Promise((resolve) => {
-      const cancel = clock.after(limitMs, () => this.giveUp(query, limitMs));
+      let cancel = clock.after(limitMs, () => {
+        // The child's own timeout decides. A transient error now would send a query that hangs it to the next replica.
+        if (query === this.inWork()) cancel = clock.after(2 * answerMs, () => this.giveUp(query, limitMs));
+        else this.giveUp(query, limitMs);
+      });
       const query: Query = { json, atLeast, behind: 0, resolve: (outcome) => (cancel(), resolve(outcome)) };
       this.waiting.add(query);
       this.sendNext();
@@ -96,7 +90,7 @@ export class Queries {
   /** The child has applied more blocks. `before`: the last one that it had applied until now. */
   applied(before: Height): void {
     const [oldest] = this.sent.values();
-    if (oldest !== undefined && before < oldest.behind) this.watch();
+    if (oldest !== undefined && before < oldest.behind) this.beganAt = this.options.clock.now();
     this.sendNext();
   }
 
@@ -114,7 +108,7 @@ export class Queries {
     );
     const isSlow = this.options.clock.now() - this.beganAt > SLOW_MS;
     this.window = isSlow ? 1 : Math.min(this.options.mostSent ?? MOST_SENT, this.window + 1);
-    this.watch();
+    this.beganAt = this.options.clock.now();
     this.options.pipe.giveTurns();
     this.sendNext();
     return true;
@@ -152,7 +146,6 @@ export class Queries {
     pipe.sent -= this.sent.size;
     this.sent.clear();
     this.window = 1;
-    this.cancelDeadline();
     // Not at once: if the child has failed as a whole, the other lanes are about to hear of it.
     if (pipe.waiting.size > 0) clock.after(0, () => pipe.giveTurns());
   }
@@ -168,7 +161,7 @@ export class Queries {
       query.behind = told();
       this.sent.set(++this.lastId, query);
       send(this.lastId, query.json);
-      if (this.sent.size === 1) this.watch();
+      if (this.sent.size === 1) this.beganAt = this.options.clock.now();
     }
   }
 
@@ -179,33 +172,7 @@ export class Queries {
     return oldest.behind <= this.options.applied() && !this.options.isBehindOthers(id) ? oldest : undefined;
   }
 
-  private watch(): void {
-    this.cancelDeadline();
-    if (this.sent.size === 0) return;
-    this.beganAt = this.options.clock.now();
-    this.checkAfter(this.options.answerMs);
-  }
-
-  /** The child's time for a query counts from when it was done with everything older. */
-  private checkAfter(ms: number): void {
-    const { clock, answerMs, hung, advancedAt, isExcused } = this.options;
-    const check = (): void => {
-      const [oldest] = this.sent.values();
-      if (this.inWork() === undefined || isExcused()) {
-        if (oldest?.isLate) oldest.resolve({ outcome: 'busy', why: 'its child is busy with other work' });
-        return this.checkAfter(answerMs);
-      }
-      const leftMs = advancedAt() + answerMs - clock.now();
-      if (leftMs > 0) this.checkAfter(leftMs);
-      else hung(`it did not answer a query within ${answerMs} ms`);
-    };
-    this.cancelDeadline = clock.after(ms, () => (this.cancelDeadline = clock.after(LAST_LOOK_MS, check)));
-  }
-
   private giveUp(query: Query, limitMs: number): void {
-    // Its own deadline decides. A passing error now would send a query that hangs children on to the next one.
-    query.isLate = true;
-    if (query === this.inWork() && !this.options.isExcused()) return;
     const applied = this.options.applied();
     const within = `within ${Math.round(limitMs)} ms`;
     query.resolve(

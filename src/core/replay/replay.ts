@@ -9,7 +9,6 @@ import type { Applied } from '../base/state-history.js';
 import { differences } from '../format/state-history.js';
 import { LARGEST_BLOCK_BYTES } from '../protocol/configuration.js';
 import type { Height } from '../protocol/types.js';
-import { ChildDeadline } from '../produce/child-deadline.js';
 import { ChildFeed } from '../produce/child-feed.js';
 import { ChildHost, type Session } from '../produce/child-host.js';
 import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from '../produce/child-messages.js';
@@ -46,7 +45,6 @@ class Replay {
   private readonly session: Session;
   private readonly feed: ChildFeed;
   private readonly blocks: ReadAhead;
-  private readonly deadline: ChildDeadline;
   private readonly compared = { blocks: 0, digests: 0, results: 0 };
   /** The blocks that the child has not acknowledged, the oldest first. */
   private readonly sent: RecordedBlock[] = [];
@@ -80,20 +78,18 @@ class Replay {
       maxBlockBytes: LARGEST_BLOCK_BYTES,
       clock,
     });
-    const late = (why: string): void => this.fail(why);
-    this.deadline = new ChildDeadline({ clock }, () => this.host.progress, { unopened: late, unacknowledged: late });
     this.blocks = new ReadAhead(options, (error) => this.finish(error));
     this.feed = new ChildFeed({
       chain: this.blocks,
       clock,
       produces,
       isOpen: () => this.openedAt !== undefined && !this.isOver,
+      isAdmitted: () => this.host.admitBlock(this.session),
       wantsEmptyBlocks: () => this.host.has('empty-blocks'),
       needsDigest: () => this.host.has('digest') && this.blocks.needsDigest,
       send: (message) => this.send(message),
       skipped: () => this.noteSkipped(this.blocks.given!),
       fail: (why) => this.fail(why),
-      beginsToOwe: () => this.awaitAck(),
       fed: () => this.advance(),
     });
     this.session = {
@@ -102,10 +98,7 @@ class Replay {
       snapshot: () => this.offer(),
       hear: (message) => this.hear(message),
       broken: (why) => this.fail(why),
-      drained: () => {
-        this.feed.pipeFull = false;
-        this.feed.tell();
-      },
+      resume: () => this.feed.tell(),
       ended: () => {},
     };
   }
@@ -117,11 +110,10 @@ class Replay {
     signal.addEventListener('abort', abort);
     const outcome = await new Promise<ReplayEnd | Error>((resolve) => {
       this.settle = resolve;
-      this.deadline.awaitHello();
       this.host.open(this.session);
     });
     signal.removeEventListener('abort', abort);
-    await Promise.all([this.host.close(this.session, 'done'), this.blocks.close()]);
+    await Promise.all([this.host.close(this.session), this.blocks.close()]);
     if (outcome instanceof Error) throw outcome;
     const { version, openedAt, applied, compared, whyNoSnapshot, loadedAsSaved } = this;
     if (outcome.end === 'through' && compared.blocks > 0 && this.uncheckedFrom !== undefined)
@@ -134,7 +126,6 @@ class Replay {
   }
 
   private async offer(): ReturnType<Session['snapshot']> {
-    this.deadline.cancel();
     const failed = (error: Error): undefined => void this.finish(error);
     const offer = await this.options.nextSnapshot().catch(failed);
     const record = offer && (await this.options.recordAt(offer.height).catch(failed));
@@ -142,8 +133,7 @@ class Replay {
     this.whyNoSnapshot = this.offered ? 'declined' : 'none-fits';
     this.offered = offer;
     this.saved = record?.digest === undefined ? { digest: offer?.state, version: offer?.version } : record;
-    this.deadline.awaitOpened(offer?.bytes);
-    return offer && { height: offer.height, path: offer.path, version: offer.version };
+    return offer;
   }
 
   private send(message: SeqMessage): void {
@@ -151,7 +141,7 @@ class Replay {
       this.sent.push(this.blocks.given!);
       this.skipped = [];
     }
-    if (!this.host.send(this.session, message)) this.feed.pipeFull = true;
+    this.host.send(this.session, message);
   }
 
   private noteSkipped({ block, record }: RecordedBlock): void {
@@ -194,7 +184,6 @@ class Replay {
       return this.host.open(this.session);
     }
     if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
-    this.deadline.cancel();
     this.openedAt = height;
     this.digest = state;
     const { saved } = this;
@@ -234,7 +223,6 @@ class Replay {
       this.compareWish(block.height, record, replayed);
     }
     this.feed.acknowledged();
-    this.awaitAck();
     this.feed.tell();
   }
 
@@ -276,12 +264,7 @@ class Replay {
       return this.finish(outcome);
     }
     this.isSaving = true;
-    this.deadline.awaitSnapshot();
     this.send({ type: 'snapshot', height: this.applied, path: trialFolder });
-  }
-
-  private awaitAck(): void {
-    this.deadline.awaitAck(this.feed.owed?.height, this.feed.applied === this.openedAt);
   }
 
   private fail(why: string): void {
@@ -293,7 +276,6 @@ class Replay {
   private finish(outcome: ReplayEnd | Error): void {
     if (this.isOver) return;
     this.isOver = true;
-    this.deadline.cancel();
     this.feed.stop();
     this.settle(outcome);
   }

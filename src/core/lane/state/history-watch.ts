@@ -205,6 +205,11 @@ export class HistoryWatch {
     this.keep(height, { ...loaded, results: own?.results });
   }
 
+  /** This replica has applied the block before, or the nodes carry a leader's record of it or of a later one. */
+  wasApplied(height: Height): boolean {
+    return this.history.get(height) !== undefined || height <= Math.max(this.mark.agreed, this.uncheckedBelow);
+  }
+
   needsDigest(height: Height): boolean {
     const isRecorded = (at: Height): boolean => this.history.get(at)?.digest !== undefined;
     if (this.others.hasDigestOf(height)) return true;

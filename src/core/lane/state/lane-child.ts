@@ -46,10 +46,12 @@ export class LaneChild {
       offer: async (ended) => snapshots?.offer(ended),
       opened(state) {
         snapshots?.fetch.giveUp();
+        snapshots?.choice.loaded();
         states.opened(state);
       },
       unusable: (how) => snapshots?.choice.passOver(how),
       judge: (height, applied, stage) => states.history?.judge(height, applied, stage),
+      wasApplied: (height) => states.history?.wasApplied(height) ?? false,
       needsDigest: (height) => states.needsDigest(height),
       changed: (what) => {
         if (what === 'wakeAt') parts.blockBuilder.wishChanged();

@@ -108,6 +108,11 @@ export class SnapshotChoice {
     return choice;
   }
 
+  /** The child has opened the lane, so an earlier failure to load this snapshot had another cause. */
+  loaded(): void {
+    if (this.offered !== undefined) this.unusable.loaded(this.offered.id);
+  }
+
   /** The child has got nowhere with what it was offered. */
   passOver(how: 'declined' | 'died'): void {
     const { store } = this.options;

@@ -249,13 +249,13 @@ export class Snapshots implements SnapshotApi {
   private async write(draft: SnapshotDraft): Promise<SnapshotInfo> {
     const { turns } = this.ports;
     try {
-      const about = await turns.child(async () => {
+      let origin!: Pick<SnapshotManifest, 'hash' | 'version' | 'trustedFrom'>;
+      const written = await this.child.snapshot(draft.path, (height) => {
         this.throwRefusal();
-        const hash = hashAt(this.options.store, this.child.toldHeight!) ?? '';
-        const { version } = this.child;
-        const trustedFrom = this.parts.states.history?.trustedFrom;
-        return { ...(await this.child.snapshot(draft.path)), hash, by: this.options.id, version, trustedFrom };
+        const hash = hashAt(this.options.store, height) ?? '';
+        origin = { hash, version: this.child.version, trustedFrom: this.parts.states.history?.trustedFrom };
       });
+      const about = { ...written, ...origin, by: this.options.id };
       // A wrong state must not reach a peer or a backup before anybody could notice it.
       await this.parts.states.compared(about.height);
       if (this.parts.states.obstacle !== '') throw stateInDoubt(this.parts.states.obstacle);

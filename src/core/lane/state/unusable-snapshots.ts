@@ -24,6 +24,10 @@ export class UnusableSnapshots {
     return told;
   }
 
+  loaded(id: string): void {
+    this.deaths.delete(id);
+  }
+
   /** Another build gets every snapshot anew. */
   offeredTo(version: string | undefined): void {
     if (version !== this.version) this.forget();

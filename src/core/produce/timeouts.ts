@@ -1,0 +1,70 @@
+// The time that a child has for each request, and the message when it runs out (docs/EXEC.md, "Scheduling and
+// timeouts"). A sequencer and `seq replay` share these, so a child that is too slow for one is too slow for the other.
+import type { SeqMessage } from './child-messages.js';
+import type { Request } from './pending-requests.js';
+
+export interface Timeouts {
+  /** For `hello`, and for `opened` without a snapshot. */
+  helloMs: number;
+  ackMs: number;
+  answerMs: number;
+  snapshotMs: number;
+}
+
+export const DEFAULT_TIMEOUTS: Timeouts = { helloMs: 10_000, ackMs: 10_000, answerMs: 5000, snapshotMs: 600_000 };
+const DIGEST_MS = 60_000;
+/** A child gets one more millisecond to open a lane for this many bytes of its snapshot. */
+const LOAD_BYTES_PER_MS = 1000;
+/** A `produce` that had to wait gets at least this long, because the wait has used up the lease. */
+const MIN_DELAYED_PRODUCE_MS = 1000;
+
+export const FLUSH_HINT = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
+
+/** Undefined for a message that needs no reply. `mustWait`: older requests are unanswered. */
+export function requestOf(
+  message: SeqMessage,
+  timeouts: Partial<Timeouts>,
+  mustWait: boolean,
+): Pick<Request, 'kind' | 'id' | 'bytes' | 'timeoutMs'> | undefined {
+  switch (message.type) {
+    case 'open': {
+      const { bytes = 0 } = message;
+      const timeoutMs = (timeouts.helloMs ?? DEFAULT_TIMEOUTS.helloMs) + Math.floor(bytes / LOAD_BYTES_PER_MS);
+      return { kind: 'open', bytes, timeoutMs };
+    }
+    case 'committed':
+      return { kind: 'committed', id: message.block.height, timeoutMs: timeouts.ackMs ?? DEFAULT_TIMEOUTS.ackMs };
+    case 'produce': {
+      const { height, deadlineMs } = message.request;
+      const timeoutMs = Math.max(Math.floor(deadlineMs), mustWait ? MIN_DELAYED_PRODUCE_MS : 0);
+      return { kind: 'produce', id: height, timeoutMs };
+    }
+    case 'query':
+      return { kind: 'query', id: message.id, timeoutMs: timeouts.answerMs ?? DEFAULT_TIMEOUTS.answerMs };
+    case 'snapshot':
+      return { kind: 'snapshot', timeoutMs: timeouts.snapshotMs ?? DEFAULT_TIMEOUTS.snapshotMs };
+    case 'digest':
+      return { kind: 'digest', timeoutMs: DIGEST_MS };
+    default:
+      return undefined;
+  }
+}
+
+/** `hasAcknowledged`: the child has acknowledged a block before, so it does flush its output. */
+export function describeTimeout({ kind, id, timeoutMs }: Request, hasAcknowledged: boolean): string {
+  const within = `within ${timeoutMs} ms`;
+  switch (kind) {
+    case 'open':
+      return `it did not answer open ${within}; ${FLUSH_HINT}`;
+    case 'committed':
+      return `it did not acknowledge block ${id} ${within}${hasAcknowledged ? '' : `; ${FLUSH_HINT}`}`;
+    case 'produce':
+      return `it did not answer for block ${id} ${within}`;
+    case 'query':
+      return `it did not answer a query ${within}`;
+    case 'snapshot':
+      return `it did not finish the snapshot ${within}`;
+    case 'digest':
+      return `it did not send the digest ${within}`;
+  }
+}
