@@ -203,13 +203,13 @@ describe('exit codes', () => {
 
 describe('config file', () => {
   const broken: [name: string, content: string, says: RegExp][] = [
-    ['not YAML', 'a: [', /not YAML/],
+    ['not YAML', 'a: [', /invalid YAML/],
     ['unknown key', 'contexts: {}\nfoo: 1\n', /foo|unrecognized/i],
     ['current is missing', 'current: x\ncontexts: {}\n', /no context 'x'/],
     ['no nodes', 'contexts:\n  a:\n    nodes: []\n', /nodes/],
     ['password in an address', 'contexts:\n  a:\n    nodes:\n      - url: redis://u:hunter2@h\n', /password must not/],
     ['bad duration', 'settings:\n  timeout: 5\n', /timeout/],
-    ['unknown setting', 'settings:\n  tmeout: 5s\n', /no such setting/],
+    ['unknown setting', 'settings:\n  tmeout: 5s\n', /unknown setting/],
     ['plain password', 'contexts:\n  a:\n    nodes:\n      - url: redis://h\n        password: hunter2\n', /password/],
     ['a list', '- 1\n', /BAD_CONFIG/],
     ['a later version', 'version: 2\nclusters: {}\n', /FORMAT_NEWER/],

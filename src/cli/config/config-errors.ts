@@ -8,7 +8,7 @@ export function badConfig(
   path: string,
   message: string,
   {
-    why = 'the config file does not have the form it must have',
+    why = 'the config file is invalid',
     next = [advice(`edit ${path}`), seq('config validate')],
   }: { why?: string; next?: readonly NextStep[] } = {},
 ): SeqError {
@@ -26,7 +26,7 @@ export function contextNotFound(name: string, config: ConfigFile | null, path: s
   return new SeqError({
     code: 'CONTEXT_NOT_FOUND',
     message: `there is no context '${name}'`,
-    why: config ? `${path} has: ${known.join(', ') || 'no context'}` : `there is no config file at ${path}`,
+    why: config ? `${path} defines ${known.join(', ') || 'no contexts'}` : `there is no config file at ${path}`,
     changed: 'nothing',
     next: [
       ...suggest(name, known).map((near) => advice(`did you mean ${near}?`)),

@@ -3,8 +3,9 @@
 // mode and owner, because a service may read it under a user of its own; a new file has the mode 0600. A lock file
 // keeps two writers apart. The file refers to secrets and never stores them.
 import { randomBytes } from 'node:crypto';
-import { link, open, readFile, rename, rm, stat, type FileHandle } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { link, open, readFile, readlink, realpath, rename, rm, stat, type FileHandle } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { advice } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import { configHome, makeFolder } from '../../core/base/home.js';
@@ -13,6 +14,8 @@ import type { ConfigFile } from './config-types.js';
 
 /** How long a writer waits while the lock has the same holder. */
 const LOCK_WAIT_MS = 10_000;
+/** As in Linux. Reading the file then reports the loop. */
+const MAX_LINK_HOPS = 40;
 
 export function configPath(env: NodeJS.ProcessEnv = process.env): string {
   if (env['SEQ_CONFIG']) return env['SEQ_CONFIG'];
@@ -24,17 +27,21 @@ export function configPath(env: NodeJS.ProcessEnv = process.env): string {
  * when there is a file.
  */
 export async function readConfig(path: string, named = Boolean(process.env['SEQ_CONFIG'])): Promise<ConfigFile | null> {
-  let text: string;
+  const text = await readText(path, named);
+  return text === null ? null : (await import('./schema.js')).parseConfig(text, path);
+}
+
+async function readText(path: string, named: boolean): Promise<string | null> {
   try {
-    text = await readFile(path, 'utf8');
+    return await readFile(path, 'utf8');
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === 'ENOENT' || code === 'ENOTDIR') {
       if (!named) return null;
       throw new SeqError({
         code: 'CONFIG_NOT_FOUND',
-        message: `${path}: there is no such file`,
-        why: 'SEQ_CONFIG names it',
+        message: `the config file ${path} does not exist`,
+        why: 'SEQ_CONFIG points to this path',
         changed: 'nothing',
         next: [advice('unset SEQ_CONFIG, or create the file with seq context set')],
       });
@@ -42,13 +49,11 @@ export async function readConfig(path: string, named = Boolean(process.env['SEQ_
     throw badConfig(path, `cannot be read (${code})`, {
       why:
         code === 'EACCES'
-          ? 'the user of this process may not read it'
-          : 'it is there, and the system refuses to read it',
-      next: [advice(`check the owner and the permissions of ${path} and of its folders`)],
+          ? 'the user of this process has no permission to read the file'
+          : 'the operating system returned an error',
+      next: [advice(`check the owner and the permissions of ${path} and its directories`)],
     });
   }
-  const { parseConfig } = await import('./schema.js');
-  return parseConfig(text, path);
 }
 
 /** A writer's turn. `isHeld`: nobody has taken the lock from this writer since. */
@@ -76,14 +81,14 @@ async function withLock<T>(path: string, work: (lock: Lock) => Promise<T>): Prom
     if (performance.now() > until) {
       throw new SeqError({
         code: 'CONFIG_LOCKED',
-        message: `${lock}: held by another writer for more than ${LOCK_WAIT_MS} ms`,
-        why: 'another seq is changing the config file',
+        message: `the config file has been locked for more than ${LOCK_WAIT_MS / 1000} s`,
+        why: `another process holds ${lock}`,
         changed: 'nothing',
-        next: [advice('run it again'), advice(`remove ${lock} if no other seq runs`)],
+        next: [advice('run the command again'), advice(`if no other command is changing the file, remove ${lock}`)],
         retryable: true,
       });
     }
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await delay(20);
   }
   const isHeld = async (): Promise<boolean> => (await readLock(lock)) === own;
   try {
@@ -141,39 +146,49 @@ async function removeAbandoned(lock: string, seen: string): Promise<void> {
   await rm(aside, { force: true });
 }
 
-/** Reads, changes and writes the file as one step. `change` returns the new content. Comments in the file are lost. */
-export async function updateConfig(path: string, change: (config: ConfigFile) => ConfigFile): Promise<ConfigFile> {
+/** The file that a chain of symbolic links ends in, whether it exists or not. A rename would replace the link itself. */
+async function linkTarget(path: string): Promise<string> {
+  let current = path;
+  for (let hops = 0; hops < MAX_LINK_HOPS; hops++) {
+    const target = await readlink(current).catch(() => null);
+    if (target === null) break;
+    current = resolve(await realpath(dirname(current)), target);
+  }
+  return current;
+}
+
+/** Reads, changes and writes the file as one step. `change` returns the new content. Comments and links are kept. */
+export async function updateConfig(named: string, change: (config: ConfigFile) => ConfigFile): Promise<ConfigFile> {
+  const path = await linkTarget(named);
   try {
     makeFolder(dirname(path), 0o700);
   } catch (error) {
-    throw badConfig(path, `its folder cannot be made (${(error as NodeJS.ErrnoException).code})`, {
-      why: 'the file needs a folder, and this user may not make it',
-      next: [advice('set XDG_CONFIG_HOME or SEQ_CONFIG to a place that can be written')],
+    throw badConfig(path, `cannot create the directory (${(error as NodeJS.ErrnoException).code})`, {
+      why: 'this user has no permission to create it',
+      next: [advice('set XDG_CONFIG_HOME or SEQ_CONFIG to a writable location')],
     });
   }
   // Loaded before the lock is taken: on a busy machine loading takes longer than everything under the lock.
-  const { formatConfig, parseConfig } = await import('./schema.js');
-  /** A text that can be read again. */
-  const format = (config: ConfigFile): string => {
-    const text = formatConfig(config);
+  const [{ parseConfig }, { withContent }] = await Promise.all([import('./schema.js'), import('./edit-document.js')]);
+  const edit: Edit = (before) => {
+    // Values that the file shares through an alias must be separate objects for `change`.
+    const config = change(JSON.parse(JSON.stringify(parseConfig(before, path))) as ConfigFile);
+    const text = withContent(before, config);
+    // A change that makes the file invalid is refused before it is written.
     parseConfig(text, path);
-    return text;
+    return { config, text };
   };
   for (;;) {
-    const after = await withLock(path, (lock) => writeChanged(path, change, format, lock));
+    const after = await withLock(path, (lock) => writeChanged(path, edit, lock));
     if (after !== null) return after;
   }
 }
 
+type Edit = (text: string) => { config: ConfigFile; text: string };
+
 /** Returns null and writes nothing when another writer has taken the lock meanwhile. */
-async function writeChanged(
-  path: string,
-  change: (config: ConfigFile) => ConfigFile,
-  format: (config: ConfigFile) => string,
-  lock: Lock,
-): Promise<ConfigFile | null> {
-  const after = change(structuredClone((await readConfig(path, false)) ?? { contexts: {} }));
-  const text = format(after);
+async function writeChanged(path: string, edit: Edit, lock: Lock): Promise<ConfigFile | null> {
+  const { config: after, text } = edit((await readText(path, false)) ?? '');
   const temporary = `${path}.${process.pid}.${randomBytes(4).toString('hex')}.tmp`;
   try {
     const handle = await open(temporary, 'wx', 0o600);
@@ -209,7 +224,7 @@ async function likeBefore(file: FileHandle, path: string): Promise<void> {
 
 function cannotWrite(path: string, error: unknown): SeqError {
   return badConfig(path, `cannot be written (${(error as NodeJS.ErrnoException).code})`, {
-    why: 'it is written to a new file beside it, which then takes its name',
+    why: 'the new content goes to a temporary file in the same directory, which is then renamed',
     next: [advice(`check the permissions of ${dirname(path)}`)],
   });
 }

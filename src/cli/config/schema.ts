@@ -1,7 +1,7 @@
 // The form of the config file, checked with zod. Loaded only when there is a file to read, because yaml and zod cost
 // start-up time.
 import { blank, seq } from '../../core/base/steps.js';
-import { parseDocument, stringify } from './yaml.js';
+import { parseDocument } from './yaml.js';
 import { z } from 'zod';
 import { SeqError } from '../../core/base/errors.js';
 import { formatNewer } from '../../core/format/newer.js';
@@ -72,10 +72,7 @@ function checkSettings(values: Record<string, unknown> | undefined, where: strin
   for (const [name, value] of Object.entries(values ?? {})) {
     const reader = FILE_SETTINGS.get(name);
     if (!reader)
-      throw badConfig(
-        path,
-        `${where}.${name}: there is no such setting (known: ${[...FILE_SETTINGS.keys()].join(', ')})`,
-      );
+      throw badConfig(path, `${where}.${name}: unknown setting (known: ${[...FILE_SETTINGS.keys()].join(', ')})`);
     try {
       reader(String(value), `${where}.${name}`);
     } catch (error) {
@@ -94,14 +91,14 @@ function readYaml(text: string, path: string): unknown {
     if (document.errors[0]) throw document.errors[0];
     return document.toJS({ maxAliasCount: 10 }) as unknown;
   } catch (error) {
-    throw badConfig(path, `not YAML: ${wrongYaml(error)}`);
+    throw badConfig(path, `invalid YAML: ${wrongYaml(error)}`);
   }
 }
 
 /** Says what is wrong and where, without quoting the file: a secret may be in the wrong place. */
 function wrongYaml(error: unknown): string {
   const { code, linePos } = error as { code?: string; linePos?: { line: number; col: number }[] };
-  if (code === undefined) return 'an alias points nowhere, at itself, or too often';
+  if (code === undefined) return 'an alias is undefined, refers to itself, or is used too often';
   const at = linePos?.[0];
   return `${code.toLowerCase().replaceAll('_', ' ')}${at ? ` at line ${at.line}, column ${at.col}` : ''}`;
 }
@@ -117,7 +114,7 @@ function wrongForm(issue: z.core.$ZodIssue | undefined): string {
   if (issue?.code === 'unrecognized_keys')
     return (
       `${where}: unrecognized key${issue.keys.length === 1 ? '' : 's'} ` +
-      `${issue.keys.map((key) => (WORD.test(key) ? `'${key}'` : '(not a word, not shown)')).join(', ')}`
+      `${issue.keys.map((key) => (WORD.test(key) ? `'${key}'` : '(hidden, because it may be a secret)')).join(', ')}`
     );
   return `${where}: ${issue?.message ?? 'wrong form'}`;
 }
@@ -153,13 +150,9 @@ export function parseConfig(text: string, path: string): ConfigFile {
       if (ways.length > 1)
         throw badConfig(
           path,
-          `contexts.${name}: node ${each.id ?? each.url} names ${ways.length} places for one password`,
+          `contexts.${name}: node ${each.id ?? each.url} has ${ways.length} password sources, and only one is allowed`,
         );
     }
   }
   return config;
-}
-
-export function formatConfig(config: ConfigFile): string {
-  return stringify(config, { lineWidth: 0 });
 }
