@@ -17,20 +17,19 @@ const NAMES = FAULTS.map(({ name }) => name);
 
 export default class Chaos extends SeqCommand {
   static override summary =
-    'Break a cluster of real processes in every way, from a seed, and prove that nothing was lost, ' +
-    'doubled or reordered';
+    'Inject random faults into a private cluster, and check that no item is lost, duplicated or reordered';
   static override description = [
-    'Starts Redis servers and sequencers of its own in a temporary directory, with a proxy on every ' +
-      'link; never touches another lab or cluster.',
+    'Starts its own Redis servers and sequencers in a temporary directory, with a proxy on every ' +
+      'connection. It never touches another lab or cluster.',
     'Clients submit and readers read throughout. Faults come in rounds. After each round all faults are ' +
       'healed, and the cluster must converge within a time limit.',
     'At the end, every answer that a client or reader got is checked against the chain: one block per height, ' +
-      'items exactly once where their receipts say and in order, epochs rising, nodes identical, one append-only log.',
-    'A seed repeats the faults, not the timing of the machine. On a busy machine give a longer ' +
-      '--ttl: faults and clients slow down with it, and --node-timeout is two fifths of it unless given.',
+      'items exactly once where their receipts say and in order, rising epochs, identical nodes, and one append-only log.',
+    'A seed repeats the faults, not the timing of the machine. On a busy machine use a longer ' +
+      '--ttl. Faults and clients slow down with it, and --node-timeout defaults to two fifths of it.',
     '',
-    'Redis servers lose their data one after the other: a quorum always keeps it, and a server counts again ' +
-      'only once it was re-admitted. Only power-cut, which needs --auto-recover, takes the data of all at once.',
+    'Redis servers lose their data one at a time, so a quorum always keeps it. A server counts again ' +
+      'only after it is re-admitted. Only power-cut, which needs --auto-recover, wipes all servers at once.',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),
@@ -43,30 +42,30 @@ export default class Chaos extends SeqCommand {
     '<%= config.bin %> chaos --seed 4711 --faults kill-sequencer,wipe-node --keep',
   ];
   static override flags = {
-    seed: countFlag({ description: 'repeats the faults of an earlier run (default: a new one)' }),
-    duration: durationFlag({ description: 'how long faults are injected (1m)' }),
+    seed: countFlag({ description: 'repeat the faults of an earlier run (default: random)' }),
+    duration: durationFlag({ description: 'how long to inject faults (default: 1m)' }),
     faults: Flags.string({
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'A,B',
       description: 'the faults to inject (default: all); none runs only clients and readers',
     }),
-    nodes: positiveFlag({ description: 'Redis servers (3)' }),
-    sequencers: positiveFlag({ description: 'sequencers (3)' }),
+    nodes: positiveFlag({ description: 'number of Redis servers (default: 3)' }),
+    sequencers: positiveFlag({ description: 'number of sequencers (default: 3)' }),
     lanes: positiveFlag({ description: 'number of lanes that every sequencer runs; each lane is checked' }),
-    ttl: durationFlag({ description: 'lease (500ms; with --lanes 3s)' }),
+    ttl: durationFlag({ description: 'duration of the leader lease (default: 500ms, or 3s with --lanes)' }),
     tls: Flags.boolean({ description: 'sequencers reach the nodes over TLS (needs openssl)' }),
     producer: Flags.option({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'] as const,
-      description: 'exec: a child of each sequencer makes the blocks (batch)',
+      description: 'with exec, a child process of each sequencer builds the blocks (default: batch)',
     })(),
     apply: Flags.boolean({
       exclusive: ['producer'],
-      description: 'a child of each sequencer applies the items; its results and answers are checked, too',
+      description: 'apply the items in a child process of each sequencer, and check its results',
     }),
     'auto-recover': Flags.boolean({
-      description: 'the cluster recovers by itself, and power cuts are among the faults',
+      description: 'enable automatic recovery, and inject power cuts as well',
     }),
     keep: Flags.boolean({ description: 'keep logs, history and stores even if no anomaly was found' }),
   };

@@ -55,8 +55,8 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
     if (before === 'paused') {
       throw new SeqError({
         code: 'PROCESS_PAUSED',
-        message: `${name} is paused, not dead`,
-        why: 'it was stopped with SIGSTOP',
+        message: `${name} cannot be started because it is paused`,
+        why: 'it was frozen with SIGSTOP and is still alive',
         changed: 'nothing',
         next: [seq('lab unpause', name)],
       });
@@ -64,8 +64,8 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
     if (record.port === 0) {
       throw new SeqError({
         code: 'LAB_UNFINISHED',
-        message: `${name} never started`,
-        why: 'an earlier `seq lab up` was broken off before it',
+        message: `${name} has never been started`,
+        why: 'an earlier seq lab up was interrupted',
         changed: 'nothing',
         next: [seq('lab up')],
       });
@@ -115,8 +115,8 @@ export function leaderOf(state: LabState, view: ClusterView): string {
     code: view.leaderKnown ? 'NO_LEADER' : 'LEADER_UNKNOWN',
     exit: view.leaderKnown ? EXIT.tryAgain : EXIT.noQuorum,
     message: view.leaderKnown
-      ? 'nobody leads at the moment'
-      : `who leads is unknown: ${view.answered} of ${view.configured} nodes answered`,
+      ? 'there is no leader at the moment'
+      : `the leader is unknown, because only ${view.answered} of ${view.configured} nodes responded`,
     why: view.reason,
     changed: 'nothing',
     next: [seq('status', { c: 'lab' }), seq('lab status')],
@@ -157,7 +157,7 @@ function alreadyDead(record: ProcessRecord): SeqError {
   return new SeqError({
     code: 'PROCESS_DEAD',
     message: `${record.name} is not running`,
-    why: record.identity === null ? 'it never started' : `process ${record.identity.pid} is gone`,
+    why: record.identity === null ? 'it has never been started' : `process ${record.identity.pid} has exited`,
     changed: 'nothing',
     next: [seq('lab start', record.name), seq('lab status')],
   });
@@ -167,7 +167,7 @@ function notFound(message: string, names: string[]): SeqError {
   return new SeqError({
     code: 'NO_SUCH_PROCESS',
     message,
-    why: `there are: ${names.join(', ')}`,
+    why: `choose one of ${names.join(', ')}`,
     changed: 'nothing',
     next: [seq('lab status')],
   });

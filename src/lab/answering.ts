@@ -34,7 +34,7 @@ export async function waitUntilAnswering(
     const { why, steps } = endOfLog(lines);
     throw new (showsPortTaken(place.kind, lines) ? PortTaken : SeqError)({
       code: 'PROCESS_ENDED',
-      message: `${place.name} ended while it was starting`,
+      message: `${place.name} exited during start-up`,
       why,
       changed: 'nothing',
       next:
@@ -47,7 +47,7 @@ export async function waitUntilAnswering(
 export function endOfLog(lines: readonly string[]): { why: string; steps: NextStep[] } {
   const [, what, why, steps] =
     /(?:^|\n)([A-Z_]+: .*)\n {2}why: +(.*)\n {2}changed: .*\n((?: {2}.*\n?)+)$/.exec(lines.join('\n')) ?? [];
-  if (steps === undefined) return { why: `the end of its log: ${lines.join(' | ') || '(empty)'}`, steps: [] };
+  if (steps === undefined) return { why: `its log ends with: ${lines.join(' | ') || '(empty)'}`, steps: [] };
   // Steps with the same label stand below each other, and only the first one has it.
   let label = '';
   const typed = steps.split('\n').map((line) => {

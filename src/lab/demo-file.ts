@@ -45,7 +45,7 @@ export function chooseDemoFile(named: string | undefined): DemoFile {
   if (first !== undefined) return first;
   throw new SeqError({
     code: 'NO_DEMO_FILE',
-    message: 'there is no text file to sequence',
+    message: 'the demo found no text file to submit',
     why: `none of these can be read: ${DEFAULTS.join(', ')}`,
     changed: 'nothing',
     next: [seq('lab demo', blank('FILE'))],
@@ -56,14 +56,11 @@ function readNamed(path: string): DemoFile {
   const stat = statSync(path);
   if (!stat.isFile()) throw unfit(path, 'it is not a regular file');
   if (stat.size > MOST_BYTES)
-    throw unfit(path, `it has ${stat.size} bytes; the demo compares in memory, up to ${MOST_BYTES}`);
+    throw unfit(path, `it has ${stat.size} bytes, and the demo accepts at most ${MOST_BYTES}`);
   const bytes = readFileSync(path);
   const lines = linesOf(bytes);
   if (lines.length < FEWEST_LINES)
-    throw unfit(
-      path,
-      `it has ${lines.length} ${lines.length === 1 ? 'line' : 'lines'}; the leader is to be killed between two halves`,
-    );
+    throw unfit(path, `it has ${lines.length} ${lines.length === 1 ? 'line' : 'lines'}, and the demo needs at least 2`);
   return { path, bytes, lines };
 }
 

@@ -106,7 +106,7 @@ export async function labDemo(options: DemoOptions): Promise<DemoReport> {
     const summary = await submission.done;
     const last = summary.last?.height ?? 0;
     const next = await firstAfterKill(options, scene, { feed, blocks, last, kill });
-    options.report(`${summary.items} lines have their receipts; reading them back from the nodes`);
+    options.report(`${summary.items} lines are acknowledged; reading them back from the nodes`);
 
     const from = summary.first?.height ?? last;
     const read = await readBack(options, scene.prefix, from, last);
@@ -181,7 +181,7 @@ async function firstHalf({ report, signal }: DemoOptions, scene: Scene, submissi
     () => (submission.items >= half ? true : undefined),
   );
   await alongside(submission.done, committed);
-  report(`${submission.items} lines are committed; ${handed - half} more are on their way`);
+  report(`${submission.items} lines are committed; ${handed - half} more are in flight`);
 }
 
 /** Kills the leader as soon as the second part is in its inbox. Then the rest is sent. */
@@ -204,7 +204,7 @@ async function killLeader(options: DemoOptions, scene: Scene, submission: Submis
       ? Math.min(state.settings.ttlMs, lock.ttlMs + performance.now() - atMs)
       : 0;
   options.report(
-    `kill -9 ${victim.name} (pid ${pid}) with ${inFlight} lines handed to it and not acknowledged; ` +
+    `kill -9 ${victim.name} (pid ${pid}) with ${inFlight} unacknowledged lines; ` +
       `its lease runs for another ${Math.round(leaseLeftMs)} ms`,
   );
   return { killed: { name: victim.name, pid, epoch: before.epoch, acknowledged, inFlight }, atMs, leaseLeftMs };
@@ -250,14 +250,14 @@ export async function haveSuccessor(options: Pick<DemoOptions, 'directory' | 're
     throw new SeqError({
       code: 'LAB_UNFINISHED',
       message: 'the lab is not up',
-      why: 'an earlier `seq lab up` was broken off before the first commit',
+      why: 'an earlier seq lab up was interrupted before the first commit',
       changed: 'nothing',
       next: [seq('lab up'), seq('lab demo')],
     });
   }
   const sequencers = rowsOf(state).filter((row) => row.kind === 'sequencer');
   if (sequencers.length < 2)
-    throw noSuccessor('the lab has one sequencer only', [seq('lab up', { sequencers: '2' }), seq('lab demo')]);
+    throw noSuccessor('the lab has only one sequencer', [seq('lab up', { sequencers: '2' }), seq('lab demo')]);
   const running = sequencers.filter((row) => row.state === 'running').length;
   const dead = sequencers.filter((row) => row.state === 'dead');
   if (running + dead.length < 2) {
@@ -269,7 +269,7 @@ export async function haveSuccessor(options: Pick<DemoOptions, 'directory' | 're
   }
   const started = dead.slice(0, Math.max(0, 2 - running)).map((row) => row.name);
   for (const name of started) {
-    report(`${name} is dead, and a leader that is to be killed needs a successor: starting ${name}`);
+    report(`starting ${name}, because the demo needs a standby`);
     await labStart(directory, name, signal);
   }
   return started;
@@ -294,7 +294,7 @@ async function readyFollower(
   const followers = rowsOf(state).filter(
     (row) => row.kind === 'sequencer' && row.name !== leaderId && row.state === 'running',
   );
-  if (followers.length === 0) throw noSuccessor(`${leaderId} is the only sequencer that runs`, [seq('lab status')]);
+  if (followers.length === 0) throw noSuccessor(`${leaderId} is the only running sequencer`, [seq('lab status')]);
   return waitUntil(
     { what: `${followers.map((row) => row.name).join(' or ')} to be ready to lead`, timeoutMs, everyMs: 50, signal },
     async () => {
@@ -370,8 +370,8 @@ function refuseBroken(feed: Feed): void {
   if (feed.broken === null) return;
   throw new SeqError({
     code: 'FEED_BROKEN',
-    message: `the feed of committed blocks broke off: ${feed.broken}`,
-    why: 'the sequencer that was watched ended or refused it',
+    message: `the stream of committed blocks was interrupted: ${feed.broken}`,
+    why: 'the sequencer that served it exited or refused the request',
     changed: 'some',
     next: [seq('lab status'), seq('lab demo')],
     retryable: true,
@@ -397,7 +397,7 @@ export function gate(): { opened: Promise<void>; open: () => void } {
 function noSuccessor(why: string, next: readonly NextStep[]): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
-    message: 'the demo kills the leader, and nobody could follow it',
+    message: 'the demo needs a standby that can take over from the leader',
     why,
     changed: 'nothing',
     next,
@@ -411,8 +411,8 @@ function noSuccessor(why: string, next: readonly NextStep[]): SeqError {
 function leadMoved(from: string, to: string): SeqError {
   return new SeqError({
     code: 'LEAD_MOVED',
-    message: `the lead went from ${from} to ${to} before anything was killed`,
-    why: 'the machine is too busy for the lease, or somebody else acts on this lab',
+    message: `leadership moved from ${from} to ${to} before the demo could kill the leader`,
+    why: 'the machine is too busy to renew the lease in time, or another command is using this lab',
     changed: 'some',
     next: [seq('lab demo'), seq('lab status')],
     retryable: true,

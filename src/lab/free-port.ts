@@ -23,7 +23,7 @@ export async function freePort(taken: ReadonlySet<number> = new Set()): Promise<
     message: `no free loopback port between ${LOWEST} and ${HIGHEST} in ${ATTEMPTS} tries`,
     why: 'every port tried is in use',
     changed: 'nothing',
-    next: [advice('stop what holds the ports (`ss -ltn`), then try again')],
+    next: [advice('free some ports (ss -ltn lists them), then try again')],
   });
 }
 

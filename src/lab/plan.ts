@@ -168,8 +168,8 @@ function checkCount(what: 'nodes' | 'sequencers' | 'lanes', count: number, most:
   if (Number.isSafeInteger(count) && count >= 1 && count <= most) return;
   throw new SeqError({
     code: 'BAD_LAB_SIZE',
-    message: `--${what} ${count} is not possible: 1 to ${most}`,
-    why: 'a lab is a handful of processes on one machine',
+    message: `--${what} ${count} is out of range (1 to ${most})`,
+    why: 'all processes of a lab run on this machine',
     changed: 'nothing',
     next: [seq('lab up', { [what]: { nodes: 3, sequencers: 2, lanes: 100 }[what] })],
   });

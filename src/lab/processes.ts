@@ -50,7 +50,10 @@ export async function spawnDetached(spec: ProcessSpec): Promise<ProcessIdentity>
     child.unref();
     const startToken = startTokenOf(child.pid);
     if (startToken === null)
-      throw cannotStart(spec, `it ended at once; its log: ${lastLines(spec.logFile, 5).join(' | ') || '(empty)'}`);
+      throw cannotStart(
+        spec,
+        `it exited immediately, and its log ends with: ${lastLines(spec.logFile, 5).join(' | ') || '(empty)'}`,
+      );
     return { pid: child.pid, startToken };
   } finally {
     closeSync(log);
@@ -73,8 +76,8 @@ export async function waitUntil<T>(
     if (performance.now() - startedAt >= options.timeoutMs) {
       throw new SeqError({
         code: 'WAIT_TIMED_OUT',
-        message: `waited ${options.timeoutMs} ms for ${options.what}`,
-        why: 'it did not happen within the limit',
+        message: `timed out after ${options.timeoutMs} ms waiting for ${options.what}`,
+        why: 'a process of the lab is stuck, or the machine is overloaded',
         changed: 'unknown',
         next: [seq('lab status'), seq('lab logs', blank('NAME'))],
         retryable: true,
@@ -106,8 +109,8 @@ export async function stopProcess(identity: ProcessIdentity, graceMs: number): P
   if (await waitUntilDead(identity, 5000)) return 'kill';
   throw new SeqError({
     code: 'STILL_RUNNING',
-    message: `process ${identity.pid} is still there 5 s after SIGKILL`,
-    why: 'it hangs inside the kernel (state D), most often on a disk',
+    message: `process ${identity.pid} is still running 5 s after SIGKILL`,
+    why: 'it is blocked in the kernel (state D), usually on disk I/O',
     changed: 'some',
     next: [program('ps', '-o', 'pid,stat,wchan,args', '-p', identity.pid)],
   });

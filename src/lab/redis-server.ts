@@ -18,7 +18,7 @@ export function findRedisServer(env: NodeJS.ProcessEnv = process.env): string {
   const named = env['SEQ_REDIS_SERVER'];
   if (named !== undefined && named !== '') {
     if (isProgram(named)) return named;
-    throw missing(`SEQ_REDIS_SERVER names ${named}, which is not a program`);
+    throw missing(`SEQ_REDIS_SERVER names ${named}, which is not an executable file`);
   }
   for (const directory of (env['PATH'] ?? '').split(delimiter)) {
     if (directory === '') continue;
@@ -92,7 +92,7 @@ function quote(path: string): string {
 function missing(why: string): SeqError {
   return new SeqError({
     code: 'REDIS_SERVER_MISSING',
-    message: 'there is no Redis server program on this machine',
+    message: 'no Redis server is installed on this machine',
     why,
     changed: 'nothing',
     next: [

@@ -70,7 +70,7 @@ export async function askSelf(args: readonly string[], options: SelfOptions): Pr
   } catch {
     throw new SeqError({
       code: 'COMMAND_FAILED',
-      message: `seq ${args.join(' ')}: ended with ${code ?? signal} and no JSON`,
+      message: `seq ${args.join(' ')} exited with ${code ?? signal} and printed no JSON`,
       why: stderr.trim().split('\n').slice(-3).join(' | ') || 'nothing on stderr',
       changed: 'unknown',
       next: [program('seq', ...args)],

@@ -72,16 +72,16 @@ export function readState(directory: string): LabState | null {
     throw new SeqError({
       code: 'LAB_STATE_MALFORMED',
       message: `${stateFile(directory)} has version ${version}, and this release reads version 1`,
-      why: 'a newer seq has made this lab',
+      why: 'this lab was created by a newer release',
       changed: 'nothing',
       next: [USE_NEWER_RELEASE],
     });
   throw new SeqError({
     code: 'LAB_STATE_MALFORMED',
-    message: `${stateFile(directory)} is not the state of a lab of this version`,
-    why: 'it was edited, or written by another version',
+    message: `${stateFile(directory)} is not a valid lab state file`,
+    why: 'the file was edited or is damaged',
     changed: 'nothing',
-    next: [advice(`stop its processes by hand, then: rm -r ${directory}`)],
+    next: [advice(`stop the lab's processes by hand, then run: rm -r ${directory}`)],
   });
 }
 
@@ -92,7 +92,7 @@ export function openState(directory: string): LabState {
   throw new SeqError({
     code: 'NO_LAB',
     message: 'there is no lab',
-    why: `nothing in ${directory}`,
+    why: `no lab state was found in ${directory}`,
     changed: 'nothing',
     next: [seq('lab up')],
   });
@@ -197,9 +197,12 @@ function busy(holder: ProcessIdentity | null): SeqError {
   return new SeqError({
     code: 'LAB_BUSY',
     message: 'another command is changing this lab',
-    why: holder === null ? 'several at once want its lock' : `process ${holder.pid} holds its lock`,
+    why:
+      holder === null
+        ? 'several commands are competing for its lock'
+        : `process ${holder.pid} holds the lock of the lab`,
     changed: 'nothing',
-    next: [advice('wait for it to end, then try again')],
+    next: [advice('wait for that command to finish, then try again')],
     retryable: true,
   });
 }

@@ -101,7 +101,7 @@ async function up(options: UpOptions): Promise<UpResult> {
     await options.outside.bootstrap(nodes, options.signal);
     state.phase = 'bootstrapped';
     writeState(directory, state);
-    report(`bootstrap: ${nodes.length} nodes admitted`);
+    report(`initialised the cluster on ${nodes.length} nodes`);
   }
   let recovered: Recovered | null = null;
   if (state.kept) {
@@ -111,12 +111,9 @@ async function up(options: UpOptions): Promise<UpResult> {
       .filter((record) => record.kind === 'sequencer')
       .map((record) => ({ id: record.name, dir: pathsOf(directory, record.name).data }));
     if (state.settings.persist === 'none')
-      report(
-        'with --persist none the servers wrote nothing to disk: the stores of the sequencers are the ' +
-          'last copy, and the nodes are filled from them',
-      );
+      report('the nodes ran with --persist none, so the stores of the sequencers are the last copy of the chain');
     recovered = await options.outside.recover(nodes, stores, options.signal);
-    report(`recovered: ${recovered.cluster} goes on above height ${recovered.head}`);
+    report(`recovered cluster ${recovered.cluster} at height ${recovered.head}`);
   }
   const lanes = laneNames(state.settings.lanes ?? 0);
   if (state.phase === 'bootstrapped' && lanes.length > 0)
@@ -141,7 +138,7 @@ async function untilAllLed({ outside, signal }: UpOptions, state: LabState, lane
   await waitForLeaders(state, lanes, signal);
   const wait = { what: 'a leader of the default lane', timeoutMs: fleetLimitMs(state), everyMs: 250 };
   await waitUntil({ ...wait, signal }, async () => (await outside.isLed(state)) || undefined);
-  return `all ${lanes.length} lanes are led`;
+  return `all ${lanes.length} lanes have a leader`;
 }
 
 /**
@@ -177,12 +174,12 @@ function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
     );
     throw new SeqError({
       code: 'LAB_DIFFERS',
-      message: `the lab that is ${there.kept ? 'kept' : 'up'} has other settings: ` + differences.join('; '),
-      why: 'a lab keeps its settings until it is taken down; only sequencers can be added, and lanes to a lab of lanes',
+      message: `the ${there.kept ? 'kept' : 'running'} lab has different settings: ` + differences.join('; '),
+      why: 'an existing lab can only gain sequencers, or lanes if it was started with --lanes',
       changed: 'nothing',
       next: there.kept
-        ? [seq('lab up'), advice('or seq lab down, which removes what was kept')]
-        : [seq('lab down'), advice('then lab up again, with the flags you want')],
+        ? [seq('lab up'), advice('or remove the kept data with seq lab down')]
+        : [seq('lab down'), advice('then run seq lab up again with the new flags')],
     });
   }
   checkSettings(settings);
@@ -275,8 +272,8 @@ async function commitAbove(head: number, directory: string, state: LabState, sig
       const first = dead[0]!;
       throw new SeqError({
         code: 'LAB_NO_SEQUENCER',
-        message: `no sequencer is left that could commit a ${head === 0 ? 'first' : 'next'} block`,
-        why: `${first.name} ended: ${lastLines(pathsOf(directory, first.name).log, 3).join(' | ')}`,
+        message: `all sequencers exited before the ${head === 0 ? 'first' : 'next'} commit`,
+        why: `the log of ${first.name} ends with: ${lastLines(pathsOf(directory, first.name).log, 3).join(' | ')}`,
         changed: 'some',
         changedNodes: state.processes.filter((record) => record.kind === 'redis').map((record) => record.name),
         next: [seq('lab logs', first.name), seq('lab down')],

@@ -15,7 +15,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
           verdict: 'OK' as const,
           reasonCode: 'NO_ANOMALY',
           reason:
-            `held: ${injected} faults in ${report.rounds} rounds, ${counts.acknowledged} items acknowledged, ` +
+            `passed: ${injected} faults in ${report.rounds} rounds, ${counts.acknowledged} items acknowledged, ` +
             '0 anomalies',
         }
       : {
@@ -53,7 +53,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     ['with a healthy quorum', `${report.stalls.longestMs} ms; ${report.stalls.overTwoLeases} × above two leases`],
     [
       'machine',
-      `timers late by ${report.machine.worstLateMs} ms at worst, slow for ` +
+      `timers late by ${report.machine.worstLateMs} ms at most, overloaded for ` +
         `${(report.machine.slowMs / 1000).toFixed(1)} s`,
     ],
     ...report.alarms.map(({ code, count, first }): [string, Cell] => [
@@ -127,7 +127,5 @@ function again(report: ChaosReport): NextStep {
 
 /** Median and maximum. */
 function spread(values: readonly number[]): string {
-  return values.length === 0
-    ? 'never'
-    : `${values[Math.floor((values.length - 1) / 2)]} ms (at most ${values.at(-1)} ms)`;
+  return values.length === 0 ? 'never' : `${values[Math.floor((values.length - 1) / 2)]} ms (max ${values.at(-1)} ms)`;
 }

@@ -20,8 +20,8 @@ export default class ConfigValidate extends SeqCommand {
     }
     const reason =
       config === null
-        ? `there is no config file at ${path}: defaults apply`
-        : `${path} is well-formed, ${contexts.length} context${contexts.length === 1 ? '' : 's'}`;
+        ? `there is no config file at ${path}, so the defaults apply`
+        : `${path} is valid and has ${contexts.length} context${contexts.length === 1 ? '' : 's'}`;
     return {
       data: { path, exists: config !== null, valid: true, contexts },
       verdict: { verdict: 'OK', reason, reasonCode: 'OK' },

@@ -7,7 +7,8 @@ import { contextNotFound } from '../../cli/config/config-errors.js';
 
 export default class ContextRm extends SeqCommand {
   static override summary = 'Remove a context from the config file';
-  static override args = { name: Args.string({ required: true, description: 'context' }) };
+  static override examples = ['<%= config.bin %> context rm staging'];
+  static override args = { name: Args.string({ required: true, description: 'name of the context' }) };
   protected readonly kind = 'context.rm';
 
   protected async perform(): Promise<Result> {

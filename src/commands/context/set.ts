@@ -7,9 +7,9 @@ import { contextFromFlags } from '../../cli/config/context-edit.js';
 
 export default class ContextSet extends SeqCommand {
   static override summary = 'Create a context, or change some of its settings';
-  static override args = { name: Args.string({ required: true, description: 'context' }) };
+  static override args = { name: Args.string({ required: true, description: 'name of the context' }) };
   static override flags = {
-    use: Flags.boolean({ description: 'also make it the current one' }),
+    use: Flags.boolean({ description: 'also make it the default context' }),
     cluster: Flags.string({
       helpValue: 'ID.GENERATION',
       description: "cluster identity ID.GENERATION (if unset or '', it is read from the nodes)",
@@ -34,16 +34,17 @@ export default class ContextSet extends SeqCommand {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',
-      description: 'URL of a sequencer (repeat)',
+      description: 'URL of a sequencer (repeatable)',
     }),
     setting: Flags.string({
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'NAME=VALUE',
-      description: 'a setting of this context (repeat)',
+      description: 'a setting of this context (repeatable)',
     }),
   };
   static override examples = [
+    '<%= config.bin %> context set prod --node 10.0.0.1:6379,10.0.0.2:6379,10.0.0.3:6379',
     '<%= config.bin %> context set prod --node a=redis://10.0.0.1 --node b=redis://10.0.0.2 --node ' +
       'c=redis://10.0.0.3 --password-file /etc/seq/password --use',
   ];

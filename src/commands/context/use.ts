@@ -6,8 +6,9 @@ import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextNotFound } from '../../cli/config/config-errors.js';
 
 export default class ContextUse extends SeqCommand {
-  static override summary = 'Choose the context that commands use when none is named';
-  static override args = { name: Args.string({ required: true, description: 'context' }) };
+  static override summary = 'Set the default context';
+  static override examples = ['<%= config.bin %> context use prod'];
+  static override args = { name: Args.string({ required: true, description: 'name of the context' }) };
   protected readonly kind = 'context.use';
 
   protected async perform(): Promise<Result> {

@@ -18,17 +18,16 @@ const STATUS_LIMIT_MS = 15_000;
 const DEMO_LANES = 100;
 
 export default class LabDemo extends SeqCommand {
-  static override summary =
-    'Sequence a real file, kill the leader half-way, and prove that nothing was lost or doubled';
+  static override summary = 'Submit a file, kill the leader halfway, and check that no line is lost or duplicated';
   static override description =
-    'In a lab of lanes the lines are dealt out to the lanes, the process that leads most of them is killed under ' +
-    'that load, and every lane is compared.';
+    'In a lab with lanes, the demo spreads the lines over the lanes, kills the process that leads the most lanes, ' +
+    'and checks every lane.';
   static override examples = [
     '<%= config.bin %> lab demo',
     '<%= config.bin %> lab demo /usr/share/dict/words',
     '<%= config.bin %> lab demo --lanes 100',
   ];
-  static override args = { file: Args.string({ description: 'a text file; by default the system package log' }) };
+  static override args = { file: Args.string({ description: 'a text file (default: the system package log)' }) };
   static override flags = {
     lanes: positiveFlag({ description: `number of lanes to use, from seq lab up --lanes (up to ${DEMO_LANES})` }),
   };

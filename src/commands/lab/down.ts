@@ -10,7 +10,7 @@ export default class LabDown extends SeqCommand {
   static override summary = 'Stop the lab and remove it, or keep it for the next lab up';
   static override examples = ['<%= config.bin %> lab down', '<%= config.bin %> lab down --keep'];
   static override flags = {
-    keep: Flags.boolean({ description: 'keep data and logs: the next seq lab up continues with them' }),
+    keep: Flags.boolean({ description: 'keep the data and logs for the next seq lab up' }),
   };
   static override deadline = false;
   static override graceMs = 12_000;
@@ -29,7 +29,7 @@ export default class LabDown extends SeqCommand {
       data: { stopped, kept, contextRemoved },
       text:
         `the lab is down: ${stopped.length} processes stopped, ` +
-        `${kept === null ? 'everything removed' : `data and logs are kept in ${kept}`}`,
+        `${kept === null ? 'data and logs removed' : `data and logs are kept in ${kept}`}`,
       next: kept === null ? [seq('lab up')] : [seq('lab up'), seq('lab down')],
     };
   }

@@ -15,9 +15,11 @@ export default class LabKill extends SeqCommand {
     '<%= config.bin %> lab kill r2',
     '<%= config.bin %> lab kill seq-a --signal SIGTERM',
   ];
-  static override args = { name: Args.string({ required: true, description: 'r1, seq-a, … or leader' }) };
+  static override args = {
+    name: Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+  };
   static override flags = {
-    signal: Flags.string({ helpValue: 'SIGNAL', description: 'the signal to send (SIGKILL)' }),
+    signal: Flags.string({ helpValue: 'SIGNAL', description: 'signal to send (default: SIGKILL)' }),
   };
   static override deadline = false;
   static override graceMs = 500;
@@ -32,7 +34,7 @@ export default class LabKill extends SeqCommand {
     const next = [seq('status', { c: 'lab' }), ...(act.state === 'dead' ? [seq('lab start', name)] : [])];
     return {
       data: { ...act, signal },
-      text: `sent ${signal} to ${name} (pid ${act.pid}): it is ${act.state} now`,
+      text: `sent ${signal} to ${name} (pid ${act.pid}), which is now ${act.state}`,
       next,
     };
   }
@@ -41,5 +43,5 @@ export default class LabKill extends SeqCommand {
 function signalOf(text: string): NodeJS.Signals {
   const name = /^SIG/i.test(text) ? text.toUpperCase() : `SIG${text.toUpperCase()}`;
   if (name in constants.signals) return name as NodeJS.Signals;
-  throw usageError(`--signal: '${text}' is not a signal of this system`, [advice('--signal SIGTERM')]);
+  throw usageError(`--signal: '${text}' is not a known signal`, [advice('for example, --signal SIGTERM')]);
 }

@@ -8,12 +8,12 @@ import { followLog, lastLines, logEnd } from '../../lab/processes.js';
 import { labDirectory, openState } from '../../lab/state.js';
 
 export default class LabLogs extends SeqCommand {
-  static override summary = 'Show what a process of the lab has logged';
+  static override summary = 'Show the log of a process of the lab';
   static override examples = ['<%= config.bin %> lab logs seq-a', '<%= config.bin %> lab logs r1 --lines 5 --follow'];
-  static override args = { name: Args.string({ required: true, description: 'r1, seq-a, …' }) };
+  static override args = { name: Args.string({ required: true, description: 'a node (r1) or a sequencer (seq-a)' }) };
   static override flags = {
     follow: Flags.boolean({ char: 'f', description: 'keep running, and print new lines' }),
-    lines: countFlag({ description: 'how many of the last lines (50)' }),
+    lines: countFlag({ description: 'number of lines from the end (default: 50)' }),
   };
   static override deadline = false;
   protected readonly kind = 'lab.logs';

@@ -8,9 +8,11 @@ import { labPause } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 
 export default class LabPause extends SeqCommand {
-  static override summary = 'Pause a process of the lab (SIGSTOP): it stays connected but does not answer';
+  static override summary = 'Freeze a process of the lab (SIGSTOP), so that it stays connected but does not respond';
   static override examples = ['<%= config.bin %> lab pause leader', '<%= config.bin %> lab pause r1'];
-  static override args = { name: Args.string({ required: true, description: 'r1, seq-a, … or leader' }) };
+  static override args = {
+    name: Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+  };
   static override deadline = false;
   protected readonly kind = 'lab.pause';
 
@@ -18,7 +20,7 @@ export default class LabPause extends SeqCommand {
     const { args, flags } = await this.parse(LabPause);
     const name = await resolveName(labDirectory(), args.name, this.signal, flags.lane);
     this.step(`pausing ${name}`);
-    return actResult('paused', 'paused already', await labPause(labDirectory(), name), [
+    return actResult('paused', 'already paused', await labPause(labDirectory(), name), [
       seq('lab unpause', name),
       seq('status', { c: 'lab' }),
     ]);

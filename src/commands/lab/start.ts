@@ -7,9 +7,9 @@ import { labStart } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 
 export default class LabStart extends SeqCommand {
-  static override summary = 'Start a dead process of the lab, with its data and under its name and port';
+  static override summary = 'Restart a dead process of the lab, with the same name, port and data';
   static override examples = ['<%= config.bin %> lab start seq-a'];
-  static override args = { name: Args.string({ required: true, description: 'r1, seq-a, …' }) };
+  static override args = { name: Args.string({ required: true, description: 'a node (r1) or a sequencer (seq-a)' }) };
   static override deadline = false;
   static override graceMs = 3000;
   protected readonly kind = 'lab.start';
@@ -17,7 +17,7 @@ export default class LabStart extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { args } = await this.parse(LabStart);
     this.step(`starting ${args.name}`);
-    return actResult('started', 'running already', await labStart(labDirectory(), args.name, this.signal), [
+    return actResult('started', 'already running', await labStart(labDirectory(), args.name, this.signal), [
       seq('status', { c: 'lab' }),
     ]);
   }

@@ -26,7 +26,7 @@ export default class LabStatus extends SeqCommand {
     const kept = state.kept === true;
     const up = state.phase === 'committed' && !kept;
     return {
-      ...(kept ? { text: 'this lab was taken down and kept; seq lab up goes on with it' } : {}),
+      ...(kept ? { text: 'the lab is down, and its data was kept' } : {}),
       data: { up, kept, directory, settings: state.settings, processes },
       tables: [processTable(processes)],
       items: processes,

@@ -9,15 +9,18 @@ import { labDirectory } from '../../lab/state.js';
 
 export default class LabUnpause extends SeqCommand {
   static override summary = 'Resume a paused process of the lab (SIGCONT)';
-  static override args = { name: Args.string({ required: true, description: 'r1, seq-a, … or leader' }) };
+  static override examples = ['<%= config.bin %> lab unpause r1'];
+  static override args = {
+    name: Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+  };
   static override deadline = false;
   protected readonly kind = 'lab.unpause';
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(LabUnpause);
     const name = await resolveName(labDirectory(), args.name, this.signal, flags.lane);
-    this.step(`letting ${name} go on`);
-    return actResult('unpaused', 'running already', await labUnpause(labDirectory(), name), [
+    this.step(`resuming ${name}`);
+    return actResult('unpaused', 'already running', await labUnpause(labDirectory(), name), [
       seq('status', { c: 'lab' }),
     ]);
   }

@@ -16,16 +16,15 @@ import { labDirectory } from '../../lab/state.js';
 import { labUp } from '../../lab/up.js';
 
 export default class LabUp extends SeqCommand {
-  static override summary = 'Start a real cluster on this machine: Redis servers, sequencers, a context named lab';
+  static override summary = 'Start a real cluster on this machine';
   static override description = [
-    'Returns after the first commit. A second run starts only the processes that never started: killed ' +
-      'processes stay dead. Sequencers that ended because their cluster was recovered come back with the new ' +
-      'generation.',
-    'With --lanes it returns when every lane is led. A second run with more --lanes or --sequencers adds them.',
-    'A lab that was taken down with --keep comes back with its data as after a power cut: its servers are ' +
-      'started, what nodes and stores hold is shown, and one confirmed recovery continues the chain. In a script ' +
-      '--yes is enough where nothing can be lost; otherwise --confirm and --accept-possible-loss are needed. ' +
-      'Without a confirmation, its Redis servers stay up for inspection.',
+    'Starts Redis servers and sequencers, creates a context named lab, and returns after the first commit. With ' +
+      '--lanes it returns when every lane has a leader.',
+    'Running it again adds sequencers or lanes if you ask for more. It also restarts sequencers that exited because ' +
+      'their cluster was recovered. Processes that you killed stay dead.',
+    'After seq lab down --keep, it recovers the lab as after a power cut. It starts the Redis servers, shows the ' +
+      'recovery plan and asks for confirmation. In a script, --yes is enough if nothing can be lost; otherwise ' +
+      '--confirm and --accept-possible-loss are needed. If you decline, the Redis servers stay up for inspection.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lab up',
@@ -34,18 +33,18 @@ export default class LabUp extends SeqCommand {
     '<%= config.bin %> lab up --nodes 5 --sequencers 3 --ttl 1s --block-time 200ms --eager',
   ];
   static override flags = {
-    nodes: positiveFlag({ description: 'Redis servers r1 … rN (3)' }),
-    sequencers: positiveFlag({ description: 'sequencers seq-a, seq-b, … (2)' }),
-    lanes: positiveFlag({ description: 'a fleet: lanes tile-0001 …, run by 3 sequencers with --eager' }),
+    nodes: positiveFlag({ description: 'number of Redis servers (default: 3)' }),
+    sequencers: positiveFlag({ description: 'number of sequencers (default: 2)' }),
+    lanes: positiveFlag({ description: 'number of lanes; changes the defaults to 3 sequencers with --eager' }),
     persist: Flags.string({
       helpValue: 'none|everysec|always',
       options: ['none', 'everysec', 'always'],
-      description: 'what the Redis servers write to disk (none)',
+      description: 'Redis append-only persistence (default: none)',
     }),
-    ttl: durationFlag({ description: 'lease (3s)' }),
-    'block-time': durationFlag({ description: 'interval between blocks (1s)' }),
-    eager: Flags.boolean({ allowNo: true, description: 'make a block at once when there is work' }),
-    watch: Flags.boolean({ description: 'watch the cluster afterwards (seq watch)' }),
+    ttl: durationFlag({ description: 'duration of the leader lease (default: 3s)' }),
+    'block-time': durationFlag({ description: 'maximum time between blocks (default: 1s)' }),
+    eager: Flags.boolean({ allowNo: true, description: 'produce a block as soon as an item arrives' }),
+    watch: Flags.boolean({ description: 'open seq watch afterwards' }),
     tui: Flags.boolean({ description: 'same as --watch' }),
     yes: Flags.boolean({
       char: 'y',
@@ -55,13 +54,17 @@ export default class LabUp extends SeqCommand {
     confirm: Flags.string({
       helpGroup: 'KEPT LAB',
       helpValue: 'DIGEST',
-      description: 'recover by the plan of this digest',
+      description: 'confirm the recovery plan that has this digest',
     }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'KEPT LAB',
-      description: 'recover although the evidence does not rule out that an acknowledged block is lost',
+      description: 'recover even if acknowledged blocks may be lost',
     }),
-    reason: Flags.string({ helpGroup: 'KEPT LAB', helpValue: 'TEXT', description: 'the reason, for the audit record' }),
+    reason: Flags.string({
+      helpGroup: 'KEPT LAB',
+      helpValue: 'TEXT',
+      description: 'reason to store in the audit record',
+    }),
   };
   static override deadline = false;
   static override graceMs = 3000;
@@ -96,15 +99,15 @@ export default class LabUp extends SeqCommand {
       warnings: recovered?.warnings ?? [],
       text:
         recovered !== null
-          ? `the lab is up again, in ${directory}: cluster ${recovered.cluster} goes on above height ${recovered.head}`
+          ? `the lab is up again in ${directory}; cluster ${recovered.cluster} was recovered at height ${recovered.head}`
           : started.length > 0
-            ? `the lab is up, in ${directory}`
-            : `the lab is there already, in ${directory}; nothing was started`,
+            ? `the lab is up in ${directory}`
+            : `the lab already exists in ${directory}; nothing was started`,
       tables: [processTable(processes)],
       next: [
         ...nextForLab(processes),
         ...(settings.lanes === undefined
-          ? [seq('status', { c: LAB_CONTEXT }), seq('lab demo'), seq('lab kill', 'leader')]
+          ? [seq('status', { c: LAB_CONTEXT }), seq('lab scenario'), seq('lab demo'), seq('lab kill', 'leader')]
           : [seq('status', { lanes: LAB_LANES, c: LAB_CONTEXT }), seq('lab demo'), seq('lab kill', 'seq-a')]),
         seq('lab down'),
       ],

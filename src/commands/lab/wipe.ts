@@ -9,7 +9,7 @@ import { labDirectory } from '../../lab/state.js';
 export default class LabWipe extends SeqCommand {
   static override summary = 'Kill a node of the lab, delete its data and start it empty';
   static override examples = ['<%= config.bin %> lab wipe r3'];
-  static override args = { node: Args.string({ required: true, description: 'r1, r2, …' }) };
+  static override args = { node: Args.string({ required: true, description: 'a node, such as r3' }) };
   static override deadline = false;
   static override graceMs = 3000;
   protected readonly kind = 'lab.wipe';

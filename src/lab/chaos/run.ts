@@ -170,7 +170,7 @@ function smallDisk(options: ChaosOptions, record: Recorder): SmallDisk | null {
   const owner = sequencerNames(options.sequencers).at(-1)!;
   const mounted = mountSmallDisk(owner, pathsOf(options.directory, owner).data);
   if ('path' in mounted) return mounted;
-  record.note(`full-disk is left out: ${mounted.why}`);
+  record.note(`skipping the fault full-disk: ${mounted.why}`);
   return null;
 }
 
@@ -399,7 +399,7 @@ class Run {
     if ('skip' in aimed) return skip(aimed.skip);
     if (fault.displaces) await this.displace(aimed.locks);
     const taken = aimed.locks.find((lock) => this.locks.has(lock));
-    if (taken !== undefined) return skip(`${taken} was under another fault`);
+    if (taken !== undefined) return skip(`${taken} already had another fault`);
     for (const lock of aimed.locks) this.locks.add(lock);
     const processes = new Set(this.cluster.places.map(({ name }) => name));
     for (const lock of aimed.locks) if (processes.has(lock)) this.expected.set(lock, Infinity);
@@ -517,7 +517,7 @@ class Run {
       healing.missing === ''
         ? `all healed: a commit after ${healing.commitMs} ms, all sequencers after ${healing.followersMs} ` +
             `ms, all nodes after ${healing.nodesMs} ms`
-        : `NOT healed within ${boundMs} ms (${since()} ms, less what the machine was slow): ${healing.missing}`,
+        : `NOT healed within ${boundMs} ms (${since()} ms, not counting stalls of the machine): ${healing.missing}`,
     );
     return healing.missing === '';
   }
@@ -555,8 +555,8 @@ class Run {
         .map((line) => line.trim())
         .join(' | ')
         .slice(0, 800);
-      if (record.now() < (this.expected.get(name) ?? 0)) record.note(`${name} ended, as its disk was full`);
-      else record.trouble(name, 'ended', `it ended by itself: ${last}`);
+      if (record.now() < (this.expected.get(name) ?? 0)) record.note(`${name} exited because its disk was full`);
+      else record.trouble(name, 'ended', `it exited unexpectedly: ${last}`);
       this.restarting.add(name);
       void cluster
         .startProcess(name, { wait: false })

@@ -63,7 +63,7 @@ export function labWithLanes(directory: string, lanes: number): LabState {
     ...(state === null
       ? { code: 'NO_LAB', exit: EXIT.notFound, message: 'there is no lab' }
       : { code: 'LAB_DIFFERS', exit: EXIT.precondition, message: `the lab has ${has} lanes, not ${lanes}` }),
-    why: 'the demo writes to the lanes of a lab that is up',
+    why: 'the demo needs a running lab with at least that many lanes',
     changed: 'nothing',
     next: [...(state !== null && has === 0 ? [seq('lab down')] : []), seq('lab up', { lanes })],
   });
@@ -81,7 +81,7 @@ export async function fleetDemo(options: FleetDemoOptions): Promise<FleetDemoRep
     .map(({ lane, receipts }) => receipts.find((one) => one.atMs > atMs && one.epoch > before.get(lane)!.epoch))
     .map((first) => Math.round(first!.atMs - atMs))
     .sort((a, b) => a - b);
-  report('every line has its receipt; reading each lane back from the nodes');
+  report('every line is acknowledged; reading each lane back from the nodes');
   const compared = await inTurns(loads, READ_AT_ONCE, async ({ lane, lines, firstHeight }) => {
     const from = { nodes: options.openLane(lane), nodeTimeoutMs: READ_LIMIT_MS, signal };
     return { lane, ...compareItems(lines, await readBack(from, prefix, firstHeight)) };

@@ -60,7 +60,7 @@ async function rolesAt(port: number): Promise<Map<string, LaneRole>> {
 function noSequencer(): SeqError {
   return new SeqError({
     code: 'LAB_NO_SEQUENCER',
-    message: 'no sequencer is left that could lead a lane',
+    message: 'no sequencer of the lab is running',
     why: 'all of them are dead or paused',
     changed: 'some',
     next: [seq('lab status'), seq('lab logs', 'seq-a')],

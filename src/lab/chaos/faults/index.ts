@@ -21,7 +21,7 @@ const FLOOD = 200;
 export const FAULTS: readonly Fault[] = [
   {
     name: 'kill-sequencer',
-    help: 'SIGKILL of a sequencer, started again after up to three leases',
+    help: 'kill a sequencer (SIGKILL) and restart it within three leases',
     aim: aSequencer,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       await cluster.kill(target, 'SIGKILL');
@@ -30,7 +30,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'term-sequencer',
-    help: 'SIGTERM of a sequencer, started again',
+    help: 'stop a sequencer (SIGTERM) and restart it',
     aim: aSequencer,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       await cluster.kill(target, 'SIGTERM', 20_000);
@@ -39,7 +39,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'pause-sequencer',
-    help: 'SIGSTOP of a sequencer, mostly beyond its lease, then SIGCONT',
+    help: 'freeze a sequencer (SIGSTOP), usually for longer than its lease',
     aim: aSequencer,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const holdMs = ttlMs * prng.between(0.3, 4);
@@ -53,7 +53,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'kill-node',
-    help: 'SIGKILL of a Redis server, started again with its data',
+    help: 'kill a Redis server and restart it with its data',
     aim: aNodeThatMayForget,
     begin: async ({ cluster, intact, ttlMs }, target, prng) => {
       await endNode(cluster, intact, target);
@@ -66,7 +66,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'truncate-node',
-    help: 'SIGKILL of a Redis server, started again with the end of its append-only file cut off',
+    help: 'kill a Redis server and restart it with a truncated append-only file',
     aim: aNodeThatMayForget,
     begin: async ({ cluster, intact, ttlMs }, target, prng) => {
       await endNode(cluster, intact, target);
@@ -80,7 +80,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'wipe-node',
-    help: 'SIGKILL of a Redis server, started again without its data',
+    help: 'kill a Redis server and restart it without its data',
     aim: aNodeThatMayForget,
     begin: async ({ cluster, intact, ttlMs }, target, prng) => {
       await endNode(cluster, intact, target);
@@ -94,7 +94,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'pause-node',
-    help: 'SIGSTOP of a Redis server, then SIGCONT: late answers and late writes',
+    help: 'freeze a Redis server (SIGSTOP), which causes late replies and late writes',
     aim: aNode,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const holdMs = ttlMs * prng.between(0.1, 6);
@@ -108,9 +108,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'fsync-stall',
-    help:
-      'appendfsync always on a Redis server, and the whole server stopped in bursts, as a disk that ' +
-      'stalls under fsync stops it',
+    help: 'set appendfsync always on a Redis server and freeze it in bursts, like a stalling disk',
     aim: aNode,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const port = cluster.port(target);
@@ -138,9 +136,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'clock-jump',
-    help:
-      'what a jump of its clock does to a Redis server: every key with a TTL expires at once, or lives ' +
-      'ten leases longer',
+    help: 'simulate a clock jump on a Redis server (its keys expire at once, or ten leases late)',
     aim: aNode,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const forward = prng.chance(0.7);
@@ -157,7 +153,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'cut',
-    help: 'open connections between sequencers and nodes reset',
+    help: 'reset the open connections between sequencers and nodes',
     aim: aPlace,
     begin: async ({ cluster }, target) => {
       const proxies = proxiesAt(cluster, target);
@@ -168,7 +164,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'partition',
-    help: 'connections swallow everything, or one direction of it, open ones and new ones alike',
+    help: 'drop all traffic on open and new connections, in one or both directions',
     aim: aPlace,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);
@@ -187,7 +183,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'refuse',
-    help: 'connections reset, new ones refused',
+    help: 'reset open connections and refuse new ones',
     aim: aPlace,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);
@@ -205,7 +201,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'delay',
-    help: 'one or both directions delayed by up to twice the node timeout',
+    help: 'delay one or both directions by up to twice the node timeout',
     aim: aPlace,
     begin: async ({ cluster, ttlMs, nodeTimeoutMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);
@@ -226,7 +222,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'lost-reply',
-    help: 'nodes run what they are asked and the replies are lost, then the connection ends',
+    help: 'let nodes execute requests, drop their replies, then close the connection',
     aim: aPlace,
     begin: async ({ cluster, nodeTimeoutMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);
@@ -240,7 +236,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'half-open',
-    help: 'open connections go silent for good without a reset; new ones work',
+    help: 'silence open connections without a reset; new connections work',
     aim: aPlace,
     begin: async ({ cluster }, target) => {
       const count = proxiesAt(cluster, target).reduce((sum, proxy) => sum + proxy.halfOpen(), 0);
@@ -249,7 +245,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'corrupt',
-    help: 'bits of the answers flipped, or requests replaced by noise, in a share of what is sent',
+    help: 'flip bits in some replies, or replace some requests with noise',
     aim: aPlace,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);
@@ -274,9 +270,7 @@ export const FAULTS: readonly Fault[] = [
   ...DEPLOYMENT_FAULTS,
   {
     name: 'flood',
-    help:
-      `${FLOOD} further connections to one Redis server, whose maxclients leaves no room for that ` +
-      'many; its links cut',
+    help: `exhaust maxclients of a Redis server with ${FLOOD} connections, and reset those of the sequencers`,
     aim: aNode,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const port = cluster.port(target);
@@ -304,7 +298,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'big-blocks',
-    help: 'items of 1 to 4 MiB submitted',
+    help: 'submit items of 1 to 4 MiB',
     aim: () => ({ target: 'big', locks: ['big'] }),
     begin: async ({ big }, _target, prng) => {
       const sizes = Array.from({ length: prng.int(1, 3) }, () => prng.int(MIB, 4 * MIB - 1024));
