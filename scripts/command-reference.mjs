@@ -1,7 +1,13 @@
 // Makes two files from the manifest: docs/COMMANDS.md (every command with its arguments, flags and examples) and
 // test/cli/interface.txt (the same, one line each). The build writes them and `--check` compares them, so that the
 // documentation matches the program. Pure.
-export const GROUPS = ['CLUSTER', 'OUTPUT', 'WATCH', 'CHANGE', ''];
+const SHARED_GROUPS = ['CHANGE', 'WATCH', 'FUEL DIALECT', 'CLUSTER', 'OUTPUT'];
+
+/** The groups of these flags: none (''), the command's own groups in their order, then those that commands share. */
+export function groupsOf(flags) {
+  const groups = new Set(['', ...flags.map((flag) => flag.helpGroup ?? '')]);
+  return [...groups].sort((a, b) => SHARED_GROUPS.indexOf(a) - SHARED_GROUPS.indexOf(b));
+}
 
 /** In a table cell `|` ends the cell, and `<…>` would be read as HTML. */
 const cell = (text) =>
@@ -58,7 +64,7 @@ function flagRow(flag) {
 }
 
 function flagTable(flags) {
-  const sorted = [...flags].sort((a, b) => GROUPS.indexOf(b.helpGroup ?? '') - GROUPS.indexOf(a.helpGroup ?? ''));
+  const sorted = groupsOf(flags).flatMap((group) => flags.filter((flag) => (flag.helpGroup ?? '') === group));
   return ['| flag | meaning |', '|---|---|', ...sorted.map(flagRow)];
 }
 
@@ -123,8 +129,8 @@ export function commandReference({ commands: byId }, topics) {
   return [
     '# Commands',
     '',
-    'Made from `oclif.manifest.json` by `npm run build`; do not edit. What holds for all of them ' +
-      '(exit codes, output, settings, confirmation) is in [OPERATING.md](OPERATING.md).',
+    'Generated from `oclif.manifest.json` by `npm run build`; do not edit. [OPERATING.md](OPERATING.md) describes ' +
+      'what all commands share: exit codes, output formats, settings and confirmations.',
     '',
     '| command | does |',
     '|---|---|',
@@ -134,7 +140,7 @@ export function commandReference({ commands: byId }, topics) {
     '',
     '## On every command',
     '',
-    'Where a command lists one of these flags itself, its own row holds. So the default of `--timeout` differs between commands.',
+    'A command that lists one of these flags itself overrides the row below. For example, the default of `--timeout` differs between commands.',
     '',
     ...flagTable(Object.values(shared)),
     '',

@@ -1,6 +1,6 @@
 // Makes the manual pages from the manifest: man/seq.1, and man/seq-COMMAND.1 for each command. The build writes them;
 // they are no part of the repository, as dist/ is none. package.json names each of them. Pure.
-import { GROUPS, filled, flagName, flagNotes, flagValue, usage, words } from './command-reference.mjs';
+import { filled, flagName, flagNotes, flagValue, groupsOf, usage, words } from './command-reference.mjs';
 
 const HEADINGS = { '': 'OPTIONS', CLUSTER: 'CLUSTER', OUTPUT: 'OUTPUT', WATCH: 'REPEATING', CHANGE: 'CHANGING' };
 
@@ -55,8 +55,7 @@ function flagEntry(flag) {
 }
 
 function flagSections(flags) {
-  const groups = ['', ...GROUPS.filter((group) => group !== '')];
-  return groups.flatMap((group) => {
+  return groupsOf(flags).flatMap((group) => {
     const own = flags.filter((flag) => !flag.hidden && (flag.helpGroup ?? '') === group);
     return own.length === 0 ? [] : [heading(HEADINGS[group] ?? group), ...own.flatMap(flagEntry)];
   });
@@ -94,9 +93,9 @@ function commandPage(command, version, all) {
     heading('DESCRIPTION'),
     plain(`${command.summary}.`),
     ...(command.description ? prose(command.description) : []),
+    ...exampleSection(command.examples),
     ...argSection(Object.values(command.args)),
     ...flagSections(Object.values(command.flags)),
-    ...exampleSection(command.examples),
     heading('SEE ALSO'),
     ...references(['seq', ...kin]),
   ];
@@ -118,7 +117,7 @@ function firstPage(all, topics, { version, description }) {
     heading('TOPICS'),
     ...Object.entries(topics).flatMap(([name, topic]) => ['.TP', bold(`seq ${name}`), plain(`${topic.description}.`)]),
     heading('EXIT STATUS'),
-    `0 is success. ${bold('seq explain')} ${italic('CODE')} tells what an error means and what to do about it.`,
+    `0 is success. ${bold('seq explain')} ${italic('CODE')} explains what an error means and what to do about it.`,
     heading('SEE ALSO'),
     `${bold('seq COMMAND --help')}, and the folder docs of the package.`,
   ];

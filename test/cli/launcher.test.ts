@@ -101,14 +101,15 @@ describe('launcher', () => {
   });
 
   test.each([[['--help']], [['help']], [['-h']]])(
-    'help: seq %j → the first commands, then groups by what one wants, on stdout, 0',
+    'help: seq %j → the seven main commands, then the others in groups, on stdout, 0',
     async (args) => {
       const { code, stdout, stderr } = await runSeq(home, args);
       expect([code, stderr]).toEqual([0, '']);
-      const titles = stdout.split('\n').filter((line) => /^[A-Z]+$/.test(line));
-      expect(titles).toEqual(['USAGE', 'FIRST', 'COMMANDS']);
-      expect(stdout).toContain('FIRST\n  seq lab up ');
-      expect(stdout.match(/^ {2}[a-z]+(?= {2})/gm)?.join('')).toBe('  start  use  look  judge  keep  repair  prove');
+      const titles = stdout.split('\n').filter((line) => /^[A-Z ]+$/.test(line));
+      expect(titles).toEqual(['MAIN COMMANDS', 'OTHER COMMANDS', 'USAGE']);
+      expect(stdout.match(/(?<=^ {2})[a-z]+( [a-z]+)?(?= {2})/gm)?.join(', ')).toBe(
+        'run, status, stream inspect, repair, stepdown, epoch heal, watch, set up, use, observe, operate',
+      );
     },
   );
 
@@ -147,7 +148,7 @@ describe('launcher', () => {
     const lines = pages.flatMap(({ stdout }) => stdout.split('\n'));
     expect(lines.filter((line) => line.length > wide)).toEqual([]);
     expect(lines.join('\n').replace(/\\\n +/g, '')).toContain(
-      '--node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3 --store /var/lib/seq/a',
+      '--node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
     );
     expect(lines.filter((line) => /<value>|<option>|\| *\]/.test(line))).toEqual([]);
   });
