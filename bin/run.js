@@ -114,7 +114,11 @@ function helpPage() {
 /** True for a number or for a flag of seq from coreutils (or BSD). No command of ours begins with either. */
 function isForCoreutils([first = '', second = '']) {
   if (first === '--') return isNumber(second);
-  return isNumber(first) || /^-[fstw]/.test(first) || /^--(f|s|e)[a-z-]*(=|$)/.test(first);
+  // coreutils accepts every prefix of its long options. `--endpoints` is none, and gets a hint from us.
+  const option = /^--[a-z][a-z-]*(?==|$)/.exec(first)?.[0];
+  const isLongOption =
+    option !== undefined && ['--format', '--separator', '--equal-width'].some((name) => name.startsWith(option));
+  return isNumber(first) || /^-[fstw]/.test(first) || isLongOption;
 }
 
 function isNumber(text) {

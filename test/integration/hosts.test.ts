@@ -154,7 +154,7 @@ describe('environment', () => {
 
   test('run: a variable that is nearly a setting → named in the log', async () => {
     const one = start([], { env: { SEQ_NODES: 'redis://127.0.0.1:1', SEQ_SERVICE_HOST: '10.0.0.1' } });
-    await one.line(/^SEQ_NODES is no setting and is ignored; did you mean SEQ_NODE\?/);
+    await one.line(/^SEQ_NODES is not a setting and is ignored; did you mean SEQ_NODE\?/);
     await one.line(/^started as /);
     expect(one.lines().filter(({ message }) => /SEQ_SERVICE/.test(String(message)))).toEqual([]);
   });

@@ -150,10 +150,10 @@ test('whatever list is given, every reader counts the members, and says of each 
   await until('a key to be sequenced', () => a.submit('first'));
   const gone = `redis://127.0.0.1:${await freePort()}`;
   const lists: [string, Nodes, RegExp | null][] = [
-    ['the members and a stranger', { r1, r2, r3, s1: other }, /s1 .*is no member of cluster/],
+    ['the members and a stranger', { r1, r2, r3, s1: other }, /s1 .*is not a member of cluster/],
     ['one member', { r3 }, null],
-    ['a replica of a member', { r1: replica }, /r1 is asked at .*does not show the incarnation that counts as r1/],
-    ['a member where nobody answers, and another one', { r1: { url: gone }, r2 }, /r1 is asked at/],
+    ['a replica of a member', { r1: replica }, /using .* for r1, .* is not the current r1/],
+    ['a member where nobody answers, and another one', { r1: { url: gone }, r2 }, /using .* for r1/],
   ];
   const ask = async (words: string[], nodes: Nodes): Promise<{ answer: Answer }> => {
     const ran = await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '3s', '-o', 'json']);
@@ -167,8 +167,8 @@ test('whatever list is given, every reader counts the members, and says of each 
       expect(answer.error, what).toBeNull();
       expect(answer.meta.quorum, what).toBe(2);
       const shown = answer.data?.nodes?.find(({ id }) => id === 's1')?.state;
-      const told = shown === 'STRANGER' ? 's1 (shown) is no member of cluster' : answer.warnings.join();
-      if (says === null) expect(answer.warnings.join(), what).not.toMatch(/is no member|is asked at/);
+      const told = shown === 'STRANGER' ? 's1 (shown) is not a member of cluster' : answer.warnings.join();
+      if (says === null) expect(answer.warnings.join(), what).not.toMatch(/is not a member|using .* for r/);
       else expect(told, what).toMatch(says);
       expect(answer.data?.restart?.why ?? '', `${what}: restart`).not.toContain('s1');
     }

@@ -87,7 +87,7 @@ describe('seq node replace', () => {
         const found = JSON.parse((await runSeq(newHome(), ['status', ...old, '--json'])).stdout) as Status;
         expect(found.data.nodes.find(({ id }) => id === 'r3')).toMatchObject({ state: 'OK', url: spare.url });
         expect(found).toMatchObject({ data: { verdict: 'OK', margin: 1 } });
-        expect(found.warnings).toEqual([expect.stringContaining(`r3 is asked at ${spare.url}`)]);
+        expect(found.warnings).toEqual([expect.stringContaining(`using ${spare.url} for r3`)]);
         expect(await lab.waitForLeader()).toBe(leader);
         // It forgets even that it is retired: an empty server that nobody asks (I13).
         await meddle(lab, 'r3', (redis) => redis.flushall());

@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 import { askedFormat } from '../../src/cli/command/asked-format.js';
 import { toSeqError } from '../../src/cli/support/failure.js';
 import { GLOBAL_FLAGS } from '../../src/cli/support/flags.js';
-import { unknownCommand } from '../../src/cli/start/main.js';
+import { unknownCommand } from '../../src/cli/start/unknown-command.js';
 import { renderError } from '../../src/cli/present/error-text.js';
 import { EXIT } from '../../src/core/base/errors.js';
 import { commands, type ManifestCommand } from '../support/command-lines.js';
@@ -90,9 +90,9 @@ async function refusal(command: Command.Class, argv: string[]): Promise<string> 
 }
 
 test('fuzz: no command at all, any words → refused as usage with a next step, no secret shown', () => {
-  const config = { commands: commands.map(({ id, args }) => ({ id, args, hidden: false })) } as unknown as Parameters<
-    typeof unknownCommand
-  >[2];
+  const config = {
+    commands: commands.map(({ id, args, flags }) => ({ id, args, flags, hidden: false })),
+  } as unknown as Parameters<typeof unknownCommand>[2];
   const word = fc.oneof(fc.constantFrom(...HOSTILE, '--node', 'statsu', 'stream'), fc.constantFrom(...SECRETS));
   fc.assert(
     fc.property(

@@ -46,12 +46,17 @@ describe('home', () => {
 describe('variables', () => {
   test.each([
     ['SEQ_NODES', 'SEQ_NODE'],
+    ['SEQ_REDIS_URL', 'SEQ_NODE'],
+    ['SEQ_LEASE_TTL', 'SEQ_TTL'],
+    ['SEQ_NODE_ID', 'SEQ_ID'],
     ['SEQ_NODETIMEOUT', 'SEQ_NODE_TIMEOUT'],
     ['SEQ_PASSWORDFILE', 'SEQ_PASSWORD_FILE'],
     ['SEQ_HTTP_TOKENFILE', 'SEQ_HTTP_TOKEN_FILE'],
     ['SEQ_LOGLEVEL', 'SEQ_LOG_LEVEL'],
   ])('variables: %s → named, with %s', (name, meant) => {
-    expect(unknownVariables({ [name]: 'x' })).toEqual([`${name} is no setting and is ignored; did you mean ${meant}?`]);
+    expect(unknownVariables({ [name]: 'x' })).toEqual([
+      `${name} is not a setting and is ignored; did you mean ${meant}?`,
+    ]);
   });
 
   test('variables: settings, and what Kubernetes sets beside a service named seq → not a word', () => {

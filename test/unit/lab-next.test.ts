@@ -81,7 +81,7 @@ test('next: a sequencer of the lab ends while it starts → its own error and st
       .trimEnd()
       .split('\n');
   expect(endOfLog([...lines('old'), '{"level":"fatal"}', ...lines('new')])).toEqual({
-    why: 'USAGE: new (the command line does not fit the command)',
+    why: 'USAGE: new (the command line is invalid)',
     steps: [advice('move it aside'), shellLine('seq explain USAGE')],
   });
   expect(endOfLog([...lines('old'), 'Segmentation fault']).steps).toEqual([]);

@@ -63,6 +63,12 @@ describe('meant: what the parser refused', () => {
     ],
     ['wait', 'leader -c lab', new UnexpectedArgsError(['leader']), 'seq wait --for leader -c lab'],
     ['wait', '-c lab leader', new UnexpectedArgsError(['leader']), 'seq wait -c lab --for leader'],
+    [
+      'wait',
+      '--contxt=lab --lan a --for leader',
+      new NonExistentFlagsError(['--contxt=lab', '--lan']),
+      'seq wait --context=lab --lane a --for leader',
+    ],
     ['lab kill', '', new RequiredArgsError([{ name: 'name' }]), 'seq lab kill r1'],
   ])('seq %s %s → next: %3$s', async (command, line, thrown, next) => {
     const argv = line.split(' ').filter(Boolean);
@@ -74,10 +80,10 @@ describe('meant: what the parser refused', () => {
   test.each([
     ['a flag like none', new NonExistentFlagsError(['--zzz'])],
     ['a hidden flag is not offered', new NonExistentFlagsError(['--secre'])],
-    ['two wrong flags', new NonExistentFlagsError(['--contxt', '--lan'])],
-    ['another error', new Error('x')],
+    ['one of two flags is like none', new NonExistentFlagsError(['--contxt', '--zzz'])],
   ])('%s → nothing is guessed', async (_, thrown) => {
-    expect(await explainRefusal(thrown, { command: 'wait', flags: FLAGS, argv: [], known: async () => [] })).toBe(null);
+    const error = await explainRefusal(thrown, { command: 'wait', flags: FLAGS, argv: [], known: async () => [] });
+    expect(error?.next.filter((line) => line.startsWith('seq '))).toEqual(['seq wait --help']);
   });
 
   test.each([

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { aimAsGiven } from '../../src/cli/cluster/aim.js';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { advice, inLane, redis, seq, type NextStep } from '../../src/core/base/steps.js';
+import { commands } from '../support/command-lines.js';
 import { nextLines } from '../support/next-lines.js';
 
 const LAB = { context: 'lab', lane: 'ledger' };
@@ -25,6 +26,7 @@ describe('next: completed with how the present command named its cluster', () =>
       { context: 'lab' },
     ],
     ["seq status -c 'my lab'", seq('status'), { context: 'my lab' }],
+    ['seq status -c lab --node h:1,h:2', seq('status'), { context: 'lab', node: ['h:1,h:2'] }],
     ['seq lane ls -c lab', seq('lane ls'), LAB],
     ['seq lab start r1', seq('lab start', 'r1'), LAB],
     ['seq context ls', seq('context ls'), LAB],
@@ -35,6 +37,28 @@ describe('next: completed with how the present command named its cluster', () =>
     ['redis-cli -u redis://h:1 ping', redis('redis://h:1', 'ping'), LAB],
   ])('%s', (line, step, flags) => {
     expect(stepLine(step, aimAsGiven(flags, null)).text).toBe(line);
+  });
+});
+
+describe('next: after a command with --lanes', () => {
+  const aim = { cluster: { c: 'lab' }, lanes: { pattern: 't-*', command: 'doctor' } };
+
+  test.each<[string, NextStep]>([
+    ["seq status --lanes 't-*' -c lab", seq('status')],
+    ["seq check lag --lanes 't-*' -c lab", seq('check lag')],
+    ['seq status -c lab --lane t-1', inLane('t-1', [seq('status')])[0]!],
+    ['seq status -c lab', inLane('', [seq('status')])[0]!],
+    ['seq status --on r1 -c lab', seq('status', { on: 'r1' })],
+    ['seq doctor -c lab', seq('doctor')],
+    ['seq cluster recover -c lab', seq('cluster recover')],
+  ])('%s', (line, step) => {
+    expect(stepLine(step, aim).text).toBe(line);
+  });
+
+  test('only commands that have the flag and change nothing get it', () => {
+    const given = commands.filter(({ id }) => stepLine(seq(id.replaceAll(':', ' ')), aim).text.includes('--lanes'));
+    expect(given.length).toBeGreaterThan(10);
+    expect(given.filter(({ flags }) => !flags['lanes'] || flags['dry-run']).map(({ id }) => id)).toEqual([]);
   });
 });
 

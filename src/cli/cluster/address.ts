@@ -37,7 +37,7 @@ async function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string
       message: `${what}: the password could not be read ${how}`,
       why,
       changed: 'nothing',
-      next: [advice('check that the file, command or variable gives the password')],
+      next: [advice('check that the file, command or variable provides the password')],
     });
   if (refs.passwordFile !== undefined) {
     const text = await readFile(refs.passwordFile, 'utf8').catch((error: NodeJS.ErrnoException) => {
@@ -52,7 +52,8 @@ async function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string
         ['-c', refs.passwordCommand as string],
         { timeout: 5000, maxBuffer: 64 * 1024 },
         (error, stdout) => {
-          if (error) reject(failed('from its command', `it ended with ${error.code ?? error.signal ?? 'an error'}`));
+          if (error)
+            reject(failed('from its command', `the command exited with ${error.code ?? error.signal ?? 'an error'}`));
           else resolve(stdout.split(/\r?\n/)[0] ?? '');
         },
       );
@@ -77,7 +78,7 @@ async function tlsOf(node: NodeSettings, id: string): Promise<NodeAddress['tls']
             message: `node ${id}: ${path} could not be read`,
             why: error.code ?? 'unreadable',
             changed: 'nothing',
-            next: [advice(`check that ${path} exists and may be read`)],
+            next: [advice(`check that ${path} exists and is readable`)],
           });
         });
   const [ca, cert, key] = await Promise.all([pem(node.tls.ca), pem(node.tls.cert), pem(node.tls.key)]);

@@ -16,7 +16,7 @@ export interface Opened {
 export function aimAt({ settings, nodes }: Opened): Aim {
   const listed = settings.nodesFrom === '--node' ? nodes.map(({ id, url }) => `${id}=${url}`) : [];
   return {
-    cluster: settings.context === null ? { node: listed } : { c: settings.context },
+    cluster: { c: settings.context ?? undefined, node: listed },
     lane: settings.lane,
     ...accessOf(settings),
   };
@@ -26,7 +26,7 @@ export function aimAt({ settings, nodes }: Opened): Aim {
 export function aimAsGiven(flags: Record<string, unknown>, settings: ClusterSettings | null): Aim {
   const { context, node = [], lane = DEFAULT_LANE } = flags as { context?: string; node?: string[]; lane?: string };
   return {
-    cluster: context === undefined ? { node: node.map(withoutSecrets) } : { c: context },
+    cluster: { c: context, node: node.map(withoutSecrets) },
     lane,
     ...(settings === null ? {} : accessOf(settings)),
   };

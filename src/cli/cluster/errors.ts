@@ -1,21 +1,29 @@
 // Errors in how a cluster was named: no nodes, one server twice, an unknown node, another program's keys. Each error
 // ends a command before anything is changed.
-import { advice, seq } from '../../core/base/steps.js';
+import { advice, seq, shellLine } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
+import { FOREIGN_NODE_VARIABLES } from '../support/habits.js';
 import { withoutSecrets } from '../support/node-url.js';
 
 /** `contexts`: the names that the config file knows. */
-export function noCluster(contexts: string[]): SeqError {
+export function noCluster(contexts: string[], env: NodeJS.ProcessEnv = {}): SeqError {
   const known = contexts.slice(0, 3);
+  const ignored = FOREIGN_NODE_VARIABLES.find((name) => env[name]);
+  // The variable's value is never shown, because it often holds a password.
+  const useIgnored = ignored === undefined ? [] : [shellLine(`export SEQ_NODE="$${ignored}"`)];
   return new SeqError({
     code: 'NO_CLUSTER',
-    message: 'no cluster is named',
-    why: 'there is neither --node, nor SEQ_NODE, nor a context in use',
+    message: 'no cluster is configured',
+    why:
+      ignored === undefined
+        ? 'nodes come from --node, SEQ_NODE or a context, and none of them is set'
+        : `${ignored} is set, but nodes are read only from --node, SEQ_NODE or a context`,
     changed: 'nothing',
     next: [
+      ...useIgnored,
       ...(known.length > 0 ? known.map((name) => seq('context use', name)) : [seq('lab up')]),
       seq('context ls'),
-      advice('add --node redis://HOST:PORT for each node, or -c CONTEXT'),
+      advice('add --node HOST:PORT,HOST:PORT,HOST:PORT or -c CONTEXT to the command'),
     ],
   });
 }
@@ -41,9 +49,9 @@ export function refuseDuplicates(nodes: { id: string | null; url: string }[]): v
         throw new SeqError({
           code: 'DUPLICATE_NODE',
           message: `nodes ${first + 1} and ${at + 1} are both ${withoutSecrets(key)}`,
-          why: 'one server counted twice would make a quorum out of a minority',
+          why: 'a server that is counted twice could let a minority act as a quorum',
           changed: 'nothing',
-          next: [advice('name every node once, each with its own address and id')],
+          next: [advice('list each node once, with its own address and id')],
         });
       }
       seen.set(key, at);
@@ -55,14 +63,12 @@ export function refuseDuplicates(nodes: { id: string | null; url: string }[]): v
 export function readOnlyDialect(command: string): SeqError {
   return new SeqError({
     code: 'READ_ONLY_DIALECT',
-    message: `${command} does not run against the streams of another program`,
-    why:
-      'with --dialect fuel nothing is ever written: those keys belong to another program, which has ' +
-      'its own rules and its own tools',
+    message: `${command} is not available with --dialect fuel`,
+    why: 'those keys belong to another program, so they are read-only',
     changed: 'nothing',
     next: [
-      advice('read with seq status, seq stream inspect, verify or diff, and seq check'),
-      advice('leave --dialect (SEQ_DIALECT, the setting in the context) out to act on a cluster of seq'),
+      advice('use seq status, seq check, or seq stream inspect, verify or diff'),
+      advice('to act on a seq cluster, remove --dialect, SEQ_DIALECT and the dialect setting of the context'),
     ],
   });
 }

@@ -15,20 +15,22 @@ export function fuelSettings(sources: Sources): { leaseKey: string; budget: numb
   if (dialect === 'seq') {
     const alone = ['lease-key', 'quorum-budget'].find((name) => flags[name] !== undefined);
     if (alone !== undefined)
-      throw usageError(`--${alone} is for --dialect fuel`, [advice(`add --dialect fuel, or leave --${alone} out`)]);
+      throw usageError(`--${alone} requires --dialect fuel`, [advice(`add --dialect fuel, or remove --${alone}`)]);
     return null;
   }
   const leaseKey = setting(sources, 'lease-key').value;
   if (leaseKey === '')
-    throw usageError('--dialect fuel needs the key of the lock', [
+    throw usageError('--dialect fuel requires --lease-key', [
       advice('add --lease-key KEY, e.g. --lease-key poa:leader:lock'),
     ]);
   if (leaseKey.length > 512 || /[\u0000-\u001f\u007f]/.test(leaseKey))
-    throw usageError('--lease-key is no key of a lock', [
-      advice('give it as it is configured there: up to 512 printable characters'),
+    throw usageError('--lease-key is not a valid key name', [
+      advice('use the lock key from the fuel-core configuration (at most 512 printable characters)'),
     ]);
   if (flags['lane'] !== undefined)
-    throw usageError('--lane is for clusters of seq', [advice('name another --lease-key instead')]);
+    throw usageError('--lane cannot be combined with --dialect fuel', [
+      advice('select the chain with --lease-key instead'),
+    ]);
   const budget = setting(sources, 'quorum-budget').value;
   return { leaseKey, budget };
 }
@@ -38,9 +40,9 @@ export function refuseDialect(id: string, flags: object): SeqError {
   if ('dry-run' in flags || WRITERS.test(id)) return readOnlyDialect(command);
   return new SeqError({
     code: 'DIALECT_NOT_READ',
-    message: `${command} cannot read the streams of another program`,
-    why: 'it reads what only this program keeps',
+    message: `${command} does not support --dialect fuel`,
+    why: 'it needs data that fuel-core does not store',
     changed: 'nothing',
-    next: [advice('status, stream inspect, stream verify, stream diff and check read them')],
+    next: [advice('use status, check, stream inspect, stream verify or stream diff')],
   });
 }

@@ -10,7 +10,7 @@ import { configPath, readConfig } from '../config/file.js';
 import { setting, type Sources } from '../config/settings.js';
 import { asLane } from '../support/setting-types.js';
 import { NODE_VARIABLES } from '../config/variables.js';
-import { checkUrl, parseNodeFlag } from '../support/node-url.js';
+import { checkUrl, parseNodeFlag, splitNodes } from '../support/node-url.js';
 import { noCluster, nodeNotFound, refuseDuplicates } from './errors.js';
 
 /** One node as configured; secrets are still references. */
@@ -94,8 +94,11 @@ function pickContext(
 }
 
 function clusterSettings(sources: Sources): ClusterSettings {
-  const byFlag = sources.flags['node'] as string[] | undefined;
-  const byEnv = (sources.env['SEQ_NODE'] ?? '').split(/[\s,]+(?=[^\s,]*:\/\/|\S+=)|\s+/).filter(Boolean);
+  const byFlag = (sources.flags['node'] as string[] | undefined)?.flatMap(splitNodes);
+  const byEnv = (sources.env['SEQ_NODE'] ?? '')
+    .split(/,*\s[\s,]*/)
+    .filter(Boolean)
+    .flatMap(splitNodes);
   const entry = sources.context?.entry;
   const [nodes, nodesFrom] =
     byFlag && byFlag.length > 0
@@ -105,7 +108,7 @@ function clusterSettings(sources: Sources): ClusterSettings {
         : entry
           ? [nodesOfContext(entry, sources.env), `context ${sources.context?.name}`]
           : [[], ''];
-  if (nodes.length === 0) throw noCluster(Object.keys(sources.config?.contexts ?? {}));
+  if (nodes.length === 0) throw noCluster(Object.keys(sources.config?.contexts ?? {}), sources.env);
   refuseDuplicates(nodes);
   return {
     context: sources.context?.name ?? null,
@@ -230,18 +233,18 @@ function nodeTimeout(sources: Sources): number {
   if (value > MOST_NODE_TIMEOUT_MS)
     throw new SeqError({
       code: 'BAD_CONFIG',
-      message: `${from}: a node timeout of more than 24d cannot be kept`,
-      why: 'no timer runs that long',
+      message: `${from}: the node timeout is longer than 24d`,
+      why: 'Node.js timers cannot wait that long',
       changed: 'nothing',
-      next: [advice('give it at most 24d (100ms is the default)')],
+      next: [advice('use at most 24d (the default is 100ms)')],
     });
   if (value >= 1) return value;
   throw new SeqError({
     code: 'BAD_CONFIG',
-    message: `${from}: a node timeout of 0 leaves no time to answer`,
-    why: 'every call would be unknown',
+    message: `${from}: the node timeout is 0`,
+    why: 'every request to a node would time out',
     changed: 'nothing',
-    next: [advice('give it at least 1ms (100ms is the default)')],
+    next: [advice('use at least 1ms (the default is 100ms)')],
   });
 }
 

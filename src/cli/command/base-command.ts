@@ -87,11 +87,13 @@ export abstract class SeqCommand extends Command {
   protected abstract perform(): Promise<Result | null>;
 
   private readonly startedAt = performance.now();
+  /** `run` and `lock` cut the command of their child off `argv`. A corrected command line needs it. */
+  private readonly typedArgv = [...this.argv];
   private readonly own = this.constructor as typeof SeqCommand;
   private readonly deadline = new Deadline(() => this.own.graceMs);
   private readonly progress: Progress = { step: '', changed: 'nothing', changedNodes: [], command: '' };
   private readonly closers: (() => Promise<void> | void)[] = [];
-  private readonly warnings: string[] = [];
+  private readonly warnings = new Set<string>();
   private given: AnyFlags = {};
   /** Set before `perform` runs. */
   private sources: Sources | undefined;
@@ -133,7 +135,7 @@ export abstract class SeqCommand extends Command {
   }
 
   protected warning(text: string): void {
-    this.warnings.push(text);
+    this.warnings.add(text);
   }
 
   /** Closers run at the end, last first, each with a time limit. */
@@ -280,6 +282,8 @@ export abstract class SeqCommand extends Command {
     B extends Interfaces.OutputFlags<B>,
     A extends Interfaces.OutputArgs<A>,
   >(options?: Interfaces.Input<F, B, A>, argv?: string[]): Promise<Interfaces.ParserOutput<F, B, A>> {
+    // oclif reads a missing argument from stdin, which swallows the rest of a script that is piped to a shell.
+    for (const arg of Object.values(this.ctor.args ?? {})) arg.ignoreStdin = true;
     const parsed = await super.parse(options, argv).catch(async (thrown: unknown) => {
       throw (await this.refusal(thrown)) ?? thrown;
     });
@@ -294,7 +298,7 @@ export abstract class SeqCommand extends Command {
     return explainRefusal(thrown, {
       command,
       flags: { ...SeqCommand.baseFlags, ...this.ctor.flags },
-      argv: this.argv,
+      argv: this.typedArgv,
       known: async () => {
         // No node is asked: the command line is wrong, and the answer must come at once.
         if (command.startsWith('lab '))
@@ -313,9 +317,9 @@ export abstract class SeqCommand extends Command {
       await this.parse();
       if (this.given['dialect'] === 'fuel' && !this.own.readsFuel)
         throw (await import('../cluster/fuel-settings.js')).refuseDialect(this.id ?? '', this.ctor.flags ?? {});
+      for (const text of unknownVariables(process.env)) this.warning(text);
       // A missing context or an unreadable setting ends the command before it does anything.
       this.sources = (await this.surroundings()).sources;
-      for (const text of unknownVariables(process.env)) this.warning(text);
       await this.format();
       void this.colour;
       const timeoutMs = await this.timeoutMs();
@@ -347,7 +351,10 @@ export abstract class SeqCommand extends Command {
    */
   protected async presentBeforeFailure(result: Result): Promise<void> {
     this.known = { ...result, warnings: [] };
-    if (['table', 'wide', 'plain'].includes(await this.format())) await this.present(this.known);
+    if (!['table', 'wide', 'plain'].includes(await this.format())) return;
+    await this.present(this.known);
+    // They have been printed, and the error must not repeat them.
+    this.warnings.clear();
   }
 
   override async catch(thrown: Error & { exitCode?: number }): Promise<void> {
@@ -377,7 +384,7 @@ export abstract class SeqCommand extends Command {
       kind: this.kind,
       meta: this.meta(),
       aim,
-      warnings: this.warnings,
+      warnings: [...this.warnings],
       fields: (this.given['fields'] as string[] | undefined) ?? [],
       mayChange: 'dry-run' in (this.ctor.flags ?? {}),
       watched: this.watches,

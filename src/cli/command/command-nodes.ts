@@ -38,8 +38,8 @@ const SHOW_STRANGERS: readonly string[] = ['status', 'watch', 'node:list'];
 const ASK_STRANGERS = /^(doctor|wait|check:.*)$/;
 
 function strangerText(command: string): string {
-  if (command === 'cluster:recover') return 'it counts only if a store knows it as a later member';
-  return ASK_STRANGERS.test(command) ? 'it is not counted' : 'it is not asked and not counted';
+  if (command === 'cluster:recover') return 'it counts only if a store has recorded that it joined later';
+  return ASK_STRANGERS.test(command) ? 'it does not count toward the quorum' : 'it is ignored';
 }
 
 /** What these change must outlive the data of the nodes, where the sequencers recover them by themselves. */
@@ -59,8 +59,16 @@ export class CommandNodes {
     return this.counted();
   }
 
-  /** How the next steps of the command name its cluster. */
+  /** The scope of the command as it was typed, which its next steps repeat. */
   async aim(): Promise<Aim> {
+    const aim = await this.clusterAim();
+    // For `lab up` and `chaos`, --lanes is a number.
+    const { lanes: pattern } = this.command.given();
+    if (typeof pattern !== 'string') return aim;
+    return { ...aim, lanes: { pattern, command: this.command.id.replaceAll(':', ' ') } };
+  }
+
+  private async clusterAim(): Promise<Aim> {
     if (this.opened !== undefined) return this.opened;
     // If the settings are what is wrong, the command that failed says so.
     const settings = await this.around?.then((around) => around.clusterSettings()).catch(() => null);
@@ -90,13 +98,13 @@ export class CommandNodes {
     this.cluster = cluster;
     this.opened = aimAt(cluster);
     for (const { id, from, to } of cluster.readdressed)
-      this.command.warning(`${id} is asked at ${to}: ${from} does not show the incarnation that counts as ${id}`);
+      this.command.warning(`using ${to} for ${id}, because the server at ${from} is not the current ${id}`);
     const counted = strangerText(this.command.id);
     if (!SHOW_STRANGERS.includes(this.command.id))
       for (const { port } of cluster.strangers)
         this.command.warning(
-          `${port.id} (${port.url}) is no member of cluster ${cluster.identity.cluster}, whose nodes are ` +
-            `${cluster.nodes.map(({ id }) => id).join(', ')}: ${counted}`,
+          `${port.id} (${port.url}) is not a member of cluster ${cluster.identity.cluster} ` +
+            `(${cluster.nodes.map(({ id }) => id).join(', ')}); ${counted}`,
         );
     this.command.onClose(() => cluster.close());
     this.counted = () => ({
@@ -152,8 +160,8 @@ export class CommandNodes {
     const given = this.command.given();
     if (given['from-bundle'] !== undefined) {
       if (given['dialect'] === 'fuel')
-        throw usageError('--from-bundle and --dialect fuel do not go together', [
-          advice('a bundle holds a cluster of seq: leave --dialect out'),
+        throw usageError('--from-bundle cannot be combined with --dialect fuel', [
+          advice('remove --dialect, because a bundle always holds a seq cluster'),
         ]);
       return null;
     }

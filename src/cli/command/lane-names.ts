@@ -8,11 +8,15 @@ import { usageError } from '../support/failure.js';
 export function laneNames(
   given: readonly string[],
   file: string | undefined,
-  next: readonly NextStep[] = [seq('lane add', blank('NAME')), advice('--from-file FILE')],
+  next: readonly NextStep[] = [
+    seq('lane add', blank('NAME')),
+    advice('or read the names from a file with --from-file FILE'),
+  ],
 ): string[] {
   const names = [...given, ...(file === undefined ? [] : namesIn(file))];
-  if (names.length === 0) throw usageError('no lane is named', next);
-  for (const name of names) if (asLane(name, 'LANE') === '') throw usageError('a lane has a name', [seq('lane ls')]);
+  if (names.length === 0) throw usageError('no lane was given', next);
+  for (const name of names)
+    if (asLane(name, 'LANE') === '') throw usageError('a lane name cannot be empty', [seq('lane ls')]);
   return [...new Set(names)];
 }
 
@@ -23,7 +27,7 @@ function namesIn(path: string): string[] {
     text = readFileSync(path === '-' ? 0 : path, 'utf8');
   } catch (error) {
     throw usageError(`--from-file: ${path} cannot be read: ${(error as Error).message}`, [
-      advice('--from-file lanes.txt'),
+      advice('pass a readable file with one lane name per line'),
     ]);
   }
   return text
@@ -35,5 +39,5 @@ function namesIn(path: string): string[] {
 /** The lane commands are about all lanes: one lane of the flags means nothing to them. */
 export function refuseLaneFlag(flags: { lane?: string | undefined }): void {
   if (flags.lane !== undefined)
-    throw usageError('--lane names one lane of other commands; here lanes are arguments', [seq('lane ls')]);
+    throw usageError('this command takes lanes as arguments, not as --lane', [seq('lane ls')]);
 }

@@ -1,10 +1,10 @@
-// A command line that the parser refuses: says what was probably meant, beside what is wrong.
-import { seq, shellLine } from '../../core/base/steps.js';
+// Turns the parser's errors into usage errors that say what was probably meant, and show the corrected command.
+import { advice, given, seq, type NextStep } from '../../core/base/steps.js';
 import type { SeqError } from '../../core/base/errors.js';
-import { masked } from '../../core/base/redact.js';
 import { usageError } from '../support/failure.js';
-import { nearFlags, neededFlag, type KnownFlags } from '../support/meant.js';
-import { shellWord } from '../../core/base/step-lines.js';
+import { credentialVariable, equivalentFlags } from '../support/habits.js';
+import { flagName, nearFlags, neededFlag, repeatable, withFlagsRenamed, type KnownFlags } from '../support/meant.js';
+import { RUN_GROUPS } from '../support/settings-table.js';
 
 export interface Refused {
   /** The command, with spaces. */
@@ -16,59 +16,86 @@ export interface Refused {
   known(): Promise<string[]>;
 }
 
-const MOST = 8;
+/** The fields of oclif's parse errors. It does not export their classes. */
+interface ParseError extends Error {
+  flags: string[];
+  args: unknown[];
+}
 
-/** Null: nothing is known about what was meant. */
-export async function explainRefusal(
-  thrown: unknown,
-  { command, flags, argv, known }: Refused,
-): Promise<SeqError | null> {
+const MAX_SUGGESTIONS = 8;
+
+/** Null: the parser's own message is the best there is. */
+export async function explainRefusal(thrown: unknown, refused: Refused): Promise<SeqError | null> {
   if (!(thrown instanceof Error)) return null;
-  const { name } = thrown.constructor;
-  const help = seq(command, { help: true });
-  if (name === 'NonExistentFlagsError') {
-    const wrong = (thrown as unknown as { flags: string[] }).flags;
-    const [first] = wrong;
-    const near = wrong.length === 1 && first !== undefined ? nearFlags(first, flags) : [];
-    if (first === undefined || near.length === 0) return null;
-    const corrected = near.map((flag) =>
-      [
-        'seq',
-        command,
-        ...argv.map((word) =>
-          word === first || word.startsWith(`${first}=`) ? flag + word.slice(first.length) : shellWord(word),
-        ),
-      ].join(' '),
-    );
-    return usageError(masked(`there is no flag ${first}; did you mean ${near[0]}?`), [
-      ...corrected.map((line) => shellLine(masked(line))),
-      help,
-    ]);
+  const { flags, args } = thrown as ParseError;
+  switch (thrown.constructor.name) {
+    case 'NonExistentFlagsError':
+      return unknownFlags(flags, refused);
+    case 'UnexpectedArgsError':
+      return strayArgument(String(args[0]), refused);
+    case 'RequiredArgsError':
+      return missingArguments(args as { name: string; description?: string }[], refused);
+    default:
+      return null;
   }
-  if (name === 'UnexpectedArgsError') {
-    const [stray] = (thrown as unknown as { args: string[] }).args;
-    const flag = neededFlag(flags);
-    if (stray === undefined || flag === null || argv.includes(flag)) return null;
-    const at = argv.indexOf(stray);
-    const line = ['seq', command, ...argv.slice(0, at), flag, ...argv.slice(at)].map((word, index) =>
-      index < 2 ? word : shellWord(word),
-    );
-    return usageError(masked(`'${stray}' stands alone; did you mean ${flag} ${stray}?`), [
-      shellLine(masked(line.join(' '))),
-      help,
-    ]);
-  }
-  if (name === 'RequiredArgsError') {
-    const names = (thrown as unknown as { args: { name: string; description?: string }[] }).args;
-    const [arg] = names;
-    if (arg === undefined) return null;
-    const values = await known();
-    const prefix = ['seq', command, ...argv.map(shellWord)].join(' ');
-    return usageError(
-      `'seq ${command}' needs ${names.map((each) => each.name.toUpperCase()).join(' and ')}` +
-        `${arg.description ? ` (${arg.description})` : ''}`,
-      [...values.slice(0, MOST).map((value) => shellLine(masked(`${prefix} ${shellWord(value)}`))), help],
-    );
-  }
-  return null;
+}
+
+function unknownFlags(typed: readonly string[], { command, flags, argv }: Refused): SeqError {
+  const wrong = [...new Set(typed.map(flagName))].slice(0, MAX_SUGGESTIONS);
+  const meant = wrong.map((flag) => nearFlags(flag, flags));
+  const problem = `seq ${command} has no flag ${wrong.map(repeatable).join(', ')}`;
+  if (meant.some((near) => near.length === 0))
+    return usageError(problem, [...wrong.flatMap((flag) => elsewhere(flag, flags)), helpOn(command)]);
+  const best = meant.map(([first]) => first!);
+  const choices = wrong.length === 1 ? meant[0]!.map((flag) => [flag]) : [best];
+  return usageError(`${problem}; did you mean ${best.join(', ')}?`, [
+    ...choices.map((right) =>
+      corrected(command, withFlagsRenamed(argv, new Map(wrong.map((flag, at) => [flag, right[at]!])))),
+    ),
+    helpOn(command),
+  ]);
+}
+
+/** Advice for a flag that has no equivalent on this command. */
+function elsewhere(flag: string, flags: KnownFlags): NextStep[] {
+  const name = flag.replace(/^--/, '');
+  const variable = credentialVariable(name);
+  if (variable !== undefined) return [advice(`set ${variable} instead of ${flag}`)];
+  const [near] = nearFlags(flag, flags);
+  if (near !== undefined) return [advice(`use ${near} instead of ${repeatable(flag)}`)];
+  const runFlags = Object.values(RUN_GROUPS).flatMap((group) => Object.keys(group));
+  const ofRun = [name, ...equivalentFlags(name)].find((one) => runFlags.includes(one));
+  return ofRun === undefined ? [] : [advice(`sequencers take this setting as seq run --${ofRun}`)];
+}
+
+function strayArgument(stray: string, { command, flags, argv }: Refused): SeqError {
+  const problem = `unexpected argument '${repeatable(stray)}'`;
+  const flag = neededFlag(flags);
+  if (flag === null || argv.includes(flag)) return usageError(problem, [helpOn(command)]);
+  return usageError(`${problem}; did you mean ${flag} ${repeatable(stray)}?`, [
+    corrected(command, argv.toSpliced(argv.indexOf(stray), 0, flag)),
+    helpOn(command),
+  ]);
+}
+
+async function missingArguments(
+  missing: readonly { name: string; description?: string }[],
+  refused: Refused,
+): Promise<SeqError> {
+  const { command, argv } = refused;
+  const description = missing[0]?.description;
+  const values = (await refused.known()).slice(0, MAX_SUGGESTIONS);
+  return usageError(
+    `seq ${command} needs ${missing.map(({ name }) => name.toUpperCase()).join(' and ')}` +
+      (description ? ` (${description})` : ''),
+    [...values.map((value) => corrected(command, [...argv, value])), helpOn(command)],
+  );
+}
+
+function corrected(command: string, argv: readonly string[]): NextStep {
+  return given(command, ...argv.map(repeatable));
+}
+
+function helpOn(command: string): NextStep {
+  return seq(command, { help: true });
 }

@@ -65,6 +65,7 @@ export async function showFailure(
 ): Promise<void> {
   publishSteps(error.steps, showing);
   if (format === null) {
+    writeWarnings(showing.warnings, showing.wraps);
     writeErr(renderError(error, showing.colour, showing.wraps.stderr, showing.aim));
     return;
   }
@@ -92,7 +93,7 @@ async function showText(
     known,
     mayChange,
   );
-  writeWarnings(result, { warnings, wraps });
+  writeWarnings([...warnings, ...(result.warnings ?? [])], wraps);
   const withTables = format === 'table' || format === 'wide';
   await writeOut(
     renderText(result, {
@@ -109,9 +110,8 @@ async function showText(
   );
 }
 
-function writeWarnings(result: Result, { warnings, wraps }: Pick<Showing, 'warnings' | 'wraps'>): void {
-  for (const warning of [...warnings, ...(result.warnings ?? [])])
-    writeErr(`${wraps.stderr('warning: ', printable(warning)).join('\n')}\n`);
+function writeWarnings(warnings: readonly string[], wraps: Wraps): void {
+  for (const warning of warnings) writeErr(`${wraps.stderr('warning: ', printable(warning)).join('\n')}\n`);
 }
 
 async function showData(result: Result, format: MachineFormat, showing: Showing): Promise<void> {
@@ -130,7 +130,7 @@ async function showData(result: Result, format: MachineFormat, showing: Showing)
   }
   if (format === 'ndjson' && result.items) {
     // Each line of stdout is one item. What else there is to say goes where a table says it.
-    writeWarnings(result, showing);
+    writeWarnings([...warnings, ...(result.warnings ?? [])], showing.wraps);
     const { wire } = await import('../present/envelope.js');
     const items = result.items.map((item) => itemWithOldFields(kind, wire(item, aim)));
     const kept = fields.length > 0 ? items.map((item) => pickFields(item, fields).data) : items;

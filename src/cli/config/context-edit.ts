@@ -3,7 +3,7 @@ import { advice, blank, seq } from '../../core/base/steps.js';
 import type { ContextEntry, NodeEntry } from './config-types.js';
 import { usageError } from '../support/failure.js';
 import { asLane } from '../support/setting-types.js';
-import { parseNodeFlag } from '../support/node-url.js';
+import { parseNodeFlag, splitNodes } from '../support/node-url.js';
 
 type Flags = Record<string, unknown>;
 
@@ -13,9 +13,9 @@ function text(flags: Flags, name: string): string | undefined {
 }
 
 export function contextFromFlags(name: string, before: ContextEntry | undefined, flags: Flags): ContextEntry {
-  const given = flags['node'] as string[] | undefined;
+  const given = (flags['node'] as string[] | undefined)?.flatMap(splitNodes);
   if (!before && !given)
-    throw usageError(`context '${name}' is new: it needs its nodes`, [
+    throw usageError(`context '${name}' does not exist yet, so --node is required`, [
       seq('context set', name, { node: ['URL', 'URL', 'URL'].map(blank) }),
     ]);
   const entry: ContextEntry = { ...(before ?? {}), nodes: given ? given.map(nodeEntry) : (before?.nodes ?? []) };
@@ -50,7 +50,8 @@ export function contextFromFlags(name: string, before: ContextEntry | undefined,
   if (sequencers) entry.sequencers = sequencers;
   for (const pair of (flags['setting'] as string[] | undefined) ?? []) {
     const at = pair.indexOf('=');
-    if (at < 1) throw usageError(`--setting ${pair}: NAME=VALUE is wanted`, [advice('--setting nodeTimeout=200ms')]);
+    if (at < 1)
+      throw usageError(`--setting ${pair}: expected NAME=VALUE`, [advice('for example, --setting nodeTimeout=200ms')]);
     entry.settings = { ...entry.settings, [pair.slice(0, at)]: pair.slice(at + 1) };
   }
   return entry;

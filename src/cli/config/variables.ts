@@ -1,5 +1,6 @@
 // Which variables of the environment look like settings and are none? Ignored silently, a near miss does harm:
 // SEQ_NODES names no nodes.
+import { equivalentFlags } from '../support/habits.js';
 import { SETTINGS } from '../support/settings-table.js';
 import { suggest } from '../support/suggest.js';
 
@@ -22,6 +23,11 @@ const KUBERNETES = /_SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)$|_PORT(_\d+_(TCP|UDP|SCTP
 /** Variables of scripts and tests of this package. */
 const OWN_SCRIPTS = /^SEQ_(TEST|LINT|CHECK)_/;
 
+function meantVariable(name: string): string | undefined {
+  const [flag] = equivalentFlags(name.slice('SEQ_'.length).toLowerCase().replaceAll('_', '-'));
+  return SETTINGS.find((setting) => setting.name === flag)?.variable ?? suggest(name, KNOWN)[0];
+}
+
 /** One sentence for each. */
 export function unknownVariables(env: NodeJS.ProcessEnv): string[] {
   return Object.keys(env)
@@ -30,7 +36,7 @@ export function unknownVariables(env: NodeJS.ProcessEnv): string[] {
     .filter((name) => !(env['SEQ_NODE'] && NODE_VARIABLES.includes(name.replace(/_[1-9]\d?$/, ''))))
     .sort()
     .map((name) => {
-      const [near] = suggest(name, KNOWN);
-      return `${name} is no setting and is ignored${near ? `; did you mean ${near}?` : ''}`;
+      const near = meantVariable(name);
+      return `${name} is not a setting and is ignored${near ? `; did you mean ${near}?` : ''}`;
     });
 }

@@ -9,9 +9,11 @@ import { orExplain } from '../../core/base/steps.js';
 export function renderError(error: SeqError, colour: boolean, wrap: Wrap = whole, aim: Aim = {}): string {
   const changed =
     error.changed === 'some'
-      ? `some nodes${error.changedNodes.length === 0 ? '' : `: ${error.changedNodes.join(', ')}`}`
+      ? error.changedNodes.length === 0
+        ? 'some changes were made'
+        : `some nodes: ${error.changedNodes.join(', ')}`
       : error.changed === 'unknown'
-        ? 'unknown: it may or may not have taken effect'
+        ? 'unknown (the change may or may not have taken effect)'
         : 'nothing';
   const steps = stepLines(orExplain(error.code, error.steps), aim);
   const labels = steps.map(({ label }, at) => (label === steps[at - 1]?.label ? '' : `  ${label}:`));

@@ -2,23 +2,19 @@
 // envelope. Replaces the framework's own runner, whose unknown-command and crash paths print text and exit 2 or 1.
 import { Config } from '@oclif/core';
 import { printableDocument } from '../../core/base/printable.js';
-import { seq, shellLine, type NextStep } from '../../core/base/steps.js';
-import { EXIT, type SeqError } from '../../core/base/errors.js';
+import { EXIT } from '../../core/base/errors.js';
 import { askedFormat } from '../command/asked-format.js';
 import { identify, indexed } from './command-index.js';
-import { masked } from '../../core/base/redact.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import { noteDefaulted, noteDescriptors } from '../support/environment.js';
-import { toSeqError, usageError } from '../support/failure.js';
-import { GLOBAL_FLAGS } from '../support/flags.js';
+import { toSeqError } from '../support/failure.js';
 import { anyThreadHangs } from '../support/hung-threads.js';
 import { listenForSignals, passCtrlCToShell } from '../support/interrupt.js';
 import { flushed, ReaderGone, watchStreams, writeErr, writeOut } from '../support/output.js';
-import { commandFirst } from '../support/meant.js';
 import { envelope } from '../present/envelope.js';
 import { renderError } from '../present/error-text.js';
 import { terminalWrap } from '../support/terminal-wrap.js';
-import { suggest } from '../support/suggest.js';
+import { refuseMisplaced, unknownCommand } from './unknown-command.js';
 import { takesColour } from '../command/terminal.js';
 
 export interface Launch {
@@ -86,71 +82,13 @@ async function start(argv: string[], root: string): Promise<void> {
       all: false,
     });
     help.describesAll = own.includes('--all');
+    help.isShort = own.includes('-h') && !own.includes('--help');
     await help.showHelp(id === '' ? [] : [...id.split(':')]);
     process.exitCode = sendToStderr ? EXIT.no : EXIT.ok;
     return;
   }
   if (!asksHelp) refuseMisplaced(id, rest, config.commandIDs);
   throw unknownCommand(id, rest, config, topic && !asksHelp);
-}
-
-/** A command whose words are not together: shows the line that was meant. Flags come after the command. */
-function refuseMisplaced(id: string, rest: string[], ids: readonly string[]): void {
-  if (id !== '' && !ids.some((known) => known.startsWith(`${id}:`))) return;
-  const line = commandFirst(id, rest, ids, GLOBAL_FLAGS);
-  if (line !== null)
-    throw usageError(
-      `the words of a command come first; did you mean 'seq ${line}'?`,
-      [shellLine(`seq ${line}`), helpOn('')],
-      'UNKNOWN_COMMAND',
-    );
-}
-
-/** Quotes what was typed, but never a password: an address may have been typed where a command belongs. */
-export function unknownCommand(id: string, rest: string[], config: Pick<Config, 'commands'>, topic: boolean): SeqError {
-  const prefix = id === '' ? '' : `${id.replaceAll(':', ' ')} `;
-  const known = config.commands.filter((command) => !command.hidden).map((command) => command.id.replaceAll(':', ' '));
-  const word = rest.find((each) => !each.startsWith('-'));
-  if (word === undefined) {
-    if (topic) return usageError(`'${prefix.trim()}' needs a command after it`, [helpOn(prefix)], 'UNKNOWN_COMMAND');
-    return usageError(
-      masked(`flags come after the command: seq COMMAND ${rest.join(' ')}`),
-      [helpOn('')],
-      'UNKNOWN_COMMAND',
-    );
-  }
-  const words = rest.slice(0, rest.findIndex((each) => each.startsWith('-')) >>> 0);
-  const asked = `${prefix}${word}`;
-  // A command without its topic: `seq tail`, `seq verify`.
-  const inTopic = id === '' ? known.filter((each) => each.endsWith(` ${word}`)).sort(byUse) : [];
-  const whole = [...new Set([...inTopic, ...suggest(`${prefix}${words.join(' ')}`, known)])];
-  const [first, ...others] = [
-    ...whole,
-    ...suggest(asked, [...known, ...topics(known)]).filter((each) => !whole.includes(each)),
-  ];
-  return usageError(
-    `there is no command '${masked(asked)}'${first ? `; did you mean '${first}'?` : ''}`,
-    first ? [...[first, ...others].map((one) => runnable(one, config)), helpOn('')] : [helpOn(id === '' ? '' : prefix)],
-    'UNKNOWN_COMMAND',
-  );
-}
-
-/** Of `stream verify` and `repair verify`, the first is the one in daily use. */
-function byUse(one: string, other: string): number {
-  return Number(other.startsWith('stream ')) - Number(one.startsWith('stream '));
-}
-
-/** A topic, or a command that needs a word more, cannot be run as it stands: its help says what is missing. */
-function runnable(words: string, config: Pick<Config, 'commands'>): NextStep {
-  const command = config.commands.find(({ id }) => id.replaceAll(':', ' ') === words);
-  const complete = command !== undefined && !Object.values(command.args).some((arg) => arg.required);
-  return seq(words, { help: !complete });
-}
-
-function topics(commands: string[]): string[] {
-  return [
-    ...new Set(commands.flatMap((command) => (command.includes(' ') ? [command.slice(0, command.indexOf(' '))] : []))),
-  ];
 }
 
 async function report(thrown: unknown, argv: string[]): Promise<void> {
@@ -184,8 +122,4 @@ async function report(thrown: unknown, argv: string[]): Promise<void> {
     await writeOut(`${printableDocument(text.trimEnd())}\n`).catch(() => undefined);
   }
   if (argv.includes('--trace') && thrown instanceof Error) writeErr(`${thrown.stack}\n`);
-}
-
-function helpOn(topic: string): NextStep {
-  return seq(topic.trim(), { help: true });
 }

@@ -48,7 +48,7 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
   if (against && !against.given) {
     const confirm = level === 'decides-data' && asking.confirm === undefined && digest.slice(0, TYPED);
     throw needed(
-      `${what} goes against a safety rule: ${against.rule}`,
+      `${what} violates a safety rule: ${against.rule}`,
       withFlags(asking.command, { [against.flag]: true, confirm }),
       `--${against.flag}`,
     );
@@ -59,8 +59,8 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
     if (fits(asking.confirm, digest)) return;
     throw new SeqError({
       code: 'PLAN_STALE',
-      message: `--confirm ${asking.confirm} is not the digest of what would be done now (${digest.slice(0, TYPED)})`,
-      why: 'the plan was made from another state of the cluster, or the digest is mistyped',
+      message: `--confirm ${asking.confirm} does not match the digest of the current plan (${digest.slice(0, TYPED)})`,
+      why: 'the cluster has changed since that plan was made, or the digest is mistyped',
       changed: 'nothing',
       next: [asDryRun(unconfirmed(asking.command))],
     });
@@ -70,17 +70,18 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
     asking.command,
     level === 'disruptive' ? { yes: true } : { confirm: digest.slice(0, TYPED) },
   );
-  if (!asking.mayAsk) throw needed(`${what} must be confirmed, and there is no terminal to ask on`, confirmed, flag);
+  if (!asking.mayAsk)
+    throw needed(`confirmation is needed to ${what}`, confirmed, `${flag} when it cannot prompt on a terminal`);
   for (const line of change.effect) asking.say(printable(line));
-  const question = level === 'disruptive' ? `${what}? [y/N] ` : `${what}: type ${digest.slice(0, TYPED)} to go on: `;
+  const question = level === 'disruptive' ? `${what}? [y/N] ` : `${what}: type ${digest.slice(0, TYPED)} to confirm: `;
   const answer = (await (asking.ask ?? askTerminal)(question, asking.signal))?.trim() ?? '';
   asking.signal.throwIfAborted();
   const yes = level === 'disruptive' ? /^(y|yes)$/i.test(answer) : fits(answer, digest);
   if (yes) return;
   throw new SeqError({
     code: 'DECLINED',
-    message: `${what}: not confirmed, nothing was done`,
-    why: answer === '' ? 'No is the default' : `the answer was '${answer.slice(0, 40)}'`,
+    message: `cancelled: ${what}`,
+    why: answer === '' ? 'an empty answer means no' : `the answer was '${answer.slice(0, 40)}'`,
     changed: 'nothing',
     next: [confirmed],
   });
@@ -101,7 +102,7 @@ function needed(message: string, command: GivenStep, flag: string): SeqError {
   return new SeqError({
     code: 'CONFIRMATION_NEEDED',
     message,
-    why: `it needs ${flag}`,
+    why: `the command needs ${flag}`,
     changed: 'nothing',
     next: [command],
   });

@@ -15,12 +15,17 @@ export interface Progress {
   command: string;
 }
 
-export function usageError(message: string, next: readonly NextStep[], code: ErrorCode = 'USAGE'): SeqError {
+export function usageError(
+  message: string,
+  next: readonly NextStep[],
+  code: ErrorCode = 'USAGE',
+  why = 'the command line is invalid',
+): SeqError {
   return new SeqError({
     code,
     exit: EXIT.usage,
     message,
-    why: 'the command line does not fit the command',
+    why,
     changed: 'nothing',
     next,
   });
@@ -54,23 +59,29 @@ function unwrapped(error: SeqError): SeqError {
   return error;
 }
 
+/** The command that shows how far an interrupted command got. The backup commands have no cluster to look at. */
+function stateCommand(command: string): NextStep[] {
+  const [topic] = command.split(' ');
+  if (topic === 'backup' || topic === 'status') return [];
+  return [seq(topic === 'lab' ? 'lab status' : 'status')];
+}
+
 export function toSeqError(thrown: unknown, progress: Progress): SeqError {
   if (thrown instanceof SeqError || looksLikeSeqError(thrown)) return unwrapped(thrown);
   const doing = progress.step || 'starting';
-  // The backup commands have no cluster to look at.
-  const look = progress.command.split(' ')[0] === 'backup' ? [] : [seq('status')];
+  const look = stateCommand(progress.command);
   if (thrown instanceof Interrupted) {
     return new SeqError({
       code: 'INTERRUPTED',
       exit: thrown.exit,
-      message: `${thrown.signal} while ${doing}`,
-      why: 'the command was told to stop',
+      message: `interrupted by ${thrown.signal} while ${doing}`,
+      why: 'the command received a signal before it had finished',
       changed: progress.changed,
       changedNodes: progress.changedNodes,
       next:
         progress.changed === 'nothing'
-          ? [advice(`run seq ${progress.command} again`)]
-          : [...look, advice(`run seq ${progress.command} again: it finishes what was begun`)],
+          ? [advice('run the same command again')]
+          : [...look, advice('run the same command again to finish the change')],
       retryable: true,
     });
   }
@@ -78,11 +89,11 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
     return new SeqError({
       code: 'DEADLINE',
       exit: progress.changed === 'nothing' ? EXIT.tryAgain : EXIT.outcomeUnknown,
-      message: `${doing}: not done within the limit of ${thrown.limitMs} ms`,
+      message: `timed out after ${thrown.limitMs} ms while ${doing}`,
       why: 'the command reached its --timeout',
       changed: progress.changed,
       changedNodes: progress.changedNodes,
-      next: [...look, advice(`run it again with a --timeout above ${thrown.limitMs}ms`)],
+      next: [...look, advice(`run the same command with a --timeout above ${thrown.limitMs}ms`)],
       retryable: true,
     });
   }
@@ -101,8 +112,8 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
       changed: progress.changed,
       next: [
         path
-          ? advice(`check that ${path} exists and may be read and written`)
-          : advice('check the paths and addresses given'),
+          ? advice(`check that ${path} exists and that this user can read and write it`)
+          : advice('check the paths and addresses in the command'),
       ],
       cause: error,
     });
@@ -112,10 +123,10 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
     code: invariant ? 'INVARIANT' : 'BUG',
     message: `${invariant ? error.message : `${error.name}: ${error.message}`} (while ${doing})`,
     why: invariant
-      ? 'something that must always hold does not: this is a bug in seq, or the data was changed by somebody else'
-      : 'this was not foreseen: it is a bug in seq',
+      ? 'an internal consistency check failed, which means a bug in seq or data that was modified outside seq'
+      : 'this is a bug in seq',
     changed: progress.changed === 'nothing' ? 'nothing' : 'unknown',
-    next: [advice('run it again with --trace and report what it prints')],
+    next: [advice('run the same command with --trace and report its output')],
     cause: error,
   });
 }

@@ -56,15 +56,15 @@ export const GLOBAL_FLAGS = {
   ...settingFlags({ cluster: SHARED_GROUPS.CLUSTER }),
   output: outputFlag(),
   json: Flags.boolean({ helpGroup: 'OUTPUT', exclusive: ['output'], description: 'same as -o json' }),
-  fields: listFlag({ helpGroup: 'OUTPUT', helpValue: 'A,B', description: 'only these fields' }),
+  fields: listFlag({ helpGroup: 'OUTPUT', helpValue: 'A,B', description: 'print only these fields' }),
   quiet: Flags.boolean({
     char: 'q',
     helpGroup: 'OUTPUT',
     exclusive: ['verbose', 'trace'],
-    description: 'print only the answer',
+    description: 'print only the result, without progress or hints',
   }),
-  verbose: Flags.boolean({ char: 'v', helpGroup: 'OUTPUT', description: 'say on stderr what is being done' }),
-  trace: Flags.boolean({ helpGroup: 'OUTPUT', description: 'print every step, and stack traces' }),
+  verbose: Flags.boolean({ char: 'v', helpGroup: 'OUTPUT', description: 'log each step to stderr' }),
+  trace: Flags.boolean({ helpGroup: 'OUTPUT', description: 'as --verbose, with stack traces' }),
   'no-color': settingFlag('no-color'),
   'no-input': settingFlag('no-input'),
   // Defined on every command, so that one that cannot take them says why instead of reporting an unknown flag.
@@ -83,7 +83,7 @@ export const BUNDLE_FLAG = {
     helpGroup: 'CLUSTER',
     helpValue: 'FILE',
     exclusive: ['context', 'node', 'lane', 'watch', 'follow', 'store', 'peer', 'dialect'],
-    description: 'answer from this bundle (seq stream export) instead of the nodes',
+    description: 'read a bundle from seq stream export instead of the nodes',
   }),
 };
 
@@ -92,15 +92,15 @@ export const LANES_FLAG = {
   lanes: Flags.string({
     helpValue: 'PATTERN[,PATTERN]',
     exclusive: ['lane', 'on', 'from-bundle', 'dialect'],
-    description: 'every lane that matches (* is any text, ? one character)',
+    description: 'cover all lanes that match (wildcards: * and ?)',
   }),
 };
 
 /** Commands that only read: `static override flags = { ...READ_FLAGS, … }`. */
 export const WATCH_FLAGS = {
-  watch: Flags.boolean({ helpGroup: 'WATCH', description: 'repeat until stopped' }),
+  watch: Flags.boolean({ helpGroup: 'WATCH', description: 'repeat the command until interrupted' }),
   interval: settingFlag('interval'),
-  count: positiveFlag({ helpGroup: 'WATCH', dependsOn: ['watch'], description: 'stop after N rounds' }),
+  count: positiveFlag({ helpGroup: 'WATCH', dependsOn: ['watch'], description: 'stop after N updates' }),
 };
 export const READ_FLAGS = { ...BUNDLE_FLAG, ...WATCH_FLAGS };
 
@@ -109,24 +109,32 @@ export const ACT_FLAGS = {
   'dry-run': Flags.boolean({
     char: 'n',
     helpGroup: 'CHANGE',
-    description: 'do everything up to the first write, and change nothing',
+    description: 'show the plan and change nothing',
   }),
-  yes: Flags.boolean({ char: 'y', helpGroup: 'CHANGE', description: 'go ahead without asking (disruptive changes)' }),
+  yes: Flags.boolean({
+    char: 'y',
+    helpGroup: 'CHANGE',
+    description: 'confirm without a prompt, unless the plan needs --confirm',
+  }),
   confirm: Flags.string({
     helpGroup: 'CHANGE',
     helpValue: 'DIGEST',
-    description: 'go ahead with the plan of this digest',
+    description: 'confirm the plan that has this digest',
   }),
-  reason: Flags.string({ helpGroup: 'CHANGE', helpValue: 'TEXT', description: 'the reason, for the audit record' }),
-  'expect-leader': Flags.string({ helpGroup: 'CHANGE', helpValue: 'ID', description: 'only if this sequencer leads' }),
-  'expect-epoch': epochFlag({ helpGroup: 'CHANGE', description: 'only at this epoch' }),
+  reason: Flags.string({ helpGroup: 'CHANGE', helpValue: 'TEXT', description: 'reason to store in the audit record' }),
+  'expect-leader': Flags.string({
+    helpGroup: 'CHANGE',
+    helpValue: 'ID',
+    description: 'fail unless this sequencer is the leader',
+  }),
+  'expect-epoch': epochFlag({ helpGroup: 'CHANGE', description: 'fail unless the cluster is at this epoch' }),
 };
 
 /** For a change of the nodes where they hold many lanes. */
 export const EVERY_LANE_FLAGS = {
   lanes: Flags.string({
     helpValue: 'PATTERN[,PATTERN]',
-    description: "in every lane that matches ('*': all), then in the default lane once no other lane is left",
+    description: "change all lanes that match ('*' for all); the default lane changes last, after every other lane",
     exclusive: ['lane', 'expect-leader', 'expect-epoch'],
   }),
   'leave-lanes': Flags.boolean({

@@ -1,6 +1,8 @@
 // What did somebody mean who typed words in the wrong order, a flag that does not exist, or a value without its flag?
 // Pure. Nothing is run on a guess: the line is only shown.
 import { masked } from '../../core/base/redact.js';
+import { equivalentFlags } from './habits.js';
+import { isNodeList } from './node-url.js';
 import { suggest } from './suggest.js';
 import { shellWord } from '../../core/base/step-lines.js';
 
@@ -38,16 +40,67 @@ export function commandFirst(
       const words = rest.slice(at, at + length);
       const meant = [...(id === '' ? [] : id.split(':')), ...words].join(':');
       if (words.length < length || !ids.includes(meant)) continue;
-      return masked([...meant.split(':'), ...rest.slice(0, at), ...rest.slice(at + length)].map(shellWord).join(' '));
+      const line = [...meant.split(':'), ...rest.toSpliced(at, length)];
+      return line.map((word) => shellWord(repeatable(word))).join(' ');
     }
   }
   return null;
 }
 
+/** A typed word as an error may repeat it. `masked` alone would take the user name of a node for a password. */
+export function repeatable(word: string): string {
+  return isNodeList(word.replace(/^--[a-z-]+=/, '')) ? word : masked(word);
+}
+
+/** `--context=lab` → `--context`. */
+export function flagName(word: string): string {
+  return word.replace(/=.*$/s, '');
+}
+
+/** Words after `--` belong to a child process, and stay as they are. */
+export function withFlagsRenamed(argv: readonly string[], names: ReadonlyMap<string, string>): string[] {
+  const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
+  return argv.map((word, at) => {
+    const name = flagName(word);
+    return at < end && names.has(name) ? `${names.get(name)}${word.slice(name.length)}` : word;
+  });
+}
+
+/** For a command line whose command is not known yet: `--endpoints` → `--node`. */
+export function withGlobalFlagsCorrected(argv: readonly string[], flags: KnownFlags): string[] {
+  const names = argv.map(flagName).flatMap((name): [string, string][] => {
+    const [equivalent = ''] = equivalentFlags(name.slice(2));
+    return name.startsWith('--') && Object.hasOwn(flags, equivalent) ? [[name, `--${equivalent}`]] : [];
+  });
+  return withFlagsRenamed(argv, new Map(names));
+}
+
+/** The words that are neither a flag nor the value of one of `flags`. */
+export function positionals(argv: readonly string[], flags: KnownFlags): string[] {
+  return argv.filter((word, at) => !word.startsWith('-') && !isValue(argv[at - 1], flags));
+}
+
+/** The flags of a command line that name its cluster and lane, with their values. */
+export function scopeFlags(argv: readonly string[]): string[] {
+  const isScope = (word = ''): boolean => /^(-c|--context|--node|--lane)$/.test(word);
+  return argv.filter((word, at) =>
+    word.startsWith('-')
+      ? isScope(flagName(word)) && (word.includes('=') || at + 1 < argv.length)
+      : isScope(argv[at - 1]),
+  );
+}
+
 /** `--contxt` → [`--context`]. A flag of the program that this command does not have is left out. */
 export function nearFlags(word: string, flags: KnownFlags): string[] {
-  const name = word.replace(/=.*$/s, '');
+  const name = flagName(word);
   if (!name.startsWith('--')) return [];
+  // A flag of another tool is no typing error, so a flag that is merely spelt alike is not offered for it.
+  const equivalents = equivalentFlags(name.slice(2));
+  if (equivalents.length > 0)
+    return equivalents
+      .filter((each) => Object.hasOwn(flags, each))
+      .slice(0, 1)
+      .map((each) => `--${each}`);
   const known = Object.entries(flags).flatMap(([each, flag]) => (flag.hidden ? [] : [`--${each}`]));
   return suggest(name, known);
 }

@@ -17,12 +17,10 @@ const ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 function badUrl(shown: string, why: string, next?: readonly NextStep[]): SeqError {
   return new SeqError({
     code: 'BAD_NODE_URL',
-    message: `node '${shown}': ${why}`,
-    why: 'the address of a node cannot be used as it is',
+    message: `invalid node address '${shown}': ${why}`,
+    why: 'a node is written as [ID=]URL, and several are separated by commas',
     changed: 'nothing',
-    next: next ?? [
-      advice('give it as redis://HOST:PORT, rediss://HOST:PORT or unix:/PATH, with ID= in front if it has an id'),
-    ],
+    next: next ?? [advice('use redis://HOST:PORT, rediss://HOST:PORT, unix:/PATH or sentinel://HOST:PORT/MASTER')],
   });
 }
 
@@ -31,6 +29,11 @@ function badUrl(shown: string, why: string, next?: readonly NextStep[]): SeqErro
  * when the rest is malformed.
  */
 export function withoutSecrets(text: string): string {
+  // In a list, everything between the first port and a later user name would look like a password.
+  return isNodeList(text) ? text : maskCredentials(text);
+}
+
+function maskCredentials(text: string): string {
   return text
     .replace(
       /^([^=:/?@]+=)?((?:rediss?|redis\+unix|unix|sentinel|https?):\/*|[a-z][a-z+.-]*:\/\/|\/*)(.*)@/is,
@@ -42,7 +45,7 @@ export function withoutSecrets(text: string): string {
 
 function port(text: string, shown: string): string {
   if (text !== '' && (!/^\d{1,5}$/.test(text) || Number(text) < 1 || Number(text) > 65535))
-    throw badUrl(shown, `port ${text} is not from 1 to 65535`);
+    throw badUrl(shown, `port ${text} is not between 1 and 65535`);
   return text || '6379';
 }
 
@@ -54,7 +57,7 @@ function database(text: string, shown: string): string {
 
 /** Checks and normalises one address: two spellings of the same address come out equal. */
 export function checkUrl(text: string): NodeUrl {
-  const shown = withoutSecrets(text);
+  const shown = maskCredentials(text);
   if (text.startsWith('/')) return checkUrl(`unix://${text}`);
   if (/^unix:\/(?!\/)/.test(text)) return checkUrl(`unix://${text.slice('unix:'.length)}`);
   const scheme = /^([a-z][a-z+]*):\/\//.exec(text)?.[1];
@@ -64,7 +67,7 @@ export function checkUrl(text: string): NodeUrl {
   const userinfo = at < 0 ? '' : rest.slice(0, at);
   if (userinfo.includes(':') || /[?&](password|passwd|auth)=/i.test(text)) {
     throw badUrl(shown, 'a password must not be part of an address', [
-      advice('SEQ_PASSWORD_FILE=/path/to/file seq … (or SEQ_PASSWORD, SEQ_PASSWORD_COMMAND)'),
+      advice('pass the password in SEQ_PASSWORD_FILE, SEQ_PASSWORD or SEQ_PASSWORD_COMMAND'),
       seq('context set', blank('NAME'), { node: blank('URL'), 'password-file': blank('FILE') }),
       advice('a context also takes --password-command or --password-env'),
     ]);
@@ -73,7 +76,7 @@ export function checkUrl(text: string): NodeUrl {
   try {
     username = userinfo === '' ? undefined : decodeURIComponent(userinfo);
   } catch {
-    throw badUrl(shown, 'the user name is not written as URLs write it (%40 for @)');
+    throw badUrl(shown, 'the user name is not percent-encoded correctly (write @ as %40)');
   }
   const where = at < 0 ? rest : rest.slice(at + 1);
   const done = (url: string): NodeUrl => (username === undefined ? { url } : { url, username });
@@ -95,13 +98,13 @@ export function checkUrl(text: string): NodeUrl {
   if (scheme !== 'redis' && scheme !== 'rediss')
     throw badUrl(shown, `scheme '${scheme}' is not one of redis, rediss, unix, sentinel`);
   const match = /^(\[[0-9A-Fa-f:.%]+\]|[\p{L}\p{N}._-]+)(?::(\d*))?(?:\/([^?#]*))?$/u.exec(where);
-  if (!match) throw badUrl(shown, where === '' ? 'there is no host' : 'it is not HOST, HOST:PORT or HOST:PORT/DB');
+  if (!match) throw badUrl(shown, where === '' ? 'there is no host' : 'expected HOST, HOST:PORT or HOST:PORT/DB');
   const host = (match[1] as string).toLowerCase();
   return done(`${scheme}://${host}:${port(match[2] ?? '', shown)}${database(match[3] ?? '', shown)}`);
 }
 
 function missing(shown: string): never {
-  throw badUrl(shown, 'it is not an address');
+  throw badUrl(shown, 'expected a URL or HOST:PORT');
 }
 
 /** `n1=redis://…` or `redis://…`. */
@@ -109,6 +112,38 @@ export function parseNodeFlag(text: string): NodeUrl & { id?: string } {
   const match = /^([^=:/?]+)=(.*)$/s.exec(text);
   if (!match) return checkUrl(text);
   const id = match[1] as string;
-  if (!ID.test(id)) throw badUrl(withoutSecrets(text), `id '${id}' is not made of A-Z, a-z, 0-9, '.', '_' and '-'`);
+  if (!ID.test(id)) throw badUrl(maskCredentials(text), "an id may contain only A-Z, a-z, 0-9, '.', '_' and '-'");
   return { id, ...checkUrl(match[2] as string) };
+}
+
+const SCHEME = '[a-z][a-z+]*://';
+/** One node of a list. A comma also separates Sentinel hosts, and may be part of a socket path or a user name. */
+const LIST_ENTRY = new RegExp(
+  '\\s*((?:[^=:/?,]+=)?(?:' +
+    'sentinel://[^/]*[^,]*|' +
+    `(?:(?:redis\\+)?unix:)?/(?:[^,]|,(?!\\s*(?:[^=:/?,]+=|/|unix:|${SCHEME}|[^,/]+:\\d|$)))*|` +
+    `${SCHEME}(?:[^/]*@)?[^,]*|` +
+    '[^,]+))',
+  'g',
+);
+
+/** `a,b,c` → one `[ID=]URL` for each node. */
+export function splitNodes(text: string): string[] {
+  const entries = listEntries(text);
+  // A password can contain anything. A list that may hold one is refused in one piece, so that all of it is masked.
+  const mayHoldSecret = maskCredentials(text) !== text && !isNodeList(text);
+  return entries.length === 0 || mayHoldSecret ? [text] : entries;
+}
+
+/** True for one or more valid addresses. They hold no password, because `checkUrl` refuses one. */
+export function isNodeList(text: string): boolean {
+  try {
+    return listEntries(text).map(parseNodeFlag).length > 0;
+  } catch {
+    return false;
+  }
+}
+
+function listEntries(text: string): string[] {
+  return [...text.matchAll(LIST_ENTRY)].map(([, entry = '']) => entry.trim()).filter(Boolean);
 }

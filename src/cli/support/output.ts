@@ -30,10 +30,11 @@ function fail(error: NodeJS.ErrnoException): void {
       ? new ReaderGone()
       : new SeqError({
           code: 'OUTPUT_FAILED',
-          message: `stdout: ${error.code ?? error.message}`,
-          why: error.code === 'ENOSPC' ? 'no space is left where the output goes' : 'the output could not be written',
+          message: `cannot write to stdout: ${error.code ?? error.message}`,
+          why:
+            error.code === 'ENOSPC' ? 'the disk that receives the output is full' : 'the output could not be written',
           changed: 'nothing',
-          next: [advice('write the output somewhere else and run the command again')],
+          next: [advice('redirect the output elsewhere and run the command again')],
           cause: error,
         });
   for (const waiter of [...waiters]) waiter(failure);

@@ -15,12 +15,28 @@ export interface Aim {
   /** The flags that name the cluster, e.g. `{ c: 'lab' }`. */
   cluster?: StepFlags;
   lane?: string;
+  /** The `--lanes` that was typed, and the command that it was typed for. */
+  lanes?: { pattern: string; command: string };
   /** Writes the command for a server with its TLS files, user and password. */
   redisCli?: (step: RedisStep) => StepLine;
 }
 
 /** Commands and topics that ask no cluster, or bring their own. */
 const WITHOUT_CLUSTER = ['lab', 'context', 'explain', 'completion', 'chaos', 'replay', 'config validate'];
+
+/** Read-only commands that take `--lanes`. A change never spreads to more lanes than its author named. */
+const READS_LANES = [
+  'status',
+  'check',
+  'doctor',
+  'watch',
+  'wait',
+  'events',
+  'history',
+  'stream verify',
+  'repair plan',
+  'repair verify',
+];
 
 export function stepLines(steps: readonly NextStep[], aim: Aim = {}): StepLine[] {
   const isFallback = (step: NextStep): boolean => isSeq(step) && step.fallback === true;
@@ -89,7 +105,20 @@ export function namesLanes(step: SeqStep): boolean {
 function aimedFlags(step: SeqStep, aim: Aim): StepFlags {
   if (!asksCluster(step)) return {};
   const lane = namesLanes(step) ? '' : (step.lane ?? aim.lane ?? DEFAULT_LANE);
-  return { ...(has(step, 'c', 'context', 'node') ? {} : aim.cluster), ...(lane === DEFAULT_LANE ? {} : { lane }) };
+  const cluster = has(step, 'c', 'context', 'node') ? {} : aim.cluster;
+  if (aim.lanes !== undefined && coversTypedLanes(step, aim.lanes.command))
+    return { lanes: aim.lanes.pattern, ...cluster };
+  return { ...cluster, ...(lane === DEFAULT_LANE ? {} : { lane }) };
+}
+
+/** A command that suggests itself without `--lanes` means the default lane, which holds the list of lanes. */
+function coversTypedLanes(step: SeqStep, typedCommand: string): boolean {
+  return (
+    READS_LANES.some((command) => isUnder(step, command)) &&
+    step.command !== typedCommand &&
+    step.lane === undefined &&
+    !has(step, 'lane', 'lanes', 'on', 'node', 'choose-block', 'acl')
+  );
 }
 
 export function flagWords(flags: StepFlags): Word[] {

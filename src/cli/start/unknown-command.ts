@@ -1,0 +1,84 @@
+// Errors for a command line that names no command. Each suggests the command that was probably meant, on the cluster
+// that was typed. An address may have been typed where a command belongs, so passwords are masked.
+import type { Config } from '@oclif/core';
+import { asksCluster } from '../../core/base/step-lines.js';
+import { given, seq, shellLine, type NextStep } from '../../core/base/steps.js';
+import type { SeqError } from '../../core/base/errors.js';
+import { usageError } from '../support/failure.js';
+import { GLOBAL_FLAGS } from '../support/flags.js';
+import { equivalentCommand } from '../support/habits.js';
+import { commandFirst, positionals, repeatable, scopeFlags, withGlobalFlagsCorrected } from '../support/meant.js';
+import { suggest } from '../support/suggest.js';
+
+type Commands = Pick<Config, 'commands'>;
+
+/** Commands that do nothing useful without flags that only the operator knows. */
+const NEED_FLAGS = ['run', 'submit', 'cluster resize', 'cluster set'];
+
+/** Throws for a command whose words are not together, or come after a flag. */
+export function refuseMisplaced(id: string, rest: string[], ids: readonly string[]): void {
+  if (id !== '' && !ids.some((known) => known.startsWith(`${id}:`))) return;
+  const words = withGlobalFlagsCorrected(rest, GLOBAL_FLAGS);
+  // In `seq endpoint status`, the second word is no misplaced command.
+  if (id === '' && equivalentCommand(positionals(words, GLOBAL_FLAGS)) !== undefined) return;
+  const line = commandFirst(id, words, ids, GLOBAL_FLAGS);
+  if (line !== null)
+    throw unknown(`the command must come before its flags; did you mean 'seq ${line}'?`, [
+      shellLine(`seq ${line}`),
+      helpOn(''),
+    ]);
+}
+
+export function unknownCommand(id: string, rest: string[], config: Commands, topic: boolean): SeqError {
+  const parents = id === '' ? [] : id.split(':');
+  const argv = withGlobalFlagsCorrected(rest, GLOBAL_FLAGS);
+  const words = positionals(argv, GLOBAL_FLAGS);
+  const [word] = words;
+  if (word === undefined)
+    return topic
+      ? unknown(`seq ${parents.join(' ')} needs a subcommand`, [helpOn(parents.join(' '))])
+      : unknown(`flags come after the command: seq COMMAND ${rest.map(repeatable).join(' ')}`, [helpOn('')]);
+  const equivalent = equivalentCommand([...parents, ...words]);
+  const meant = equivalent?.commands ?? similarCommands(parents, words, config);
+  const problem = `there is no command '${[...parents, repeatable(word)].join(' ')}'`;
+  if (meant.length === 0) return unknown(problem, [helpOn(parents.join(' '))]);
+  const steps = meant.map((command) => runnable(command, scopeFlags(argv), config));
+  return unknown(`${problem}; did you mean '${meant[0]}'?`, [...steps, helpOn('')], equivalent?.note);
+}
+
+function similarCommands(parents: readonly string[], words: readonly string[], config: Commands): string[] {
+  const known = config.commands.filter((command) => !command.hidden).map((command) => command.id.replaceAll(':', ' '));
+  const topics = known.flatMap((command) => (command.includes(' ') ? [command.slice(0, command.indexOf(' '))] : []));
+  // A command without its topic: `seq tail`, `seq verify`.
+  const inTopic = parents.length === 0 ? known.filter((each) => each.endsWith(` ${words[0]}`)).sort(byUse) : [];
+  return [
+    ...new Set([
+      ...inTopic,
+      ...suggest([...parents, ...words].join(' '), known),
+      ...suggest([...parents, words[0]].join(' '), [...known, ...topics]),
+    ]),
+  ];
+}
+
+/** Of `stream verify` and `repair verify`, the first is the one in daily use. */
+function byUse(one: string, other: string): number {
+  return Number(other.startsWith('stream ')) - Number(one.startsWith('stream '));
+}
+
+/** A topic, or a command that needs more words, cannot run as it stands. Its help says what is missing. */
+function runnable(words: string, scope: readonly string[], config: Commands): NextStep {
+  if (words === '--version') return shellLine('seq --version');
+  const command = config.commands.find(({ id }) => id.replaceAll(':', ' ') === words);
+  const inputs = [...Object.values(command?.args ?? {}), ...Object.values(command?.flags ?? {})];
+  if (command === undefined || NEED_FLAGS.includes(words) || inputs.some(({ required }) => required))
+    return helpOn(words);
+  return given(words, ...(asksCluster(seq(words)) ? scope.map(repeatable) : []));
+}
+
+function unknown(message: string, next: readonly NextStep[], why?: string): SeqError {
+  return usageError(message, next, 'UNKNOWN_COMMAND', why);
+}
+
+function helpOn(topic: string): NextStep {
+  return seq(topic, { help: true });
+}
