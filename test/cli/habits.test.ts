@@ -23,6 +23,9 @@ test.each([
   ['status --node-id r1', 'seq status --on r1'],
   ['run --redis h:1 --node-id a --lease-ttl=5s -- cat --redis', 'seq run --node h:1 --id a --ttl=5s -- cat --redis'],
   ['stepdown --candidate b --force', 'seq stepdown --to b --yes'],
+  ['lab scenario diverge', 'seq lab scenario diverged'],
+  ['--user root:sesame --endpoints h:1 endpoint health', 'seq check all --node h:1'],
+  ['context set prod --password sesame', 'seq context set --help'],
   ['status --lease-ttl 5s', 'seq status --help'],
 ])('seq %s → %s', (line, next) => {
   const { status, stdout } = run(line, { SEQ_OUTPUT: 'json' });

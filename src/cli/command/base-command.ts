@@ -300,6 +300,8 @@ export abstract class SeqCommand extends Command {
       flags: { ...SeqCommand.baseFlags, ...this.ctor.flags },
       argv: this.typedArgv,
       known: async () => {
+        const choices = Object.values(this.ctor.args ?? {})[0]?.options;
+        if (choices !== undefined) return [...choices];
         // No node is asked: the command line is wrong, and the answer must come at once.
         if (command.startsWith('lab '))
           return ['leader', ...(await import('../compose/target.js')).labRows().map((row) => row.name)];

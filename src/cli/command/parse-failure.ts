@@ -3,8 +3,17 @@ import { advice, given, seq, type NextStep } from '../../core/base/steps.js';
 import type { SeqError } from '../../core/base/errors.js';
 import { usageError } from '../support/failure.js';
 import { credentialVariable, equivalentFlags } from '../support/habits.js';
-import { flagName, nearFlags, neededFlag, repeatable, withFlagsRenamed, type KnownFlags } from '../support/meant.js';
+import {
+  flagName,
+  nearFlags,
+  neededFlag,
+  positionals,
+  repeatable,
+  withFlagsRenamed,
+  type KnownFlags,
+} from '../support/meant.js';
 import { RUN_GROUPS } from '../support/settings-table.js';
+import { suggest } from '../support/suggest.js';
 
 export interface Refused {
   /** The command, with spaces. */
@@ -35,6 +44,8 @@ export async function explainRefusal(thrown: unknown, refused: Refused): Promise
       return strayArgument(String(args[0]), refused);
     case 'RequiredArgsError':
       return missingArguments(args as { name: string; description?: string }[], refused);
+    case 'ArgInvalidOptionError':
+      return unknownChoice(refused);
     default:
       return null;
   }
@@ -89,6 +100,20 @@ async function missingArguments(
     `seq ${command} needs ${missing.map(({ name }) => name.toUpperCase()).join(' and ')}` +
       (description ? ` (${description})` : ''),
     [...values.map((value) => corrected(command, [...argv, value])), helpOn(command)],
+  );
+}
+
+async function unknownChoice(refused: Refused): Promise<SeqError | null> {
+  const { command, flags, argv } = refused;
+  const [typed] = positionals(argv, flags);
+  if (typed === undefined) return null;
+  const choices = await refused.known();
+  const near = suggest(typed, choices);
+  return usageError(
+    `seq ${command} does not know '${repeatable(typed)}'${near.length > 0 ? `; did you mean ${near[0]}?` : ''}`,
+    [...near.map((choice) => corrected(command, argv.with(argv.indexOf(typed), choice))), helpOn(command)],
+    'USAGE',
+    `the choices are ${choices.join(', ')}`,
   );
 }
 

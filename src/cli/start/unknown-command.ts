@@ -37,7 +37,7 @@ export function unknownCommand(id: string, rest: string[], config: Commands, top
   if (word === undefined)
     return topic
       ? unknown(`seq ${parents.join(' ')} needs a subcommand`, [helpOn(parents.join(' '))])
-      : unknown(`flags come after the command: seq COMMAND ${rest.map(repeatable).join(' ')}`, [helpOn('')]);
+      : unknown(`flags come after the command: seq COMMAND ${argv.map(repeatable).join(' ')}`, [helpOn('')]);
   const equivalent = equivalentCommand([...parents, ...words]);
   const meant = equivalent?.commands ?? similarCommands(parents, words, config);
   const problem = `there is no command '${[...parents, repeatable(word)].join(' ')}'`;

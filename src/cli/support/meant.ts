@@ -72,7 +72,10 @@ export function withGlobalFlagsCorrected(argv: readonly string[], flags: KnownFl
     const [equivalent = ''] = equivalentFlags(name.slice(2));
     return name.startsWith('--') && Object.hasOwn(flags, equivalent) ? [[name, `--${equivalent}`]] : [];
   });
-  return withFlagsRenamed(argv, new Map(names));
+  // The hint repeats the line, and these two flags of etcdctl hold a password.
+  const isSecret = (word = ''): boolean => word === '--password' || word === '--user';
+  const kept = argv.filter((word, at) => !isSecret(flagName(word)) && !isSecret(argv[at - 1]));
+  return withFlagsRenamed(kept, new Map(names));
 }
 
 /** The words that are neither a flag nor the value of one of `flags`. */
@@ -93,7 +96,8 @@ export function scopeFlags(argv: readonly string[]): string[] {
 /** `--contxt` → [`--context`]. A flag of the program that this command does not have is left out. */
 export function nearFlags(word: string, flags: KnownFlags): string[] {
   const name = flagName(word);
-  if (!name.startsWith('--')) return [];
+  // A corrected line would repeat the value of --password.
+  if (!name.startsWith('--') || name === '--password') return [];
   // A flag of another tool is no typing error, so a flag that is merely spelt alike is not offered for it.
   const equivalents = equivalentFlags(name.slice(2));
   if (equivalents.length > 0)
