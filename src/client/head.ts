@@ -130,7 +130,7 @@ async function askNamedLeader(
   // A process that is being drained answers with LANE_MOVED, and later calls need that when it has ended.
   if (LANE_ADDRESS.test(named.from)) await askHead(named.from, sequencers, signal);
   if (sequencers.access.token !== undefined && isLessPrivate(named.from, named.url))
-    return { why: `the leader ${named.id} is at ${named.url}, and the client does not send the token without TLS` };
+    return { why: `the leader ${named.id} is at ${named.url}, and the token is not sent without TLS` };
   // A head does not say of which chain it is.
   const there = await sequencers.askOne(named.url, signal);
   return there.answered ? askInTurns(there, sequencers, signal) : { why: whyNobody([there]) };

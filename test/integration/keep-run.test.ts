@@ -65,7 +65,7 @@ test('keep: an empty store joins a trimmed peer → it leads with the same keys;
       { error: { code: 'BLOCK_TRIMMED', firstHeight } },
     ]);
   }
-  const told = { code: 'BLOCK_TRIMMED', message: expect.stringContaining(`begins at ${firstHeight}`) };
+  const told = { code: 'BLOCK_TRIMMED', message: expect.stringContaining(`begins at height ${firstHeight}`) };
   expect((await ask('stream', 'tail', ...flagsOf(nodes), '--from', '1')).error).toMatchObject(told);
   const reader = new SequencerClient({ urls: [a.url] });
   afterTest(() => reader.close());
