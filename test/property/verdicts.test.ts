@@ -46,9 +46,9 @@ import { historyResult } from '../../src/cli/present/cluster/history.js';
 import { runChecks } from '../../src/core/inspect/report/check-read.js';
 import { readHistory } from '../../src/core/inspect/report/history.js';
 import { stepFields, stepTexts } from '../../src/core/base/step-lines.js';
-import { diffStreams } from '../../src/core/read/matrix-diff.js';
-import { MatrixSummary, openMatrix } from '../../src/core/read/matrix.js';
-import { verifyStreams } from '../../src/core/read/verify.js';
+import { diffStreams } from '../../src/core/inspect/stream/matrix-diff.js';
+import { MatrixSummary, openMatrix } from '../../src/core/inspect/stream/matrix.js';
+import { verifyStreams } from '../../src/core/inspect/stream/verify.js';
 
 const RANK: Record<Verdict, number> = { OK: 0, WARN: 1, UNKNOWN: 2, CRIT: 3 };
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 10, lagCrit: 100, nodesWarn: 1, nodesCrit: 99 };

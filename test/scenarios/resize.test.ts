@@ -6,7 +6,7 @@ import { changeMembers, type ChangeDone, type WantedChange } from '../../src/cor
 import { SeqError } from '../../src/core/base/errors.js';
 import { replaceNode } from '../../src/core/change/operate/replace-node.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { openMatrix } from '../../src/core/read/matrix.js';
+import { openMatrix } from '../../src/core/inspect/stream/matrix.js';
 import { emptyNodeState, memoryIdentity, MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { wire } from '../../src/cli/present/envelope.js';
 import { matrixRuns, rowData, rowLine, runCells } from '../../src/cli/present/stream/stream-matrix.js';
-import { narrowed, rowsOf } from '../../src/core/read/matrix.js';
+import { narrowed, rowsOf } from '../../src/core/inspect/stream/matrix.js';
 import type { NodeLedger } from '../../src/core/protocol/ledger.js';
 import type { Entry } from '../../src/core/protocol/types.js';
 

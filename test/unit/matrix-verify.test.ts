@@ -1,9 +1,9 @@
 // One node's stream against what the protocol promises: a table of what was done to it, and every violation with
 // where (I3, I5, I6).
 import { describe, expect, test } from 'vitest';
-import { NodeProof } from '../../src/core/read/verify-node.js';
+import { NodeProof } from '../../src/core/inspect/stream/verify-node.js';
 import { addBlock, type Term } from '../../src/core/inspect/report/history.js';
-import type { MatrixRow } from '../../src/core/read/matrix.js';
+import type { MatrixRow } from '../../src/core/inspect/stream/matrix.js';
 import type { DamagedEntry, Entry, NodeView } from '../../src/core/protocol/types.js';
 
 const hash = (height: number, letter = 'x') => `${letter}${height}`.padEnd(64, '0');

@@ -1,7 +1,7 @@
 // A chunk that does not arrive in time may be too large. It is read in smaller chunks, whole and in order. Only a node
 // that hangs is left out.
 import { describe, expect, test } from 'vitest';
-import { readChunks } from '../../src/core/read/chunks.js';
+import { readChunks } from '../../src/core/inspect/stream/chunks.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';

@@ -4,7 +4,7 @@ import type { Result } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
-import { verifyStreams } from '../../core/read/verify.js';
+import { verifyStreams } from '../../core/inspect/stream/verify.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class RepairVerify extends RepairCommand {

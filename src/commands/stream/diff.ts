@@ -6,7 +6,7 @@ import { usageError } from '../../cli/support/failure.js';
 import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
 import type { Result } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { diffStreams } from '../../core/read/matrix-diff.js';
+import { diffStreams } from '../../core/inspect/stream/matrix-diff.js';
 import { EXIT } from '../../core/base/errors.js';
 
 export default class StreamDiff extends SeqCommand {

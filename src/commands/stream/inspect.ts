@@ -9,8 +9,8 @@ import { MatrixWriter } from '../../cli/stream/matrix-writer.js';
 import { matrixCells, matrixColumns, matrixResult, rowData, rowLine } from '../../cli/present/stream/stream-matrix.js';
 import type { Result } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { strayText } from '../../core/read/strays.js';
-import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/read/matrix.js';
+import { strayText } from '../../core/inspect/stream/strays.js';
+import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/inspect/stream/matrix.js';
 
 export default class StreamInspect extends SeqCommand {
   static override summary =

@@ -6,7 +6,7 @@ import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import type { Result } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
-import { verifyStreams, type VerifyOptions } from '../../core/read/verify.js';
+import { verifyStreams, type VerifyOptions } from '../../core/inspect/stream/verify.js';
 import { EXIT } from '../../core/base/errors.js';
 
 export default class StreamVerify extends SeqCommand {

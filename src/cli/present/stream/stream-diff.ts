@@ -1,7 +1,7 @@
 // `seq stream diff` → Result. Pure. The names in `data` are a contract (schemas/stream.diff.json).
 import { seq } from '../../../core/base/steps.js';
-import { straysText } from '../../../core/read/strays.js';
-import type { Diff } from '../../../core/read/matrix-diff.js';
+import { straysText } from '../../../core/inspect/stream/strays.js';
+import type { Diff } from '../../../core/inspect/stream/matrix-diff.js';
 import type { Result, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { strayTables, unlessStandstill } from './stream-matrix.js';

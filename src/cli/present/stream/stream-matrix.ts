@@ -2,8 +2,8 @@
 import type { Judgement } from '../../../core/base/verdicts.js';
 import { decodeBlockData } from '../../../core/format/items.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import type { Matrix, MatrixRow, MatrixSummary } from '../../../core/read/matrix.js';
-import type { Stray } from '../../../core/read/strays.js';
+import type { Matrix, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
+import type { Stray } from '../../../core/inspect/stream/strays.js';
 import { andYet, saidByAll } from '../../../core/inspect/view/standstill.js';
 import { wire } from '../envelope.js';
 import type { Column, Result, Table } from '../result.js';

@@ -1,7 +1,7 @@
 // `seq stream verify` → Result. Pure. The names in `data` are a contract (schemas/stream.verify.json).
 import { distinct, seq, type NextStep } from '../../../core/base/steps.js';
 import { VERDICT_RANK } from '../../../core/base/verdicts.js';
-import type { Verified } from '../../../core/read/verify.js';
+import type { Verified } from '../../../core/inspect/stream/verify.js';
 import { andYet, saidByAll } from '../../../core/inspect/view/standstill.js';
 import type { Result, Table } from '../result.js';
 import { rangeData } from '../range.js';

@@ -11,8 +11,8 @@ import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { probeNodes } from '../../inspect/view/inspect.js';
 import { bounded } from '../../nodes/ask-all.js';
-import { heldRange, readChunks, type Chunk } from '../../read/chunks.js';
-import type { MatrixOptions } from '../../read/matrix.js';
+import { heldRange, readChunks, type Chunk } from '../../inspect/stream/chunks.js';
+import type { MatrixOptions } from '../../inspect/stream/matrix.js';
 import type { BundleFacts, BundleLine } from './format.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 

@@ -13,7 +13,7 @@ import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes, probeNodes } from '../../inspect/view/inspect.js';
 import { PackedChain, RepairScan, type Contest, type Scanned } from './scan.js';
-import { heldRange, readChunks } from '../../read/chunks.js';
+import { heldRange, readChunks } from '../../inspect/stream/chunks.js';
 import type { Archive } from '../../read/tail-archive.js';
 import { askStores, type StoreCopy } from './store-copies.js';
 

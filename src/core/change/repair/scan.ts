@@ -3,7 +3,7 @@
 // It keeps 32 bytes a height. Pure.
 import { readLedger, type NodeLedger } from '../../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
-import type { Chunk } from '../../read/chunks.js';
+import type { Chunk } from '../../inspect/stream/chunks.js';
 
 /** Copies of one block at a contested height. */
 export interface Copy {

@@ -1,8 +1,8 @@
 // Runs the checks over a set of lanes. They read every node, and the newest heights when the streams are checked. Each
 // check has one answer: that of its worst lane.
-import { heldRange, readChunks } from '../../read/chunks.js';
-import { rowsOf, type MatrixRow } from '../../read/matrix.js';
-import { readStrays } from '../../read/strays.js';
+import { heldRange, readChunks } from '../stream/chunks.js';
+import { rowsOf, type MatrixRow } from '../stream/matrix.js';
+import { readStrays } from '../stream/strays.js';
 import type { LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
 import { judgeWhole, laneVerdict, withDrains, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
 import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';

@@ -22,8 +22,8 @@ import {
 import { epochsOf } from '../view/epochs.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
 import { saidByAll } from '../view/standstill.js';
-import type { Stray } from '../../read/strays.js';
-import { MatrixSummary, type MatrixRow } from '../../read/matrix.js';
+import type { Stray } from '../stream/strays.js';
+import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
 import { canVote } from '../view/write-refusal.js';
 
 export interface Seen {

@@ -8,11 +8,11 @@ import { judgeWhole, laneVerdict } from '../survey/whole.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
-import { heldRange, readChunks } from '../../read/chunks.js';
+import { heldRange, readChunks } from '../stream/chunks.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { olderTerms } from './older-terms.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
-import { rowsOf, type MatrixRow } from '../../read/matrix.js';
+import { rowsOf, type MatrixRow } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
 
 export interface Term {

@@ -1,11 +1,11 @@
 // Proves every node's stream, and that no two streams contradict each other (docs/PROTOCOL.md sections 3, 8 and 9). It
 // reads each stream once, in ascending pieces. Every violation comes with its witness. What could not be read is
 // reported as not verified.
-import { readLedger } from '../protocol/ledger.js';
-import type { Height } from '../protocol/types.js';
-import { refuseNoAnswer } from '../inspect/view/no-answer.js';
-import type { ClusterView } from '../inspect/view/cluster-view.js';
-import { inspectWithProbes, probeNodes } from '../inspect/view/inspect.js';
+import { readLedger } from '../../protocol/ledger.js';
+import type { Height } from '../../protocol/types.js';
+import { refuseNoAnswer } from '../view/no-answer.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import { inspectWithProbes, probeNodes } from '../view/inspect.js';
 import { heldRange, readChunks } from './chunks.js';
 import type { MatrixOptions } from './matrix.js';
 import { readStrays, strayWitness } from './strays.js';

@@ -1,16 +1,16 @@
 // The height × node matrix: the block that each node holds at each height, and each height's verdict (docs/PROTOCOL.md
 // section 9). Newest first. The same letter is the same block. A is the committed block, or else the one with the most
 // copies. Verdicts come from the ledger and are never guesses.
-import { seq } from '../base/steps.js';
-import type { Clock, NodePort } from '../base/ports.js';
-import { ok, type Judgement } from '../base/verdicts.js';
-import { describeVerdict } from '../protocol/describe.js';
-import { readLedger, type HeightVerdict, type VerdictKind } from '../protocol/ledger.js';
-import { sequencerOf, type Entry, type Epoch, type Hash, type Height } from '../protocol/types.js';
-import { refuseNoAnswer } from '../inspect/view/no-answer.js';
-import type { ClusterView } from '../inspect/view/cluster-view.js';
-import type { NodeProbe } from '../nodes/node-probe.js';
-import { inspectWithProbes } from '../inspect/view/inspect.js';
+import { seq } from '../../base/steps.js';
+import type { Clock, NodePort } from '../../base/ports.js';
+import { ok, type Judgement } from '../../base/verdicts.js';
+import { describeVerdict } from '../../protocol/describe.js';
+import { readLedger, type HeightVerdict, type VerdictKind } from '../../protocol/ledger.js';
+import { sequencerOf, type Entry, type Epoch, type Hash, type Height } from '../../protocol/types.js';
+import { refuseNoAnswer } from '../view/no-answer.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
+import { inspectWithProbes } from '../view/inspect.js';
 import { heldRange, readChunks, type Chunk } from './chunks.js';
 import { readStrays, straysText, type Stray, type Strays } from './strays.js';
 

@@ -1,7 +1,7 @@
 // Verifies that one node's stream keeps the invariants of docs/PROTOCOL.md section 3: contiguous, parent-linked, one
 // entry for each height, correct hashes, and epochs and times in order (I3, I5, I6). It gets entries in ascending
 // order, piece by piece, and keeps only the last one. Pure.
-import type { DamagedEntry, Entry, Height, NodeView } from '../protocol/types.js';
+import type { DamagedEntry, Entry, Height, NodeView } from '../../protocol/types.js';
 
 export type ViolationCode =
   | 'NOT_ADMITTED'

@@ -1,11 +1,11 @@
 // Compares a node with the committed chain, or two nodes with each other (docs/PROTOCOL.md section 9). A diff of two
 // nodes compares (height, hash). Streams change while they are read, so a difference is reported only when a second
 // probe shows it, too.
-import { pause } from '../nodes/pause.js';
-import type { Hash, Height } from '../protocol/types.js';
-import { refuseNoAnswer } from '../inspect/view/no-answer.js';
-import type { ClusterView } from '../inspect/view/cluster-view.js';
-import { inspectWithProbes } from '../inspect/view/inspect.js';
+import { pause } from '../../nodes/pause.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import { refuseNoAnswer } from '../view/no-answer.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import { inspectWithProbes } from '../view/inspect.js';
 import { heldRange, readChunks } from './chunks.js';
 import { readStrays, type Strays } from './strays.js';
 import { rowsOf, type MatrixCell, type MatrixOptions, type MatrixRow } from './matrix.js';

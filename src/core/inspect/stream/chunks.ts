@@ -3,14 +3,14 @@
 // memory does not grow with the streams, nor, beyond one piece, with the size of blocks. A piece that does not come in
 // time may only be too large, so it is asked for again in smaller pieces. The last try is a single height, with the
 // time that the largest block takes. A node that misses that, too, is not waited for again.
-import { MAX_BLOCK_BYTES } from '../base/config.js';
-import type { Clock, NodePort } from '../base/ports.js';
-import { shownBy } from '../protocol/copies.js';
-import type { NodeLedger } from '../protocol/ledger.js';
-import type { Entry, Height, NodeView } from '../protocol/types.js';
-import type { NodeProbe } from '../nodes/node-probe.js';
-import { membershipOf } from '../nodes/membership.js';
-import { bounded } from '../nodes/ask-all.js';
+import { MAX_BLOCK_BYTES } from '../../base/config.js';
+import type { Clock, NodePort } from '../../base/ports.js';
+import { shownBy } from '../../protocol/copies.js';
+import type { NodeLedger } from '../../protocol/ledger.js';
+import type { Entry, Height, NodeView } from '../../protocol/types.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
+import { membershipOf } from '../../nodes/membership.js';
+import { bounded } from '../../nodes/ask-all.js';
 
 /** Payload bytes of one piece on one node. */
 const PIECE_BYTES = 4 * 1024 * 1024;
