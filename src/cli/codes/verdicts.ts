@@ -4,324 +4,392 @@ import type { Code } from './code.js';
 
 export const VERDICTS = {
   OK: {
-    meaning: 'A sequencer leads, blocks are being committed, and every node agrees.',
+    meaning: 'There is a leader, blocks are being committed, and all nodes agree.',
     causes: [],
     todo: ['nothing'],
   },
   WARN: {
-    meaning: 'The cluster writes, but something needs attention before the next failure.',
-    causes: ['see the reason'],
-    todo: ['follow the next: line'],
+    meaning: 'The cluster commits blocks, but something needs attention before the next failure.',
+    causes: ['the line after the verdict gives the reason'],
+    todo: ['run the command on the `next:` line'],
   },
   CRIT: {
-    meaning: 'The cluster is not writing, or an invariant is broken.',
-    causes: ['see the reason'],
-    todo: ['follow the next: line'],
+    meaning: 'The cluster cannot commit blocks, or a safety guarantee is broken.',
+    causes: ['the line after the verdict gives the reason'],
+    todo: ['run the command on the `next:` line'],
   },
   UNKNOWN: {
-    meaning: 'Too few nodes answered to decide. Unknown is not "down" and not "empty".',
-    causes: ['nodes or network down', 'a limit too short'],
-    todo: ['reach the nodes that did not answer', 'raise --node-timeout'],
+    meaning: 'Too few nodes responded to decide. This does not mean that the cluster is down or empty.',
+    causes: ['nodes or the network are down', 'the node timeout is too short'],
+    todo: ['restore the connection to the nodes that did not respond', 'raise --node-timeout'],
   },
   STATE_DIVERGED: {
     meaning:
-      'The children of two sequencers gave different digests of their state after one block. The chain is intact. A ' +
-      'replica that a majority outvotes does not lead or answer, and its snapshots are not offered. Without a ' +
-      'majority the leader goes on, and the others do not take over. Or a child has replayed a block to another ' +
-      'digest or other results than were recorded. It gives no results for such blocks, and if it names its ' +
-      'version, it neither leads nor answers.',
+      'The child processes of two sequencers reported different state digests after the same block. The chain ' +
+      'is intact. A replica that is outvoted by a majority does not lead, answer queries or offer its ' +
+      'snapshots. Without a majority, the leader continues and the others do not take over. This code is also ' +
+      'used when a child process replays a block and gets another digest or other results than were recorded. ' +
+      'It then returns no results for those blocks, and if it reports a version, it neither leads nor answers ' +
+      'queries.',
     causes: [
-      'the child reads a clock, draws random numbers, or depends on the order of a map',
-      'two versions of the child that compute different states or digests',
-      'a disk or memory that changed bits',
+      'the child process reads a clock, draws random numbers, or depends on the iteration order of a map',
+      'two versions of the child process compute different states or digests',
+      'disk or memory corruption',
     ],
     todo: [
-      'seq status names the first height that differs, and the digests',
-      'fix the child of the wrong replica, remove any state that the child keeps itself, and restart its sequencer',
-      'without a majority: start one more sequencer with an empty store, whose child applies that block and votes',
-      'or restart the sequencer with the right state once with --trust-state: the others are outvoted then',
-      'after a deploy that changed old blocks: start the earlier build again, and try the next one with seq replay',
-      'if that change is meant: restart each sequencer once with --trust-state, which replaces its records',
-      'if a rebuilt state differs again, give that sequencer an empty store: it takes a snapshot of the others',
+      'run `seq status` to see the first height that differs, and the digests',
+      'fix the child process of the wrong replica, remove any state that it keeps itself, and restart its ' +
+        'sequencer',
+      'without a majority, start one more sequencer with an empty store; its child process breaks the tie',
+      'or restart the sequencer that has the right state once with --trust-state, which outvotes the others',
+      'if a deployment changed the outcome of old blocks, go back to the earlier build, and test the next one ' +
+        'with `seq replay`',
+      'if that change is intended, restart each sequencer once with --trust-state, which replaces its records',
+      'if a rebuilt state differs again, give that sequencer an empty store, so that it loads a snapshot of the ' +
+        'others',
     ],
   },
   REPLAY_DIFFERS: {
-    meaning: 'In seq replay, the child gave another digest or other results for a block than history has.',
+    meaning:
+      'During `seq replay`, the child process returned another digest or other results for a block than were ' +
+      'recorded.',
     causes: [
       'new logic that also applies to old items',
       'a digest that covers a new field, or is computed in another way',
       'the child reads a clock, draws random numbers, or depends on the order of a map',
     ],
     todo: [
-      'replay the build that wrote the record: if that differs too, it is not deterministic',
-      'let new logic begin at an item in the chain (docs/APPLICATIONS.md, "Deploying")',
+      'replay the build that wrote the record; if that differs too, it is not deterministic',
+      'activate new logic with an item in the chain (docs/APPLICATIONS.md, "Deploying")',
     ],
   },
   REPLAY_FAILED: {
-    meaning: 'In seq replay, the child ended, gave up, missed a deadline or wrote a wrong line.',
+    meaning:
+      'During `seq replay`, the child process exited, reported a failure, missed a deadline or wrote an invalid ' +
+      'line.',
     causes: ['an item or a snapshot that the child cannot handle', 'a command that cannot be started'],
     todo: [
-      "read the child's own lines on stderr",
-      'let the child give that item a result that names the error, or decline that snapshot, and replay again',
-      'if the trial snapshot has failed, check how the child saves and loads its state, and the space in TMPDIR',
+      "read the child process's output on stderr",
+      'make the child process return an error result for that item, or decline that snapshot, and replay again',
+      'if the trial snapshot failed, check how the child process saves and loads its state, and the space in ' +
+        'TMPDIR',
     ],
   },
   PRODUCER_BEHIND: {
     meaning:
-      'A child applies blocks more slowly than they come. Its sequencer is not handed the lead, and takes it only ' +
-      'when no other one can. On a leader, receipts wait for the child.',
+      'A child process applies blocks more slowly than they are committed. Its sequencer is skipped in a ' +
+      'handover, and leads only if no other sequencer can. On a leader, receipts wait for the child process.',
     causes: ['a slow or busy host', 'items that take long to apply', 'a child that blocks while it writes a snapshot'],
-    todo: ['wait until the child has caught up', 'if it lasts: give that host more processor time, or submit less'],
+    todo: [
+      'wait until the child process has caught up',
+      'if it stays behind, give that host more CPU, or submit fewer items',
+    ],
   },
   SNAPSHOT_DAMAGED: {
     meaning:
-      "A snapshot of a child's state does not match its digests, or is not of this chain. No child gets it: an older " +
-      'one is offered, or one from a peer or the backup.',
+      'A snapshot of the application state does not match its digests, or belongs to another chain. It is not ' +
+      'loaded. An older snapshot is used instead, or one from another sequencer or the backup.',
     causes: [
-      'a disk that changed bits',
-      'a child that writes into the folder that it was offered',
-      'a recovery that lost blocks',
-    ],
-    todo: ['seq snapshot takes a new one', 'the damaged one is in the folder set-aside, beside the others'],
-  },
-  SNAPSHOT_FAILED: {
-    meaning: 'A snapshot could not be written, fetched or loaded. The earlier ones stay, and commits go on.',
-    causes: [
-      'the child is down or behind',
-      'the disk is full',
-      'the child wrote a link',
-      'a peer does not answer',
-      'a build of the child that cannot read what another build wrote',
-      'a build of the child that loses or changes data when it saves or loads a snapshot',
+      'disk corruption',
+      'the child process wrote into the snapshot directory that it was given to load',
+      'a recovery lost blocks',
     ],
     todo: [
-      'remove the cause that the message names, and run seq snapshot',
-      'if no snapshot loads and the chain is trimmed: start the build that wrote them',
+      'run `seq snapshot` to take a new one',
+      'the damaged snapshot is kept in the directory set-aside, next to the others',
+    ],
+  },
+  SNAPSHOT_FAILED: {
+    meaning: 'A snapshot could not be written, fetched or loaded. Earlier snapshots are kept, and commits continue.',
+    causes: [
+      'the child process is down or behind',
+      'the disk is full',
+      'the child process wrote a symbolic link',
+      'another sequencer does not respond',
+      'one build of the child process cannot read what another build wrote',
+      'the child process loses or changes data when it saves or loads a snapshot',
+    ],
+    todo: [
+      'fix the cause that the message names, and run `seq snapshot`',
+      'if no snapshot loads and the chain is trimmed, start the build that wrote the snapshots',
     ],
   },
   NO_SNAPSHOTS: {
-    meaning: 'The sequencer was asked for a snapshot, and has no child that can write one.',
-    causes: ['it runs no child', 'the child has not named the feature "snapshot" in its hello'],
-    todo: ['see "Snapshots" in docs/EXEC.md', 'for a copy of the chain itself: seq backup create'],
+    meaning: 'The sequencer was asked for a snapshot, but it has no child process that can write one.',
+    causes: ['it runs no child process', 'the child process did not list the feature "snapshot" in its hello message'],
+    todo: ['see "Snapshots" in docs/EXEC.md', 'to copy the chain itself, run `seq backup create`'],
   },
   NO_QUORUM: {
-    meaning: 'Fewer than floor(N/2)+1 of the configured nodes answer or may vote: nothing can be committed.',
-    causes: ['nodes down or unreachable', 'nodes that restarted and are not admitted'],
-    todo: ['bring the silent nodes back', 'when they answer but lost their data: seq cluster recover'],
+    meaning: 'Fewer than a majority of the nodes are reachable and admitted, so nothing can be committed.',
+    causes: ['nodes are down or unreachable', 'nodes have restarted and are not admitted'],
+    todo: [
+      'bring the unreachable nodes back',
+      'if they respond but have lost their data, run `seq cluster recover --dry-run`',
+    ],
   },
   NO_LEADER: {
-    meaning: 'Nobody leads, so nothing is committed.',
+    meaning: 'There is no leader, so nothing is committed.',
     causes: [
-      'no sequencer runs, or the nodes deny access to all of them',
-      'promotion is held',
-      'a lease is running out',
-      'no sequencer is ready',
+      'no sequencer is running, or the nodes deny access to all of them',
+      'elections are on hold',
+      "the previous leader's lease has not expired yet",
+      'no sequencer is ready to lead',
     ],
-    todo: ['seq status', 'start the sequencers again, each with the store and the flags that it had', 'seq resume'],
+    todo: [
+      'run `seq status` to see which cause applies',
+      'start the sequencers again, each with the store and the flags that it had',
+      'if elections are on hold, run `seq resume`',
+    ],
   },
   LEADER_UNKNOWN: {
-    meaning: 'Too few nodes answered to say whether somebody leads.',
-    causes: ['silent nodes may hold a lock'],
-    todo: ['reach the silent nodes', 'raise --node-timeout'],
+    meaning: 'Too few nodes responded to tell whether there is a leader.',
+    causes: ["the unreachable nodes may hold a leader's lock"],
+    todo: ['restore the connection to those nodes', 'raise --node-timeout'],
   },
   LEADER_STALLED: {
-    meaning: 'A sequencer holds the lease and cannot make blocks.',
+    meaning: 'The leader holds the lease, but cannot produce blocks.',
     causes: ['its producer is not ready', 'its store cannot be written'],
-    todo: ['seq stepdown', 'see its log'],
+    todo: ['run `seq stepdown`, so that another sequencer leads', "read the leader's log"],
   },
   LEADER_SILENT: {
-    meaning: 'A sequencer holds the lease and does not announce itself: it died, it is paused, or it is cut off.',
-    causes: ['it was killed', 'it is stopped (SIGSTOP) or its machine hangs', 'its announcements are refused'],
-    todo: ['wait until its lease ends: another sequencer takes over by itself', 'start it, or another one: seq run'],
+    meaning: 'The leader holds the lease, but sends no heartbeats.',
+    causes: [
+      'it was killed',
+      'it is paused (SIGSTOP), or its host hangs',
+      'it is partitioned from the nodes, or they reject its heartbeats',
+    ],
+    todo: [
+      'wait until the lease expires; a standby sequencer then takes over',
+      'if there is no standby, start the sequencer again',
+    ],
   },
   LEASE_CLOSING: {
-    meaning: 'The leader has not renewed its lease when that was due. Without a renewal it loses the lease.',
+    meaning: 'The leader is late in renewing its lease. It loses the lease unless it renews it soon.',
     causes: ['it is paused or overloaded', 'it cannot reach a quorum in time', 'its producer is slow'],
-    todo: ['seq status --watch', 'do not restart a node now'],
+    todo: ['run `seq status --watch` to see whether it recovers', 'do not restart a node now'],
   },
   TWO_LEADERS: {
     meaning:
-      'Two sequencers lead nodes of one cluster, each by a configuration of its own. Each writes a chain, and each ' +
-      'acknowledges items.',
+      'Two sequencers lead different nodes of one cluster, each with its own membership. This is a split brain. ' +
+      'Each leader writes a chain and acknowledges items.',
     causes: [
       'two sequencers were started with --adopt-nodes and different lists of nodes',
-      'a configuration was written by hand',
+      'the membership was edited by hand',
     ],
     todo: [
-      'stop the sequencer that is named, and everything that submits to it',
-      'seq stream diff on each list of nodes shows which items stand in the other chain only: submit them again',
-      'empty the servers of the wrong list (FLUSHALL) before they are used again',
+      'stop the sequencer that the message names, and every client that submits to it',
+      'run `seq stream diff` on each list of nodes to find the items that are only in the wrong chain, and ' +
+        'submit them again',
+      'empty the servers of the wrong list (FLUSHALL) before you use them again',
     ],
   },
   NODES_SET_BACK: {
     meaning:
-      'A sequencer has announced a block that a quorum of nodes held, and now no node has it. The nodes lost it ' +
-      'without a change of their run ids. A sequencer whose store has the block leads and writes it back: then ' +
-      'nothing is lost. A sequencer that lacks the block does not lead while one that has it is running.',
+      'The nodes were rolled back without a restart. A sequencer has a committed block that no node holds any ' +
+      'more. Nothing is lost if that sequencer leads, because it writes the block back. While it runs, ' +
+      'sequencers that lack the block do not take over.',
     causes: [
-      'snapshots of the whole machines of a quorum of nodes were resumed',
-      'DEBUG RELOAD, or FLUSHALL with all keys restored from an old copy',
-      'a recovery went on without a store, which has come back before another block was made',
+      'virtual machine snapshots of a quorum of nodes were resumed',
+      'DEBUG RELOAD was run, or all keys were restored from an old copy after FLUSHALL',
+      'a recovery left out a store, which came back before the next block was committed',
     ],
     todo: [
-      'nothing, when that sequencer leads a moment later',
-      'seq stepdown --to ID, when another sequencer leads',
-      'seq status -o wide says why it does not lead: make it ready',
-      'stop it if its store is lost: the others then continue, without those blocks',
+      'nothing, if that sequencer becomes the leader within seconds',
+      'if another sequencer leads, run `seq stepdown --to ID`',
+      'if it is not ready, `seq status -o wide` shows why',
+      'if its store is lost, stop it; the others then continue without those blocks',
     ],
   },
   LOCK_STUCK: {
     meaning:
-      'A lock on a node lasts longer than any lease, or never expires. A leader renews its lock with every block, so ' +
-      'nobody renews this one, and nobody can take it before it expires.',
-    causes: ["the server's clock stepped back while the lock was held", 'a lock that was written by hand'],
-    todo: ['seq stepdown --revoke frees it, after checking that the holder does not write'],
+      "A node's leader lock lasts longer than any lease, or never expires. No leader is renewing it, and no " +
+      'sequencer can take it until it expires.',
+    causes: ["the server's clock was set back while the lock was held", 'the lock was written by hand'],
+    todo: ['run `seq stepdown --revoke`, which checks that the holder is not writing and then frees the lock'],
   },
   NO_STANDBY: {
-    meaning: 'A sequencer leads, but no other sequencer could take over.',
+    meaning: 'There is a leader, but no other sequencer could take over.',
     causes: [
-      'the other sequencers died or were stopped',
-      'they are not ready: their stores are behind',
-      'only a fleet holds the default lane, where it takes no items',
+      'the other sequencers crashed or were stopped',
+      'they are not ready, because their stores are behind',
+      'only sequencers with --lanes run the default lane, and they accept no items there',
     ],
-    todo: ['start another sequencer: seq run', 'seq status -o wide says why one is not ready'],
+    todo: ['start another sequencer with `seq run`', 'run `seq status -o wide` to see why a sequencer is not ready'],
   },
   DIVERGED: {
-    meaning: 'The head of a node is another block than the committed one at that height.',
-    causes: ['a write of an old leader that was never committed', 'somebody wrote to the stream by hand'],
-    todo: ['nothing while the leader replaces it', 'seq repair plan'],
+    meaning:
+      'A node is behind, and its last block differs from the committed block at that height. The committed ' +
+      'chain is not affected.',
+    causes: ['an old leader wrote a block to this node, but did not reach a quorum', 'the stream was edited by hand'],
+    todo: [
+      'run `seq stream inspect` to see the first divergent height',
+      'if there is a leader that reaches the node, wait; it replaces the block',
+      'otherwise run `seq repair`',
+    ],
   },
   NOT_INITIALISED: {
-    meaning: 'The nodes are empty: this cluster has never been initialised, or all of its nodes have lost their data.',
+    meaning: 'The nodes are empty. The cluster was never initialised, or all of its nodes have lost their data.',
     causes: ['seq cluster init was not run', 'all data was lost'],
     todo: [
-      'if the cluster had a chain: seq cluster recover --store DIR --dry-run',
-      'only if it is new: seq cluster init',
+      'if the cluster had a chain, run `seq cluster recover --store DIR --dry-run`',
+      'only if the cluster is new, run `seq cluster init`',
     ],
   },
   ALREADY_INITIALISED: {
     meaning: 'The cluster was already initialised. A node that appears empty may have lost its data.',
-    causes: ['init was run before', 'a store or a peer holds blocks of a cluster whose nodes are empty'],
-    todo: ['seq status', 'seq cluster recover --dry-run when the nodes lost their data'],
+    causes: [
+      'seq cluster init was run before',
+      'a store or another sequencer holds blocks of a cluster whose nodes are empty',
+    ],
+    todo: ['run `seq status`', 'if the nodes have lost their data, run `seq cluster recover --dry-run`'],
   },
   CHAIN_EXISTS: {
-    meaning: 'The nodes are empty, but a running sequencer has a chain that was made on these nodes.',
-    causes: ['the nodes lost their data, all at once'],
+    meaning: 'The nodes are empty, but a running sequencer has a chain that was committed on these nodes.',
+    causes: ['all nodes lost their data at once'],
     todo: [
-      'seq cluster recover --dry-run rebuilds the nodes from the stores of the sequencers',
-      'stop those sequencers first, when the old chain is not wanted any more',
+      "run `seq cluster recover --dry-run` to plan rebuilding the nodes from the sequencers' stores",
+      'if you no longer want the old chain, stop those sequencers first',
     ],
   },
   CLUSTER_MIXED: {
     meaning: 'The nodes belong to different clusters.',
-    causes: ['addresses of two clusters in one configuration'],
-    todo: ['seq config show --origin'],
+    causes: ['the list of nodes mixes addresses of two clusters'],
+    todo: ['run `seq config show --origin` to see where each address comes from'],
   },
   NODE_DOWN: {
-    meaning: 'A node did not answer within its limit.',
-    causes: ['the server or the network is down', 'it hangs'],
-    todo: ['redis-cli -u URL ping', 'raise --node-timeout if it is far away'],
+    meaning: 'A node is unreachable, or did not respond within the node timeout.',
+    causes: ['the server or the network is down', 'the server hangs'],
+    todo: ['run `redis-cli -u URL ping`', 'if the node is far away, raise --node-timeout'],
   },
   NODE_REFUSED: {
-    meaning: 'A node answers and refuses.',
-    causes: ['loading, read-only, out of memory, permissions', 'it takes no writes: a full disk, missing replicas'],
-    todo: ['seq explain CODE, with the code of its refusal'],
+    meaning: 'A node responds, but rejects requests.',
+    causes: [
+      'it is loading its data, read-only, out of memory, or denies access',
+      'it rejects writes because its disk is full or replicas are missing',
+    ],
+    todo: ['run `seq explain CODE` with the error code in the message'],
   },
   NODE_NOT_ADMITTED: {
-    meaning: 'A node does not vote until it is admitted again: it may have lost part of its data.',
-    causes: ['it restarted', 'its data is gone', 'it is new'],
-    todo: ['nothing while a leader runs', 'seq node admit --on ID'],
+    meaning: 'A node may have lost data, so it has no vote until it is re-admitted.',
+    causes: ['it restarted', 'its data is gone or damaged', 'it is new'],
+    todo: [
+      'if there is a leader, wait; it re-admits the node unless it runs with --no-readmit or cannot reach the ' +
+        'node',
+      'run `seq node admit --on ID` to wait for the re-admission',
+      'if there is no leader, run `seq repair`',
+    ],
   },
   NODE_FOREIGN: {
     meaning: 'A node reports that it belongs to another cluster or has another id.',
-    causes: ['a wrong address', 'swapped nodes', 'a server that was made a replica of another node'],
+    causes: ['an address is wrong', 'two nodes were swapped', 'the server was made a replica of another node'],
     todo: [
-      'seq config show --origin',
-      'seq status names the commands where it is a copy of another node of this cluster',
-      'a server that is meant to be this node is emptied by hand (FLUSHALL), once nobody needs what it ' +
-        'holds; the leader then admits it',
+      'run `seq config show --origin` to see where the address comes from',
+      'if the server holds a copy of another node of this cluster, `seq status` prints the commands that fix it',
+      'if the server is meant to be this node and nobody needs its data, empty it (FLUSHALL); the leader then ' +
+        'admits it',
     ],
   },
   NOT_MEMBER: {
     meaning:
-      'A named node is not a member of the cluster. The nodes themselves record the members and the size of a ' +
-      'quorum; no list of addresses changes that.',
+      'A listed node is not a member of the cluster. The membership is stored on the nodes, and a list of ' +
+      'addresses does not change it.',
     causes: [
-      'a list of nodes of another cluster, or from before it was made',
-      'a server that was meant to be added: a list alone adds none',
-      'a node that was removed, in a list that was not edited since: seq run goes on without it',
+      'the list belongs to another cluster, or is out of date',
+      'a server was added to the list, but not to the cluster',
+      'the node was removed from the cluster, but not from the list; seq run continues without it',
     ],
-    todo: ['seq status shows the members', 'leave the node out of --node, SEQ_NODE or the context'],
+    todo: ['run `seq status` to see the members', 'remove the node from --node, SEQ_NODE or the context'],
   },
   NODE_LAGGING: {
-    meaning: "A node's head is behind the committed height.",
-    causes: ['it was away and is being backfilled', 'it is slow'],
-    todo: ['seq status --watch', 'seq repair plan'],
+    meaning: 'A node lacks committed blocks.',
+    causes: [
+      'it was unreachable, and the leader is backfilling it',
+      'it is slow',
+      'the leader cannot reach it, although this command can (a firewall, DNS, TLS or a password)',
+      'the last leader stopped before the node had caught up',
+    ],
+    todo: [
+      'if the leader is backfilling the node, run `seq wait --for healthy`',
+      "if the leader cannot reach it, run `redis-cli -u URL ping` on the leader's host and fix the connection",
+      'if there is no leader, run `seq repair`',
+    ],
   },
   NODE_FENCED: {
-    meaning: "A node's epoch is above the leader's, so it refuses the leader's writes.",
-    causes: ['a promotion that reached only this node', 'the epoch was raised by hand'],
-    todo: ['nothing: the leader renews its term', 'seq epoch show'],
+    meaning: "A node's epoch is above the leader's, so the node rejects the leader's writes.",
+    causes: ['an election attempt reached only this node', 'the epoch was raised by hand'],
+    todo: ['wait; the leader starts a new term with a higher epoch', 'run `seq epoch show` to see the epochs'],
   },
   NODE_UNLEASED: {
     meaning: "The leader does not hold this node's lock.",
-    causes: ['the lock ran out while the node was slow', 'the node has just come back'],
-    todo: ['nothing: the leader takes it back with its next write'],
+    causes: ['the lock expired while the node was slow', 'the node has just come back'],
+    todo: ['wait; the leader takes the lock again with its next write'],
   },
   NODE_ORPHAN: {
-    meaning: "A node's head is not the committed block.",
-    causes: ['an earlier leader wrote there and did not reach a quorum'],
-    todo: ['nothing while a leader runs', 'seq stream inspect', 'seq repair plan'],
+    meaning: "A node's last block differs from the committed block at the head of the chain.",
+    causes: ['an old leader wrote the block to this node, but did not reach a quorum'],
+    todo: [
+      'run `seq stream inspect` to see both blocks',
+      'if there is a leader, wait; it replaces the block',
+      'otherwise run `seq repair`',
+    ],
   },
   PENDING_BLOCK: {
-    meaning: 'A block at the head has fewer than a quorum of copies under one epoch: neither committed nor refuted.',
-    causes: ['the leader died in the middle of a write', 'a write is under way'],
-    todo: ['nothing: the next leader settles it', 'seq stream inspect'],
+    meaning:
+      'The newest block is on fewer than a quorum of nodes, so it is not committed. It may still be committed ' +
+      'or replaced.',
+    causes: ['the leader failed in the middle of a write', 'a write is in progress'],
+    todo: ['start a sequencer; the next leader commits or replaces the block', 'or run `seq repair`, which commits it'],
   },
   SAME_ADDRESS: {
-    meaning: 'Several sequencers announce one address. What is forwarded to one of them may not reach it.',
-    causes: ['--advertise was copied from another host', '--advertise names a balancer'],
-    todo: ['seq status -o wide', 'start each with --advertise http://HOST:PORT, an address of its own'],
+    meaning: 'Several sequencers advertise the same address, so forwarded requests may reach the wrong one.',
+    causes: ['--advertise was copied from another host', '--advertise names a load balancer'],
+    todo: [
+      'run `seq status -o wide` to see the addresses',
+      'start each sequencer with its own --advertise http://HOST:PORT',
+    ],
   },
   LEADER_UNREACHED: {
-    meaning: 'A follower has never reached the leader at the address that it announces. It cannot forward submissions.',
+    meaning: 'A follower has never reached the leader at its advertised address, so it cannot forward submissions.',
     causes: [
-      'the leader has no --http',
-      'a wrong --advertise',
-      'a firewall',
-      'another token',
-      'a certificate that --http-ca does not cover',
+      'the leader runs without --http',
+      '--advertise is wrong',
+      'a firewall blocks the connection',
+      'the sequencers use different tokens',
+      "--http-ca does not cover the leader's certificate",
     ],
-    todo: ['seq status -o wide', 'read the log of that follower: it has the cause'],
+    todo: ['run `seq status -o wide` to see the addresses', "read the follower's log for the cause"],
   },
   CONFIG_DRIFT: {
     meaning: 'Sequencers of one cluster run with different node lists or limits.',
-    causes: ['a configuration was changed on some of them only'],
-    todo: ['seq status -o wide', 'restart the sequencers with the same settings, one after the other'],
+    causes: ['the configuration was changed on only some of them'],
+    todo: ['run `seq status -o wide` to compare them', 'restart the sequencers one at a time with the same settings'],
   },
   NODE_ADDRESS: {
     meaning:
-      'Two addresses are known for a node, and the server at one of them is not the node. The message says which of ' +
-      'them is asked, and why.',
+      'Two addresses are known for a node, and one of them leads to a different server. The message says which ' +
+      'address is used, and why.',
     causes: [
-      'the list names a replica, another server, a replaced one, or an address where nobody answers',
-      'the address in the configuration is not reached from here',
+      'the list names a replica, another server, a replaced server, or an address that does not respond',
+      'the address in the membership is unreachable from this host',
     ],
-    todo: ['seq node list', 'list the address that the message names'],
+    todo: ['run `seq node list`', 'use the address that the message names'],
   },
   CLOCK_OFF: {
     meaning:
-      "The clock of a node or sequencer is more than 2 s off the median of the nodes' clocks. Block " +
-      'times follow the median, so nothing is lost and no key is forgotten early.',
+      "The clock of a node or sequencer is more than 2 s off the median of the nodes' clocks. Block timestamps " +
+      'follow the median, so nothing is lost and no idempotency key expires early.',
     causes: ['no time synchronisation on that host', 'a clock that was set by hand', 'a paused virtual machine'],
-    todo: ['chronyc tracking (on that host)', 'seq doctor'],
+    todo: ['run `chronyc tracking` on that host', 'run `seq doctor` to see all clocks'],
   },
   RETENTION_NARROWED: {
     meaning:
-      'The leader keeps fewer blocks on the nodes than configured, because their memory runs ' +
-      "short. Nothing is lost: the sequencers' stores have every block.",
-    causes: ['maxmemory below the size of the retained blocks', 'other data in the same servers'],
-    todo: ['seq doctor', 'raise maxmemory of every node, or lower --retain-blocks or --retain-bytes'],
+      'The leader keeps fewer blocks on the nodes than configured, because they are low on memory. Nothing is ' +
+      "lost, because the sequencers' stores have every block.",
+    causes: ['maxmemory is below the size of the retained blocks', 'other applications use the same servers'],
+    todo: [
+      'run `seq doctor` to see the memory of each node',
+      'raise maxmemory on every node, or lower --retain-blocks or --retain-bytes',
+    ],
   },
   RETENTION_CLOSING: {
     meaning: 'A follower is so far behind that the nodes will soon have trimmed the blocks it needs next.',
@@ -334,28 +402,30 @@ export const VERDICTS = {
   },
   STORE_ABSENT: {
     meaning:
-      'A store of the roster does not run, or the roster has none. A power cut would not be recovered by itself.',
+      'A store in the roster is not running, or the roster is empty. The cluster would not recover ' +
+      'automatically from a power cut.',
     causes: [
       'its sequencer was taken out of service',
       'the store was emptied, copied or restored from a backup',
       'the cluster is used only for locks',
     ],
     todo: [
-      'start its sequencer with that store; in a cluster of locks, start any sequencer',
-      'only if the store is gone for good: seq store forget STORE',
+      'start its sequencer with that store; if the cluster is used only for locks, start any sequencer',
+      'only if the store is gone for good, run `seq store forget STORE`',
     ],
   },
   RETENTION_LOST: {
     meaning:
-      "A follower's store ends below what the nodes retain. It reads the rest from the feed of another " +
-      'sequencer, and cannot lead until then.',
-    causes: ['it was away for long', 'it is new', 'it was too slow for the load'],
+      "The nodes have trimmed blocks that a follower's store lacks. The follower fetches them from another " +
+      'sequencer, and cannot lead until it has caught up.',
+    causes: ['it was down for a long time', 'it is new', 'it was too slow for the load'],
     todo: [
-      'nothing while another sequencer with --http is running and has the blocks',
-      '--peer URL names one that does not announce itself',
-      'if the peers have trimmed them, too: restart it with the --backup that holds them',
-      'without such a backup: save its blocks with seq backup create TARGET --store DIR, then restart it with --keep',
-      'if you give it an empty store under automatic recovery, take the old one off the roster: seq store forget',
+      'wait, if another sequencer runs with --http and has the blocks',
+      'use --peer URL to name a sequencer that sends no heartbeats to these nodes',
+      'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds ' + 'them',
+      'without such a backup, save its blocks with `seq backup create TARGET --store DIR`, and restart it with ' +
+        '--keep',
+      'if you give it an empty store under automatic recovery, remove the old one with `seq store forget`',
     ],
   },
   ITEM_FOUND: {
@@ -364,74 +434,79 @@ export const VERDICTS = {
     todo: ['nothing'],
   },
   ITEM_WAITS: {
-    meaning: 'A sequencer has received the item, and no block holds it yet.',
-    causes: ['its block is being committed', 'nobody leads, and the item waits for the next leader'],
-    todo: ['seq status'],
+    meaning: 'A sequencer has received the item, but it is not in a committed block yet.',
+    causes: ['its block is being committed', 'there is no leader, and the item waits for the next one'],
+    todo: ['run `seq status`'],
   },
   ITEM_NOT_SEEN: {
-    meaning: 'Every sequencer that was asked answered, one of them as leader. None finds the item in its chain.',
+    meaning: 'All sequencers responded, including the leader, and none has the item in its chain.',
     causes: [
       'it was never submitted',
       'it was refused',
-      'a sequencer received it, and ended before it was committed',
-      'its key is older than what sequencers remember',
-      'a typo',
+      'a sequencer received it, but exited before it was committed',
+      'its key is older than the de-duplication window',
+      'the key is mistyped',
     ],
     todo: [
       'submit it again under the same key',
-      'if it may be older than the de-duplication window, look for it first: seq stream tail --items',
+      'if it may be older than the de-duplication window, search for it first with `seq stream tail --items`',
     ],
   },
   ITEM_UNKNOWN: {
-    meaning: 'No sequencer that answered has the item in its chain, but some sequencers did not answer.',
+    meaning: 'No sequencer that responded has the item in its chain, but some sequencers did not respond.',
     causes: ['a sequencer is down', 'its address or token is wrong', 'its store is damaged there'],
-    todo: ['seq status', 'seq trace with --http URL of the sequencer that is missing'],
+    todo: ['run `seq status`', 'run `seq trace` again with --http URL of the missing sequencer'],
   },
   EMPTY: {
-    meaning: 'The node answers and holds no keys of seq.',
-    causes: ['a new server', 'lost data'],
-    todo: ['seq cluster init for a new cluster', 'seq node admit --on ID otherwise'],
+    meaning: 'The node responds, but holds no seq data.',
+    causes: ['the server is new', 'the server has lost its data'],
+    todo: [
+      'for a new cluster, run `seq cluster init`',
+      'otherwise run `seq status`, which shows who re-admits the node',
+    ],
   },
   COMMITTED: {
-    meaning: 'The same block under the same epoch is on a quorum, or a valid block above names it as its parent.',
+    meaning: 'A quorum of nodes holds the block from the same epoch, or a valid later block names it as its parent.',
     causes: [],
     todo: ['nothing'],
   },
   PENDING: {
-    meaning: 'Fewer than a quorum of copies at the head: it may still be committed.',
-    causes: ['a write under way, or a leader that died'],
-    todo: ['nothing: a leader settles it'],
+    meaning: 'The newest block is on fewer than a quorum of nodes. It is not committed, but may still be.',
+    causes: ['a write is in progress, or the leader failed during one'],
+    todo: ['wait for a leader to commit or replace it; if there is no leader, run `seq repair`'],
   },
   UNDETERMINED: {
-    meaning: 'Too few nodes answered to tell.',
-    causes: ['silent nodes'],
-    todo: ['make them reachable and run it again'],
+    meaning: 'Too few nodes responded to tell whether the block is committed.',
+    causes: ['nodes are unreachable'],
+    todo: ['restore the connection to the nodes, and run the command again'],
   },
   ORPHAN: {
-    meaning: 'An entry at a height at which another block is committed. It is superseded and kept as evidence.',
-    causes: ['a leader that did not reach a quorum'],
-    todo: ['seq stream orphans'],
+    meaning:
+      'An uncommitted block at a height where a different block is committed. The leader or `seq repair` ' +
+      'replaces it, and the node keeps it as evidence.',
+    causes: ['an old leader wrote it, but did not reach a quorum'],
+    todo: ['if there is no leader, run `seq repair`', 'run `seq stream orphans` to list replaced blocks'],
   },
   DAMAGED: {
     meaning:
-      'An entry whose hash, link or fields do not match its content. As the state of a node: its stream and its ' +
-      'record disagree.',
-    causes: ['changed by hand', 'faulty memory or file', 'evicted keys', 'a partial restore'],
-    todo: ['seq stream verify', 'seq node admit --on ID --damaged'],
+      "A block's hash, parent link or fields do not match its content. For a node, it means that its stream and " +
+      'its admission record disagree.',
+    causes: ['the stream was edited by hand', 'memory or file corruption', 'Redis evicted keys', 'a partial restore'],
+    todo: ['run `seq stream verify` to list the damage', 'run `seq repair` to rebuild the node from the others'],
   },
   MISSING: {
-    meaning: 'A hole: the node lacks a height that it should have.',
+    meaning: 'The node has a hole in its stream. It lacks a block, but holds blocks below and above it.',
     causes: ['entries were deleted by hand', 'a partial restore'],
-    todo: ['seq stream verify', 'seq repair plan'],
+    todo: ['run `seq stream verify` to list the holes', 'run `seq repair` to rebuild the node from the others'],
   },
   WIPED: {
-    meaning: 'The node has no admission record: its data is gone.',
-    causes: ['flushed', 'restarted without persistence'],
-    todo: ['seq node admit --on ID'],
+    meaning: 'The node has no admission record, so it may have lost its data.',
+    causes: ['it was flushed', 'it restarted without persistence'],
+    todo: ['if there is a leader, wait; it re-admits the node', 'otherwise run `seq repair`'],
   },
   RESTARTED: {
-    meaning: "The server's run id is not the one noted at admission: it may have lost its last writes.",
-    causes: ['a restart', 'a promoted replica', 'a restored dump'],
-    todo: ['nothing while a leader runs: it is re-admitted'],
+    meaning: "The server's run id has changed since the node was admitted, so it may have lost its last writes.",
+    causes: ['the server restarted', 'a replica was promoted', 'a dump was restored'],
+    todo: ['if there is a leader, wait; it re-admits the node', 'otherwise run `seq repair`'],
   },
 } satisfies Record<string, Code>;
