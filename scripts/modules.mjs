@@ -15,12 +15,14 @@ export const DEPENDENCIES = {
   'core/base': 'core/protocol',
   'core/format': 'core/base core/protocol',
 
-  // nodes < view < read < report: ask nodes, judge one cluster, read its stream, report on it.
+  // nodes < view < stream < report: ask the nodes, evaluate one lane, compare its streams, report on it.
+  // core/read delivers committed blocks. It uses the view, and nothing in core/inspect uses core/read.
   'core/nodes': '',
   'core/fleet': 'core/nodes',
   'core/inspect/view': 'core/fleet core/nodes',
   'core/read': 'core/inspect/view core/nodes',
-  'core/inspect': 'core/fleet core/inspect/view core/nodes core/read',
+  'core/inspect/stream': 'core/inspect/view core/nodes',
+  'core/inspect': 'core/fleet core/inspect/stream core/inspect/view core/nodes',
 
   // lead < follow < lane < host: a leader knows nothing of followers, and a lane nothing of its neighbours.
   'core/lane/lead': 'core/nodes',
@@ -30,7 +32,7 @@ export const DEPENDENCIES = {
   'core/host': 'core/change core/fleet core/inspect/view core/lane core/lane/follow core/lane/lead core/nodes',
 
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
-  'core/change': 'core/fleet core/inspect/view core/lane/lead core/nodes core/read',
+  'core/change': 'core/fleet core/inspect/stream core/inspect/view core/lane/lead core/nodes core/read',
   'core/bench': 'core/change core/nodes',
   'core/lock': 'core/change core/fleet core/nodes',
   'core/submit': 'core/nodes',
@@ -48,7 +50,7 @@ export const DEPENDENCIES = {
   'core/adapters/service': '',
   'core/adapters/log': '',
   'core/adapters/lock': '',
-  'core/adapters/bundle': 'core/inspect/view core/nodes core/read',
+  'core/adapters/bundle': 'core/inspect/stream core/inspect/view core/nodes',
   'core/adapters/backup': 'core/adapters/snapshot core/backup core/nodes core/read',
 
   // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
@@ -57,8 +59,8 @@ export const DEPENDENCIES = {
   'cli/support': 'cli/present core/nodes',
   'cli/config': 'cli/support',
   'cli/present': `
-    core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/view
-    core/read core/submit lab`,
+    core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/stream
+    core/inspect/view core/read core/submit lab`,
   'cli/stream': 'cli/present cli/support',
   'cli/submit': 'cli/present cli/support core/nodes core/submit',
   'cli/cluster': 'cli/config cli/support',
@@ -85,7 +87,7 @@ export const DEPENDENCIES = {
   commands: `
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
     cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
-    core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect
+    core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/stream
     core/inspect/view core/lock core/nodes core/read core/replay core/submit lab tui`,
   client: 'core/nodes core/submit',
   'index.ts': 'client',
@@ -101,15 +103,14 @@ export const PUBLIC_FILES = {
     backoff configuration copies describe divergence election fence leading ledger lock members no-answer
     node-progress open-settings producers provenance quorum reconfigure refusals roster term term-codes term-state
     types`,
-  'core/read': `
-    chunks divergence matrix matrix-diff offline orphans peer-archives strays tail tail-archive tail-peer
-    tail-recovered verify`,
+  'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',
   'core/inspect': `
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
-    report/history report/trace report/wait survey/fleet survey/overview survey/reader survey/scope survey/survey
-    survey/whole view/check-answer view/cluster-view view/epochs view/findings/facts view/inspect view/lease
-    view/model view/no-answer view/power-cut view/presence view/reach-command view/restart-safety view/standstill
-    view/why-unable`,
+    report/history report/trace report/wait stream/chunks stream/matrix stream/matrix-diff stream/strays
+    stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
+    survey/whole view/check-answer view/cluster-view view/epochs view/findings/cluster view/findings/facts
+    view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
+    view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
     fatal-error follow/bring-up follow/catch-up lead/inbox lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer`,
@@ -175,6 +176,7 @@ export const UNREACHABLE = [
   ['core/(lane|routing)/', 'node:https?', 'lanes and routing reach other sequencers through ports'],
   ['core/backup/', 'core/adapters/', 'backups are planned and compacted on ports'],
   ['core/(produce|replay)/', 'core/adapters/', 'a child is supervised through the process port'],
+  ['core/inspect/', 'core/read/', 'readers of blocks use the diagnosis, so the diagnosis cannot use them'],
   ['core/inspect/', 'core/change/', 'looking changes nothing'],
   ['cli/present/[^/]+$', 'cli/present/(cluster|stream)/', 'the form of a result knows no single answer'],
   ['cli/present/cluster/', 'cli/present/stream/', 'the answers on a stream use those on its cluster'],

@@ -243,7 +243,7 @@ async function takeLab() {
     columns: 100,
     rows: 16,
     line: 'seq stream inspect --limit 6',
-    shows: /all nodes hold the same[\s\S]*damaged[\s\S]*\n\$/,
+    shows: /the nodes agree[\s\S]*the same block[\s\S]*\n\$/,
   });
   const rated = / OK [\s\S]*max 1\.0\/s/;
   await picture('watch', { ...watch, shows: rated });

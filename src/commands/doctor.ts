@@ -18,14 +18,15 @@ import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 
 export default class Doctor extends SeqCommand {
-  static override summary =
-    'Check the servers: persistence, eviction, memory, rights, clocks, latency, settings; with the ' +
-    'command that fixes each finding';
-  static override description =
-    'Reads only. -o wide shows each fix beside its finding, also for INFO. Rights are tried with ACL DRYRUN ' +
-    '(nothing is run). --acl prints the rule that gives a user exactly what seq needs; it needs no running ' +
-    'server. In an ACL file, the line begins with user instead of ACL SETUSER. --lanes adds the findings of ' +
-    'many lanes, each kind once.';
+  static override summary = 'Check the Redis servers and the sequencers for risky settings, and print the fixes';
+  static override description = [
+    'Reports everything that `seq status` finds, and also checks persistence, eviction, memory, disk space, ' +
+      'permissions, clocks and latency. Nothing is changed; permissions are tested with ACL DRYRUN. ' +
+      '-o wide shows the ' +
+      'fix beside each finding, including INFO findings. --lanes adds the findings of many lanes, each kind once.',
+    '--acl prints the ACL rule that gives a user exactly the permissions that seq needs, and works without a server. ' +
+      'In an ACL file, replace "ACL SETUSER" with "user".',
+  ].join('\n');
   static override examples = [
     '<%= config.bin %> doctor -c prod',
     '<%= config.bin %> doctor --exit-code -o json',
@@ -92,7 +93,7 @@ export default class Doctor extends SeqCommand {
         verdict,
         reason:
           worst === undefined || verdict === 'OK'
-            ? 'no finding that needs a change'
+            ? 'nothing needs to be changed'
             : asJudged
               ? said.reason
               : whatIsWrong(worst),

@@ -3,7 +3,7 @@ import type { Fleet } from '../core/inspect/survey/fleet.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
 import type { Scope } from '../core/inspect/survey/scope.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
-import { statusResult } from '../cli/present/cluster/cluster-view.js';
+import { briefStatus, statusResult } from '../cli/present/cluster/cluster-view.js';
 import { withLocks } from '../cli/present/cluster/locks.js';
 import type { Result } from '../cli/present/result.js';
 import { readLane } from '../core/inspect/survey/survey.js';
@@ -14,15 +14,16 @@ import { isWorse } from '../core/base/verdicts.js';
 import { readLocks } from '../core/nodes/keep-locks.js';
 
 export default class Status extends SeqCommand {
-  static override summary = 'Show who leads, what is committed, how many nodes may still be lost, and what to do next';
+  static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';
   static override description = [
-    'Asks every node once, in parallel; a node that does not answer still gets a row, and costs --node-timeout ' +
-      'at most.',
-    '--on shows only the rows of some nodes; the verdict is that of the whole cluster.',
-    '--lanes judges many lanes: one verdict for all of them, the worst first, and who leads how many. Without it ' +
-      'the default lane is shown; the verdict is OK only if every other lane can commit, too.',
-    'Exits 0 whenever there is something to report, however bad: without a quorum the verdict is CRIT. It ' +
-      'exits 69 only when no node answered, or none could be asked.',
+    'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
+      'verdict always covers the whole cluster.',
+    'On a terminal, the lines `restart`, `power cut` and `format` and the column FLOOR appear only when they need ' +
+      'attention. -o wide always shows them.',
+    '--lanes evaluates many lanes and lists the worst first. Without it, the default lane is shown, and the verdict ' +
+      'is OK only if every other lane can commit too.',
+    'Exits with 0 whenever at least one node responds, even if the verdict is CRIT, and with 69 otherwise. Use ' +
+      '`seq check` for exit codes that follow the verdict.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> status -c lab',
@@ -59,9 +60,12 @@ export default class Status extends SeqCommand {
     const powerCut = isAlone ? powerCutOfAll(view.powerCut, undefined) : view.powerCut;
     const result = withLocks(statusResult({ ...view, powerCut }, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.
-    if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
+    const isBrief = await this.isBrief();
+    const display = (full: Result): Result => (isBrief ? briefStatus(full, view) : full);
+    if (view.answered === 0) await this.presentBeforeFailure(display(result)).then(() => refuseNoAnswer(view));
     const others = await scope.judgeOthers(view.verdict);
-    return others === null ? result : (await import('../cli/present/cluster/overview.js')).besideLanes(result, others);
+    if (others === null) return display(result);
+    return display((await import('../cli/present/cluster/overview.js')).besideLanes(result, others));
   }
 
   private async performLanes(fleet: Fleet, scope: Scope): Promise<Result> {
@@ -74,7 +78,7 @@ export default class Status extends SeqCommand {
       overviewOf(fleet.lanes('closed too')),
       readLane(scope.options({ known: scope.cluster.views })),
     ]);
-    return fleetStatusResult(survey, await this.isBrief(), home.view.powerCut);
+    return fleetStatusResult(survey, await this.isBrief(), home.view);
   }
 
   private async performFuel(cluster: FuelCluster): Promise<Result> {

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../core/base/default-lane.js';
-import { advice, isSeq } from '../core/base/steps.js';
+import { advice, distinct, isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
@@ -17,13 +17,12 @@ const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-saf
 export default class Wait extends SeqCommand {
   static override summary = 'Wait until the cluster meets a condition';
   static override description = [
-    'leader: somebody leads. height=H: H is committed. follower=ID: that sequencer follows, is ready ' +
-      'and at most one block behind. healthy: status is OK. restart-safe: the next node may be ' +
-      "restarted. epoch>E: the leader's epoch is above E.",
-    'Succeeds at once if the condition is already met. Exits 1 if it is not met within --timeout (10s). Nodes ' +
-      'that do not answer are no error: the command keeps waiting.',
-    'With --lanes the condition must hold in every open lane that matches. healthy and restart-safe cover all ' +
-      'lanes.',
+    'leader: there is a leader. height=H: block H is committed. follower=ID: that sequencer is a ready follower, at ' +
+      'most one block behind. healthy: the status of every lane is OK. restart-safe: it is safe to restart one node. ' +
+      "epoch>E: the leader's epoch is above E.",
+    'Succeeds at once if the condition is already met, and exits with 1 if it is not met within --timeout (10s). ' +
+      'Unreachable nodes are not an error; the command keeps waiting.',
+    'With --lanes, the condition must hold in every open lane that matches.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> wait --for leader --timeout 30s',
@@ -42,7 +41,7 @@ export default class Wait extends SeqCommand {
     const condition = parseCondition(flags.for);
     if (condition === null)
       throw usageError(
-        `--for '${flags.for}' is no condition`,
+        `--for '${flags.for}' is not a valid condition`,
         CONDITIONS.map((text) => advice(`--for '${text}'`)),
       );
     const timeoutMs = (await this.ownTimeout()).value;
@@ -52,7 +51,13 @@ export default class Wait extends SeqCommand {
     this.step(`waiting for ${flags.for}`);
     let { scope, home } = await this.scopes(condition, flags.lanes);
     await scope.listed?.refuseMistakes();
-    const { met, now, waitedMs, next, meta } = await waitFor({
+    const {
+      met,
+      now,
+      waitedMs,
+      next: steps,
+      meta,
+    } = await waitFor({
       read: async () => {
         const round = await readScope(scope, home, condition);
         if (round.met || !(await scope.wasRecovered())) return round;
@@ -64,6 +69,10 @@ export default class Wait extends SeqCommand {
       timeoutMs,
       onChange,
     });
+    // Waiting has not helped, so it is not suggested again.
+    const next = distinct(
+      steps.map((step) => (isSeq(step) && step.command === 'wait' ? { ...step, command: 'status', flags: {} } : step)),
+    );
     return {
       data: { condition: flags.for, result: met ? 'met' : 'not-met', waitedMs, now, next },
       next,

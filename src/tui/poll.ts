@@ -161,7 +161,7 @@ export class Poller {
       await this.readPinned(node, reply.value);
       await this.readChainAtHeads(node);
       const { view } = state().data;
-      const diverged = view?.nodes.some((row) => row.id === node.id && row.diverged !== null) === true;
+      const diverged = view?.nodes.some((row) => row.firstDivergentHeight !== null) === true;
       const unclear = diverged || view?.committed?.hash === null || (view?.pending ?? null) !== null;
       const wanted = (this.options.shown?.() ?? true) && wantsEntries(state());
       if (track === undefined || !(unclear || wanted)) return;

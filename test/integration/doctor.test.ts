@@ -146,7 +146,11 @@ describe('doctor: what was read → findings', () => {
       [checked('r1'), checked('r2', { view: { admission: 'foreign' } })],
       'seq config show',
     ],
-    ['is empty, and so are all', [checked('r2', { view: { admission: 'pristine' } })], 'only if the cluster is new: seq cluster init'],
+    [
+      'is empty, and so are all',
+      [checked('r2', { view: { admission: 'pristine' } })],
+      'only if the cluster is new: seq cluster init',
+    ],
     [
       'wants a password',
       [{ ...checked('r2'), view: { outcome: 'refused', reason: 'NOAUTH', detail: {} } }],
@@ -155,7 +159,7 @@ describe('doctor: what was read → findings', () => {
     [
       'lacks a command',
       [checked('r2', { checkup: { denied: ['evalsha: the server does not know it (rename-command?)'] } })],
-      'take rename-command for it out of redis.conf there',
+      'remove that rename-command from redis.conf on that host',
     ],
   ])('doctor: a node %s → the command that mends it', (_, nodes, fix) => {
     expect(stepTexts(diagnose(nodes, OPTIONS).map((one) => one.fix!))).toEqual([fix]);

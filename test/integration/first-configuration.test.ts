@@ -92,7 +92,7 @@ test('two sequencers adopt two lists that have no node in common → every verb 
   await until('a to lead', a.leads);
   await until('b to lead', b.leads);
   expect(await said(only(nodes, 'r1', 'r2', 'r3'), 'check', 'all'), 'nobody sees what nobody names').toMatch(/^0 /);
-  const told = /b leads r4 and r5 of the same cluster as one of the nodes r4 and r5/;
+  const told = /b leads r4 and r5 with its own membership \(r4, r5\)/;
   const verbs = ['check leader', 'check all', 'status', 'history', 'watch --once', 'doctor --exit-code'];
   for (const words of verbs.map((verb) => verb.split(' '))) {
     const text = await said(nodes, ...words);

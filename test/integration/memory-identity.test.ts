@@ -150,7 +150,7 @@ test('a stray epoch, and nobody re-admits → nobody follows it; status and doct
   const ask = async (...words: string[]): Promise<string> =>
     (await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '2s', '--json'])).stdout;
   await until('seq status to say so', async () =>
-    (await ask('status')).includes('no term has reached its epoch') ? true : undefined,
+    (await ask('status')).includes('was written by hand') ? true : undefined,
   );
   for (const words of [['status'], ['epoch', 'show'], ['doctor']])
     expect(await ask(...words), words.join(' ')).toContain(way);

@@ -107,7 +107,7 @@ describe('rolling restart', () => {
             '--timeout',
             '30s',
           ]);
-          expect([safe.code, safe.document.data.now]).toEqual([0, 'the next node may be restarted']);
+          expect([safe.code, safe.document.data.now]).toEqual([0, 'it is safe to restart one node']);
           await lab.kill(name);
           await traffic.more(6);
           await lab.startProcess(name);

@@ -53,7 +53,7 @@ describe('check and wait', () => {
       expect([never.code, never.ok, never.data]).toMatchObject([1, true, { result: 'not-met' }]);
       expect(await seq('wait', '--for', 'follower=seq-zz', '--timeout', '200ms')).toMatchObject({
         code: 1,
-        data: { now: 'no node shows seq-zz' },
+        data: { now: 'no node has a heartbeat from seq-zz' },
       });
       expect((await seq('wait', '--for', 'height>3')).code).toBe(64);
     },
@@ -65,7 +65,7 @@ describe('check and wait', () => {
     const nagios = await raw('check', 'leader', '-o', 'nagios');
     expect([nagios.code, nagios.stderr]).toEqual([0, '']);
     expect(nagios.stdout).toMatch(
-      /^SEQ LEADER OK - seq-[ab] leads under epoch \d+ \| 'leader'=1;;;0 'epoch'=\d+;;;0 'lease'=\d+ms;;;0\n$/,
+      /^SEQ LEADER OK - seq-[ab] leads in epoch \d+ \| 'leader'=1;;;0 'epoch'=\d+;;;0 'lease'=\d+ms;;;0\n$/,
     );
     const prometheus = await raw('check', 'quorum', '-o', 'prometheus');
     expect(prometheus.stdout).toMatch(/^seq_check_status\{cluster="[^"]+",check="quorum"\} 0$/m);

@@ -138,7 +138,7 @@ describe('matrix', () => {
           (row) => `${row.class} ${row.cells.map((cell) => cell.mark).join('')}`,
         ),
       ]).toEqual([0, ['pending ?AB', 'committed ?AA']]);
-      expect((data['heights'] as unknown as { note: string }[])[0]!.note).toContain('could make it committed');
+      expect((data['heights'] as unknown as { note: string }[])[0]!.note).toContain('is not known to be committed');
       expect((await seq('stream', 'verify')).data).toMatchObject({
         verdict: 'OK',
         nodes: [{ id: 'r1', verified: false }, { verified: true }, { verified: true }],
@@ -163,7 +163,7 @@ describe('matrix', () => {
     ];
     expect((await seq('stream', 'inspect')).data).toMatchObject({ verdict: 'WARN', reasonCode: 'STRAY', strays });
     const lines = await runSeq(home, ['stream', 'inspect', ...target(), '--node-timeout', '1s', '-o', 'ndjson']);
-    expect(lines.stderr.replace(/\s+/g, ' ')).toContain(`r3: entry ${auto} stands above the head 5-1 of its record`);
+    expect(lines.stderr.replace(/\s+/g, ' ')).toContain(`r3: entry ${auto} is above the head 5-1 of its record`);
     for (const on of ['r3', 'r1,r3']) {
       const diff = await seq('stream', 'diff', '--on', on, '--exit-code');
       expect([on, diff.code, diff.data]).toMatchObject([on, 1, { verdict: 'WARN', reasonCode: 'STRAY', strays }]);

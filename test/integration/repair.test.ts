@@ -176,7 +176,7 @@ describe('repair while nobody leads', () => {
       expect(held.data.digest).not.toBe(plan.data.digest);
       for (const [args, code, error] of [
         [['repair'], 81, 'CONFIRMATION_NEEDED'],
-        [['repair', 'apply', '--yes'], 81, 'CONFIRMATION_NEEDED'],
+        [['repair', 'apply', '--yes', '--confirm', held.data.digest], 76, 'PLAN_STALE'],
         [['repair', 'apply', '--confirm', held.data.digest], 76, 'PLAN_STALE'],
         [['repair', 'apply', '--expect-leader', 'seq-a', '--confirm', plan.data.digest], 76, 'EXPECTATION'],
         [['repair', 'apply', '--expect-epoch', '9', '--confirm', plan.data.digest], 76, 'EXPECTATION'],
@@ -188,7 +188,8 @@ describe('repair while nobody leads', () => {
         code: 0,
         data: { digest: plan.data.digest, dryRun: true, done: null },
       });
-      await repaired();
+      // The plan only copies committed blocks.
+      expect(await seq(['repair', '--yes', '--reason', 'test'])).toMatchObject({ code: 0, data: { copiesOnly: true } });
       await identical(45);
       expect(await raw(1, (redis) => redis.get('seq:leader:lock'))).toBeNull();
       const { data } = (await seq(['history'])) as unknown as {
@@ -277,11 +278,19 @@ describe('repair while nobody leads', () => {
         code: 66,
         error: { code: 'CHOICE_NOT_FOUND' },
       });
-      expect(await seq(['repair', 'apply', '--choose-block', y.hash, '--confirm', plan.data.digest])).toMatchObject({
+      // The sequencer that wrote the blocks has stopped, and its store may hold either of them.
+      const choice = ['repair', 'apply', '--choose-block', y.hash];
+      expect(await seq(choice)).toMatchObject({ code: 81, error: { code: 'STORE_SILENT' } });
+      const lost = ['--without-store', 'seq-a'];
+      expect(await seq([...choice, ...lost, '--yes'])).toMatchObject({
+        code: 81,
+        error: { code: 'CONFIRMATION_NEEDED' },
+      });
+      expect(await seq([...choice, ...lost, '--confirm', plan.data.digest])).toMatchObject({
         code: 76,
         error: { code: 'PLAN_STALE' },
       });
-      await repaired('--choose-block', y.hash.slice(0, 12));
+      await repaired('--choose-block', y.hash.slice(0, 12), ...lost);
       await identical(4, y.hash);
       expect(await orphansOf(1)).toEqual([x.hash]);
 
@@ -293,13 +302,15 @@ describe('repair while nobody leads', () => {
       });
       servers[0]!.unpause();
       // Undone while no block follows it: the other block is back, and the chosen one is among the orphans.
-      const undo = await seq(['repair', 'undo', '--dry-run']);
+      const undo = await seq(['repair', 'undo', '--dry-run', ...lost]);
       expect([undo.code, undo.data.result]).toEqual([0, 'planned']);
-      expect(await seq(['repair', 'undo', '--confirm', undo.data.digest])).toMatchObject({
+      expect(await seq(['repair', 'undo', '--confirm', undo.data.digest, ...lost])).toMatchObject({
         code: 81,
         error: { code: 'CONFIRMATION_NEEDED', changed: 'nothing' },
       });
-      expect(await seq(['repair', 'undo', '--replace-committed', '--confirm', undo.data.digest])).toMatchObject({
+      expect(
+        await seq(['repair', 'undo', '--replace-committed', '--confirm', undo.data.digest, ...lost]),
+      ).toMatchObject({
         code: 0,
         data: { result: 'undone' },
       });
@@ -386,6 +397,8 @@ describe('repair while nobody leads', () => {
       }
       try {
         const asked = ['repair', 'plan', '--choose-block', y.hash];
+        // Going on without a store may fork the chain, so that command is only advice.
+        const withoutStores = (error: object) => (error as { advice: string[] }).advice.at(-1)!.replace(/^.*?: /, '');
         const named = /seq-hangs at http.*seq-nowhere/;
         const refused = await seq(asked);
         expect([refused.code, refused.error]).toMatchObject([
@@ -393,9 +406,9 @@ describe('repair while nobody leads', () => {
           { code: 'STORE_SILENT', changed: 'nothing', message: expect.stringMatching(named) as string },
         ]);
         expect(refused.error!.message).not.toContain('seq-behind');
-        const plan = await typed(refused.error!.next.at(-1)!);
+        const plan = await typed(withoutStores(refused.error!));
         expect([plan.code, plan.error]).toEqual([0, null]);
-        const flags = ['--without-store', 'seq-hangs', '--without-store', 'seq-nowhere'];
+        const flags = ['seq-hangs', 'seq-nowhere', 'seq-a'].flatMap((id) => ['--without-store', id]);
         const apply = ['repair', 'apply', '--choose-block', y.hash, '--confirm', plan.data.digest];
         expect(await seq(apply)).toMatchObject({ code: 81, error: { code: 'STORE_SILENT', changed: 'nothing' } });
         expect(await seq([...apply, ...flags])).toMatchObject({ code: 0, error: null });
@@ -408,7 +421,7 @@ describe('repair while nobody leads', () => {
         ]);
         const half = await seq(['repair', 'undo', '--dry-run', '--without-store', 'seq-hangs']);
         expect([half.code, half.error?.message]).toEqual([81, expect.not.stringContaining('seq-hangs')]);
-        const planned = await typed(undo.error!.next.at(-1)!);
+        const planned = await typed(withoutStores(undo.error!));
         expect([planned.code, planned.data.result]).toEqual([0, 'planned']);
         expect(planned.warnings.join()).toMatch(named);
         const done = ['repair', 'undo', '--replace-committed', '--confirm', planned.data.digest];

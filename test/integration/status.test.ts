@@ -106,7 +106,7 @@ describe('status: real servers', () => {
         sequencers: [{ id: 'seq-a', role: 'leader', height: '3', lag: 0, pid: 42 }],
       });
       const table = await runSeq(['status', ...flags, ...patient, '-o', 'table']);
-      expect(table.stdout.split('\n')[0]).toMatch(/^OK {2}seq-a leads under epoch 1, height 3 is committed/);
+      expect(table.stdout.split('\n')[0]).toMatch(/^OK {2}seq-a leads in epoch 1, height 3 is committed/);
       const twice = ['--watch', '--interval', '10ms', '--count', '2'];
       const watched = await runSeq(['status', ...flags, ...patient, ...twice, '-o', 'json']);
       expect(

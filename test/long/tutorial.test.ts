@@ -24,7 +24,7 @@ const SAID: [string, RegExp][] = [
   ['seq stream tail --items', /0\tbuy 3\n.*1\tsell 1\n.*2\tbuy 7/],
   ['curl', /\{"height":\d+,"index":0,"epoch":\d+,"fence":"\d+"\}/],
   ['seq stream verify', /no violation on 3 of 3 nodes/],
-  ['sleep 4', /NO_STANDBY\tnobody would take over if seq-b fails.*\n.*\nleader\tseq-b/],
+  ['sleep 4', /NO_STANDBY\tno sequencer can take over if seq-b fails.*\n.*\nleader\tseq-b/],
   ['seq history', /seq-b/],
   ['seq node admit', /admitted\tr3/],
   ['seq stepdown', /leader\tseq-a \(was seq-b\)/],

@@ -113,7 +113,8 @@ test('verdicts: 3,000 generated states → no verb contradicts another, none say
       if (!nothingCanBeCommitted(made)) return;
       stuck += 1;
       expect(['CRIT', 'UNKNOWN']).toContain(view.verdict);
-      for (const one of checks) expect(one.verdict, `check ${one.check}`).not.toBe('OK');
+      // Each check evaluates its own subject, and the subject of `leader` is whether anything can be committed.
+      expect(of('leader').verdict).not.toBe('OK');
       expect(severity).not.toBe('OK');
       expect(epochs.verdict?.verdict).not.toBe('OK');
       expect([restart.safe, meets(view, { is: 'healthy' }).met]).toEqual([false, false]);

@@ -169,7 +169,7 @@ const rows: Row[] = [
       await writer.write([], only('r1', 'r2'));
     },
     code: 'CONFLICT',
-    shows: [/CRIT/, /I2: two blocks under epoch 1/, /conflict 1/, /4 .*A +A +B +conflict/],
+    shows: [/CRIT/, /the nodes conflict at height 4/, /conflict 1/, /4 .*A +A +B +conflict/],
   },
   {
     state: 'the leader is gone',
@@ -178,21 +178,26 @@ const rows: Row[] = [
       await release();
     },
     code: 'NO_LEADER',
-    shows: [/CRIT {3}nobody leads: every lock is free/, /holder nobody/, /next: seq status --watch/],
+    shows: [/CRIT {3}there is no leader; seq-. is ready/, /holder nobody/, /next: seq status --watch/],
   },
-  { state: 'a leader again', change: () => newTerm(nodes), code: 'OK', shows: [/seq-a leads under epoch 2/] },
+  { state: 'a leader again', change: () => newTerm(nodes), code: 'OK', shows: [/seq-a leads in epoch 2/] },
   {
     state: 'r3 is paused',
     change: async () => servers[2]!.pause(),
     code: 'NODE_DOWN',
-    shows: [/r3: no answer at/, /r3 +DOWN +seq-a\?/, /may lose 0/, /next: seq node list --on r3 --node-timeout 5s/],
+    shows: [
+      /r3 is unreachable \(no response/,
+      /r3 +DOWN +seq-a\?/,
+      /may lose 0/,
+      /next: seq node list --on r3 --node-timeout 5s/,
+    ],
   },
   {
     state: 'r2 as well',
     change: async () => servers[1]!.pause(),
     code: 'NO_QUORUM',
     shows: [
-      /CRIT {3}1 of 3 nodes can vote, 2 are needed: r2 and r3 did not answer/,
+      /CRIT {3}there is no quorum \(1 of 3 nodes can vote, 2 needed\)/,
       /1 missing/,
       /committed 3\?/,
       /pending \?/,

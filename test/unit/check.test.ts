@@ -105,7 +105,7 @@ describe('check', () => {
       if (reply.outcome === 'accepted') reply.value.lock = { owner: 'ghost/0123456789abcdef', pttlMs: -1 };
     const view = summarize(probes);
     const { reason } = judgeCheck('quorum', { view, probes, rows: [], strays: [] }, LIMITS);
-    expect(reason).toBe('0 of 3 nodes can vote, 2 are needed: the lock is stuck on r1, r2, r3');
+    expect(reason).toBe('0 of 3 nodes can vote; the lock is stuck on r1, r2, r3');
   });
 
   test('nagios: bars and line ends inside a reason → cannot begin the perfdata', () => {

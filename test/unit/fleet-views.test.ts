@@ -75,8 +75,8 @@ describe('the whole', () => {
     [['OK', 'OK'], null, 'OK', '2 lanes: all OK'],
     [['WARN', 'UNKNOWN', 'OK'], null, 'UNKNOWN', '3 lanes: 1 UNKNOWN, 1 WARN, 1 OK; tile-0002: why'],
     [['UNKNOWN', 'CRIT'], DOUBT, 'CRIT', '2 lanes: 1 CRIT, 1 UNKNOWN; tile-0002: why'],
-    [['OK', 'WARN'], DOUBT, 'UNKNOWN', 'the list of lanes is not certain: few'],
-    [[], DOUBT, 'UNKNOWN', 'the list of lanes is not certain: few'],
+    [['OK', 'WARN'], DOUBT, 'UNKNOWN', 'the list of lanes may be incomplete; few'],
+    [[], DOUBT, 'UNKNOWN', 'the list of lanes may be incomplete; few'],
   ])('%j, doubt %s → %s', (verdicts, doubt, verdict, reason) => {
     expect(judgeWhole(fleet(verdicts.length, verdicts.map(as)).lanes, doubt)).toMatchObject({ verdict, reason });
   });

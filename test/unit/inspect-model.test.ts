@@ -171,7 +171,7 @@ const rests = { ...leads, extra: { ...leads.extra, restMs: '1500' } };
 const waits = announced('seq-b', 'follower');
 const HOUR = 3_590_000;
 const SET_BACK = { earlier: { committed: null, pending: null, announced: { id: 'seq-b', height: 12 } } };
-const SET_BACK_TEXT = 'seq-b has announced block 12, and no node has a block above 9: the nodes were set back in time';
+const SET_BACK_TEXT = 'the nodes were rolled back; seq-b has block 12, but no node has a block above 9';
 
 describe('inspect: is the leader alive, can anybody take over, can these locks be leases?', () => {
   // prettier-ignore
@@ -223,34 +223,34 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
 
   // prettier-ignore
   test.each([
-    ['x9@3 x9@3 -x9@3', said([leads, waits], { locks: [HOUR, HOUR] }), 'nobody can lead: the lock of seq-a expires in 60 min, and no lease lasts longer than 3.0 s (on r1 and r2), so nobody renews it and nobody may take it', 'seq stepdown --revoke'],
-    ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, -1] }), 'r3: the lock of seq-b never expires: no sequencer writes such a lock', 'seq stepdown --revoke'],
-    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'nobody would take over if seq-a fails: seq-b was last seen 42.0 s ago', 'seq run --id seq-b --store DIR'],
-    ['x9@3 x9@3 x9@3', said([waits], { absent: { 'seq-a': 4000 }, locks: [500, 500, 500] }), 'seq-a holds the lease and announces nothing for 4.0 s, and has not renewed the lease for 2.5 s: nothing is committed until the lease ends (0.5 s are left)', 'seq status --watch'],
-    ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'seq-a has not renewed its lease for 2.5 s, and a renewal is due every 1.0 s: 0.5 s are left', 'seq status --watch'],
-    ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'nobody leads: seq-b holds fewer than 2 locks (a lease running out)', 'seq run --id seq-b --store DIR'],
-    ['-x9@3 -x9@3 -x9@3', said([waits]), 'nobody leads: every lock is free, seq-b is running', 'seq status --watch'],
+    ['x9@3 x9@3 -x9@3', said([leads, waits], { locks: [HOUR, HOUR] }), 'no sequencer can lead, because the lock is stuck on r1 and r2; the lock of seq-a expires in 60 min, but a lease lasts at most 3.0 s', 'seq stepdown --revoke'],
+    ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, -1] }), 'r3 cannot vote; the lock of seq-b never expires, so no sequencer wrote it', 'seq stepdown --revoke'],
+    ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'no sequencer can take over if seq-a fails; seq-b was last seen 42.0 s ago', 'seq run --id seq-b --store DIR'],
+    ['x9@3 x9@3 x9@3', said([waits], { absent: { 'seq-a': 4000 }, locks: [500, 500, 500] }), 'the leader seq-a has sent no heartbeat for 4.0 s; it last renewed its lease 2.5 s ago; nothing is committed until the lease expires in 0.5 s', 'seq status --watch'],
+    ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'seq-a has not renewed its lease for 2.5 s; a renewal is due every 1.0 s, and the lease expires in 0.5 s', 'seq status --watch'],
+    ['b:x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-b': 9000 }, locks: [500] }), 'there is no leader; seq-b holds fewer than 2 locks (a lease is expiring)', 'seq run --id seq-b --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([waits]), 'there is no leader; seq-b is ready and should take over soon', 'seq status --watch'],
     // The record of one that was stopped is there for a while: it does not run.
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'nobody leads: no sequencer announces itself (seq-b is stopping)', 'seq run --id seq-b --store DIR'],
-    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer announces itself (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c --store DIR'],
-    ['-x9@3 -x9@3 -x9@3', said([]), 'nobody leads: no sequencer announces itself', 'seq run --id ID --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'there is no leader; no sequencer is sending heartbeats (seq-b is stopping)', 'seq run --id seq-b --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no sequencer is sending heartbeats (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([]), 'there is no leader; no sequencer is sending heartbeats', 'seq run --id ID --store DIR'],
     // Each says why it cannot, and watching would not help.
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r1: NOAUTH' } })]), 'nobody leads: no sequencer can: seq-b is not ready (r1: NOAUTH)', 'give seq-b the user, password and certificates that this command uses: SIGHUP reads their files again'],
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'it needs a peer' } })], { absent: { 'seq-c': 42_000 } }), 'nobody leads: no sequencer can: seq-b is not ready (it needs a peer); seq-c was last seen 42.0 s ago', 'seq run --id seq-c --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r1: NOAUTH' } })]), 'there is no leader; no sequencer is ready to lead; seq-b is not ready (r1: NOAUTH)', 'give seq-b the user, password and certificates that this command uses; SIGHUP reloads those files'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'it needs a peer' } })], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no sequencer is ready to lead; seq-b is not ready (it needs a peer); seq-c was last seen 42.0 s ago', 'seq run --id seq-c --store DIR'],
     // A stepdown needs a successor.
-    ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'seq-a leads and cannot produce: no child', 'seq run --id seq-c --store DIR'],
+    ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'the leader seq-a cannot produce blocks; no child', 'seq run --id seq-c --store DIR'],
     // A lane is not the cluster: other lanes may stand on the same servers.
-    ['. . .', said([]), 'all of 3 nodes are empty: this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse, give their --store to seq cluster recover'],
-    ['. . .', said([], { lane: 'tile-9' }), 'all of 3 nodes hold nothing of lane tile-9: its name is wrong, it was never added, or they have lost it', 'seq lane ls'],
-    ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b came to them with a chain', 'seq cluster recover --store DIR --dry-run'],
-    ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; seq-b can give the chain back', 'seq cluster recover --dry-run'],
+    ['. . .', said([]), 'all 3 nodes are empty; this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse, give their --store to seq cluster recover'],
+    ['. . .', said([], { lane: 'tile-9' }), 'all 3 nodes have no data for lane tile-9; the name is wrong, the lane was never added, or the nodes have lost it', 'seq lane ls'],
+    ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b had a chain for them', 'seq cluster recover --store DIR --dry-run'],
+    ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; the chain can be recovered from seq-b', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.
-    ['x9@3 x9@3 hung', said([leads, waits]), 'r3: no answer at call within 100 ms: no answer', 'seq node list --on r3 --node-timeout 5s'],
+    ['x9@3 x9@3 hung', said([leads, waits]), 'r3 is unreachable (no response within 100 ms)', 'seq node list --on r3 --node-timeout 5s'],
     // Whoever announced the block has it. It leads, or comes back, or its store is lost.
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower')], SET_BACK), `${SET_BACK_TEXT}; when it leads, it writes back what its store has`, 'seq wait --for height=12 --timeout 1m'],
-    ['x9@3 x9@3 x9@3', said([leads, waits], SET_BACK), `${SET_BACK_TEXT}; when it leads, it writes back what its store has`, 'seq stepdown --to seq-b'],
-    ['-x9@3 -x9@3 -x9@3', said([], SET_BACK), `${SET_BACK_TEXT}; start seq-b again with its store: when it leads, it writes back what its store has`, 'seq run --id seq-b --store DIR'],
-    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its disk is slow' } })], SET_BACK), `${SET_BACK_TEXT}; seq-b has to lead, and cannot: its disk is slow`, 'seq wait --for height=12 --timeout 1m'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower')], SET_BACK), `${SET_BACK_TEXT}; it restores the missing blocks when it leads`, 'seq wait --for height=12 --timeout 1m'],
+    ['x9@3 x9@3 x9@3', said([leads, waits], SET_BACK), `${SET_BACK_TEXT}; it restores the missing blocks when it leads`, 'seq stepdown --to seq-b'],
+    ['-x9@3 -x9@3 -x9@3', said([], SET_BACK), `${SET_BACK_TEXT}; start seq-b again with its store; it restores the missing blocks when it leads`, 'seq run --id seq-b --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its disk is slow' } })], SET_BACK), `${SET_BACK_TEXT}; seq-b must lead to restore them, but is not ready (its disk is slow)`, 'seq wait --for height=12 --timeout 1m'],
   ])('inspect: %s and %o → what is said, and the command', (words, told, reason, next) => {
     const view = shown(words, told);
     expect([view.reason, stepTexts(view.next)[0]]).toEqual([reason, next]);
@@ -261,7 +261,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
       shown('x9@3 ! !', said([leads]))
         .findings.map(({ reason }) => reason)
         .join(),
-    ).toContain('height 9 may be pending');
+    ).toContain('block 9 may be uncommitted');
   });
 
   test('inspect: nobody ever ran the default lane → its lanes are named too, and no lane names them', () => {
@@ -280,7 +280,11 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     const { next } = shown('-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }));
     expect(stepFields(next)).toEqual({
       next: ['seq explain NO_LEADER'],
-      advice: ['seq run --id seq-c --store DIR', AS_BEFORE, expect.stringContaining('cut off or locked out')],
+      advice: [
+        'seq run --id seq-c --store DIR',
+        AS_BEFORE,
+        expect.stringContaining('paused, partitioned or denied access'),
+      ],
     });
   });
 
@@ -307,9 +311,9 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
   });
 
   test.each([
-    ['y7@2', 5, 'WARN DIVERGED', 'the leader replaces it', 'seq status --watch'],
+    ['y7@2', 5, 'WARN DIVERGED', 'seq-a will replace the block', 'seq wait --for healthy --timeout 30s'],
     ['y7@3', 3, 'WARN DIVERGED', '', 'seq repair plan'],
-    ['x7@3', 3, 'WARN NODE_LAGGING', '', 'seq stream diff --on r3'],
+    ['x7@3', 3, 'WARN NODE_LAGGING', 'seq-a will backfill it', 'seq wait --for healthy --timeout 30s'],
   ])('inspect: a node behind shows %s, the chain has x7 under epoch %i → %s', (word, epoch, expected, more, next) => {
     const probes = `x9@5 x9@5 ${word}`.split(' ').map(node);
     const there = {
@@ -329,7 +333,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     const view = summarize(probes);
     expect([`${view.verdict} ${view.reasonCode}`, stepTexts(view.next)[0]]).toEqual([expected, next]);
     expect(view.reason).toContain(more);
-    if (word.startsWith('y')) expect(view.reason).toContain(`it holds block ${hash('y', 7).slice(0, 16)}, the committed one is ${hash('x', 7).slice(0, 16)}`); // prettier-ignore
+    if (word.startsWith('y')) expect(view.reason).toContain('at height 7; it holds block y7000000, but x7000000 is committed'); // prettier-ignore
   });
 
   test.each([
@@ -383,23 +387,27 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
       const probes = words.split(' ').map(node);
       const view = probes[2]!.reply.outcome === 'accepted' ? probes[2]!.reply.value : null;
       Object.assign(view!, { admission: 'admitting', pending: 'nonce', lock: null });
-      return summarize(probes).nodes[2]!.note;
+      return summarize(probes).findings.find(({ code }) => code === 'NODE_NOT_ADMITTED')!.reason;
     };
-    expect(of('x9@3 x9@3 x9@3')).toBe('the leader is re-admitting it');
-    expect(of('-x9@3 -x9@3 x9@3')).toMatch(/only a leader can go on with it, and nobody leads$/);
+    expect(of('x9@3 x9@3 x9@3')).toContain('its re-admission is not finished; seq-a will re-admit it');
+    expect(of('-x9@3 -x9@3 x9@3')).toMatch(/its re-admission is not finished; the next leader will re-admit it$/);
   });
 });
 
 test.each([
-  ['! ! !', 'UNKNOWN NODE_DENIED', 'r1, r2 and r3 refuse us (NOAUTH: Authentication required.): whether a quorum can vote is not known'], // prettier-ignore
-  ['x9@3 ! ?', 'UNKNOWN NODE_DENIED', 'r2 refuses us (NOAUTH: Authentication required.): whether a quorum can vote is not known'], // prettier-ignore
+  ['! ! !', 'UNKNOWN NODE_DENIED', 'the quorum is unknown, because this command cannot log in to r1, r2 and r3; NOAUTH: Authentication required.'], // prettier-ignore
+  ['x9@3 ! ?', 'UNKNOWN NODE_DENIED', 'the quorum is unknown, because this command cannot log in to r2; NOAUTH: Authentication required.'], // prettier-ignore
   [
     '! ? ?',
     'CRIT NO_QUORUM',
-    '0 of 3 nodes can vote, 2 are needed: r2 and r3 did not answer; r1 refused to answer (NOAUTH)',
+    'there is no quorum (0 of 3 nodes can vote, 2 needed); r2 and r3 are unreachable; r1 rejects requests (NOAUTH)',
   ],
   // A server that loads its data refuses everybody.
-  ['L L x9@3', 'CRIT NO_QUORUM', '1 of 3 nodes can vote, 2 are needed: r1 and r2 refused to answer (LOADING)'],
+  [
+    'L L x9@3',
+    'CRIT NO_QUORUM',
+    'there is no quorum (1 of 3 nodes can vote, 2 needed); r1 and r2 reject requests (LOADING)',
+  ],
 ])('inspect: %s, nodes that refuse → %s', (words, expected, reason) => {
   const { view } = show(words);
   expect([`${view.verdict} ${view.reasonCode}`, view.reason]).toEqual([expected, reason]);
@@ -467,14 +475,14 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     const pending = (probes: NodeProbe[]) =>
       summarize(probes).findings.find(({ code }) => code === 'PENDING_BLOCK')?.reason;
     expect(pending('-x9@3 -x8@3 -x8@3'.split(' ').map((word, at) => node(word, at)))).toBe(
-      'height 9 is pending: 1 of 3 hold it under epoch 3, 2 are needed',
+      'block 9 is uncommitted; it is only on r1 (quorum is 2 of 3)',
     );
     const recovered = knows('-x9@3 -x9@3 -x9@3', 'r1 r2 r3');
     for (const { reply } of recovered)
       if (reply.outcome === 'accepted') reply.value.config = reply.value.config.replace(/^\d+\.\d+/, '4.0');
     expect(pending(recovered)).toBe(
-      'height 9 is pending: 3 of 3 hold it under epoch 3, from before the last recovery, re-admission or resize: the next leader ' +
-        'writes it again under its own epoch',
+      'block 9 is not confirmed yet; it was written in epoch 3, before the last recovery, re-admission or resize, so ' +
+        'the next leader writes it again',
     );
   });
 
@@ -531,7 +539,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
       if (probes[2]!.reply.outcome === 'accepted') probes[2]!.reply.value.info = { role: 'slave' };
       const view = summarize(probes);
       expect(view.verdict).toBe('WARN');
-      expect(view.reason).toContain('its server is a replica and takes no writes');
+      expect(view.reason).toContain('its server is a replica and rejects writes');
     },
   );
 

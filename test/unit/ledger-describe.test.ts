@@ -30,49 +30,49 @@ describe('describe: one height', () => {
     [
       'all',
       [with_('r1', A, 1), with_('r2', A, 1), with_('r3', A, 1)],
-      'height 10: aaaaaaaa is committed, 3 of 3 hold it',
+      'height 10: aaaaaaaa is committed and on 3 of 3 nodes',
     ],
     [
       'one silent',
       [with_('r1', A, 1), silent('r2'), with_('r3', A, 1)],
-      'height 10: aaaaaaaa is committed, 2 of 3 hold it; r2 did not answer',
+      'height 10: aaaaaaaa is committed and on 2 of 3 nodes; r2 could not be read',
     ],
     [
       'one lacks',
       [with_('r1', A, 1), with_('r2', A, 1), bare('r3')],
-      'height 10: aaaaaaaa is committed, 2 of 3 hold it; r3 lacks it',
+      'height 10: aaaaaaaa is committed and on 2 of 3 nodes; r3 lacks it',
     ],
     [
       'orphan',
       [with_('r1', A, 1), with_('r2', A, 1), with_('r3', B, 2)],
-      'height 10: aaaaaaaa is committed, 2 of 3 hold it; r3 holds bbbbbbbb of epoch 2, an orphan',
+      'height 10: aaaaaaaa is committed and on 2 of 3 nodes; r3 holds the orphan block bbbbbbbb from epoch 2',
     ],
     [
       'not admitted',
       [with_('r1', A, 1), with_('r2', A, 1), with_('r3', A, 1, false)],
-      'height 10: aaaaaaaa is committed, 2 of 3 hold it; r3 is not admitted and counts for nothing',
+      'height 10: aaaaaaaa is committed and on 2 of 3 nodes; r3 is not admitted',
     ],
     [
       'pending',
       [with_('r1', A, 1), bare('r2'), bare('r3')],
-      'height 10: pending, 1 of 3 hold aaaaaaaa under epoch 1, 2 are needed; r2 and r3 lack it',
+      'height 10: aaaaaaaa is uncommitted (on 1 of 3 nodes in epoch 1, quorum is 2); r2 and r3 lack it',
     ],
     [
       'pending, open',
       [with_('r1', A, 1), bare('r2'), silent('r3')],
-      'height 10: pending, 1 of 3 hold aaaaaaaa under epoch 1, 2 are needed; those that cannot be ' +
-        'asked or believed could make it committed; r2 lacks it; r3 did not answer',
+      'height 10: aaaaaaaa is not known to be committed (on 1 of 3 nodes in epoch 1, quorum is 2); r2 lacks it; ' +
+        'r3 could not be read',
     ],
     [
       'two epochs',
       [with_('r1', A, 1), with_('r2', A, 2), bare('r3')],
-      'height 10: pending, 1 of 3 hold aaaaaaaa under epoch 2, 2 are needed (it stands under epochs 1 ' +
-        'and 2, which do not add up); r3 lacks it',
+      'height 10: aaaaaaaa is uncommitted (on 1 of 3 nodes in epoch 2, quorum is 2); copies from different epochs ' +
+        '(1, 2) do not count together; r3 lacks it',
     ],
     [
       'silence',
       [silent('r1'), silent('r2'), bare('r3')],
-      'height 10: undetermined, too few nodes answered to tell; r1 and r2 did not answer',
+      'height 10: unknown, because too few nodes responded; r1 and r2 could not be read',
     ],
     [
       'conflict',
@@ -82,10 +82,10 @@ describe('describe: one height', () => {
     [
       'damage',
       [with_('r1', A, 1), bad('r2'), bare('r3')],
-      'height 10: damaged, and too few sound copies to tell what is committed; r3 lacks it; r2 is ' +
+      'height 10: damaged, and too few valid copies remain to show which block is committed; r3 lacks it; r2 is ' +
         'damaged there (its hash is wrong)',
     ],
-    ['nothing', [bare('r1'), bare('r2'), bare('r3')], 'height 10: nothing there'],
+    ['nothing', [bare('r1'), bare('r2'), bare('r3')], 'height 10: no block'],
   ])('describe: %s', (_name, nodes, sentence) => {
     expect(describeVerdict(readLedger(nodes, nodes.length, { from: 10, to: 10 })[0]!)).toBe(sentence);
   });

@@ -34,10 +34,22 @@ test.each([
 });
 
 test.each([
-  [3, ['0.3.0', '0.3.0'], 'level 3, needs seq 0.3.0 or later'],
-  [2, ['0.3.0', '0.3.0'], 'level 2, needs seq 0.2.0 or later; seq cluster upgrade raises it to 3'],
-  [1, ['0.3.0', '0.3.0'], 'level 1, needs seq 0.1.0 or later; seq cluster upgrade raises it to 3'],
-  [1, ['0.2.0', '0.1.0'], 'level 1, needs seq 0.1.0 or later; the sequencers run 0.1.0 (s1) and 0.2.0 (s0)'],
+  [3, ['0.3.0', '0.3.0'], 'level 3 (the data on the nodes requires seq 0.3.0 or later)'],
+  [
+    2,
+    ['0.3.0', '0.3.0'],
+    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises it to 3',
+  ],
+  [
+    1,
+    ['0.3.0', '0.3.0'],
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises it to 3',
+  ],
+  [
+    1,
+    ['0.2.0', '0.1.0'],
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); the sequencers run 0.1.0 (s1) and 0.2.0 (s0)',
+  ],
 ])('skew: level %i and the releases %j → %s', (level, versions, text) => {
   const node = nodeWith(level, ...versions.map((version, at) => follower(`s${at}`, version)));
   expect(formatText(level, releasesOf([node]))).toBe(text);

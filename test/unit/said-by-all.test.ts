@@ -32,6 +32,7 @@ const seen = (found: Finding | null): ClusterView => (found === null ? calm : { 
 
 const planFor = (view: ClusterView): RepairPlan => ({
   digest: 'd', cluster: 'c.1', hand: { by: 'own-term' }, goal: { height: 9, hash: 'x' }, chosen: [], steps: [], undecidable: [],
+  obstacles: [], findings: [],
   standstill: saidByAll(view),
 }) as unknown as RepairPlan; // prettier-ignore
 
@@ -66,22 +67,23 @@ const said = (view: ClusterView) => {
 
 describe('said by all', () => {
   test.each([
-    [finding('TWO_LEADERS', 'seq-x leads r3 too'), 'and yet: seq-x leads r3 too'],
-    [finding('NODES_SET_BACK', 'seq-b has announced block 12'), 'and yet: seq-b has announced block 12'],
-    [finding('NO_QUORUM', '1 of 3 nodes can vote'), 'and nothing can be committed: 1 of 3 nodes can vote'],
-    [finding('LOCK_STUCK', 'nobody can lead'), 'and nothing can be committed: nobody can lead'],
-  ])('$code → every verb that judges is CRIT by that code, and says why', (found, words) => {
+    [finding('TWO_LEADERS', 'seq-x leads r3 too'), 'however, seq-x leads r3 too', 'leader'],
+    [finding('NODES_SET_BACK', 'seq-b has announced block 12'), 'however, seq-b has announced block 12', 'stream'],
+    [finding('NO_QUORUM', '1 of 3 nodes can vote'), 'however, 1 of 3 nodes can vote', 'quorum'],
+    [finding('LOCK_STUCK', 'nobody can lead'), 'however, nobody can lead', 'leader'],
+  ])('$code → every verb that judges is CRIT by that code, and says why', (found, words, check) => {
     const all = said(seen(found));
     for (const verb of ['epoch show', 'repair plan', 'repair verify', 'stream verify'] as const)
       expect([verb, all[verb]?.verdict, all[verb]?.reasonCode]).toEqual([verb, 'CRIT', found.code]);
     for (const verb of ['repair plan', 'repair verify', 'stream verify'] as const)
       expect(all[verb]?.reason, verb).toContain(words);
     expect(all.recover).toBe(true);
-    expect(all.checks).toEqual(CHECKS.map(() => found.code));
+    // A check evaluates only its own subject.
+    expect(all.checks).toEqual(CHECKS.map((name) => (name === check ? found.code : 'OK')));
   });
 
   test('a fault that stops nothing → each verb answers its own question', () => {
-    const all = said(seen({ ...finding('PENDING_BLOCK', 'height 10 is pending'), verdict: 'WARN' }));
+    const all = said(seen({ ...finding('NO_STANDBY', 'no sequencer can take over'), verdict: 'WARN' }));
     for (const verb of ['epoch show', 'repair plan', 'repair verify', 'stream verify'] as const)
       expect([verb, all[verb]?.verdict]).toEqual([verb, 'OK']);
     expect(all.recover).toBe(false);
@@ -94,15 +96,15 @@ describe('said by all', () => {
 });
 
 test.each<[NodeState, string]>([
-  ['DOWN', 'r3 did not answer'],
-  ['REFUSED', 'r3 refuses us'],
+  ['DOWN', 'r3 is unreachable'],
+  ['REFUSED', 'r3 rejects requests'],
   ['EMPTY', 'r3 is EMPTY'],
   ['FOREIGN', 'r3 is FOREIGN'],
 ])('stream verify: a node that is %s and was not read → %s', (state, words) => {
   const view = { ...calm, nodes: calm.nodes.map((node) => (node.id === 'r3' ? { ...node, state } : node)) };
   const { verdict, warnings } = verified(view, ['r1', 'r2']);
   expect(verdict?.reason).toBe(`no violation on 2 of 3 nodes, heights 1 to 9; ${words}`);
-  expect(warnings).toEqual([`${words}: nothing of it is verified`]);
+  expect(warnings).toEqual([`${words}, so it was not verified`]);
 });
 
 test('nodes set back: the block of a node that counts for nothing hides no gap, asked once or twice', async () => {

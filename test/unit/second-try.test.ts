@@ -49,9 +49,9 @@ async function seen(replies: NodeReply<never>[]) {
 
 test.each([
   ['answers at once', [], 'OK', ''],
-  ['is late once', [LATE], 'OK', 'answered at the second try (no answer at call within 100 ms: no answer)'],
-  ['is late twice', [LATE, LATE], 'DOWN', 'no answer at call within 100 ms: no answer, twice'],
-  ['refuses the connection', [REFUSED], 'DOWN', 'no answer at connect within 100 ms: ECONNREFUSED'],
+  ['is late once', [LATE], 'OK', 'responded at the second attempt (no answer at call within 100 ms: no answer)'],
+  ['is late twice', [LATE, LATE], 'DOWN', 'no response within 100 ms, twice'],
+  ['refuses the connection', [REFUSED], 'DOWN', 'connection failed: ECONNREFUSED'],
 ])('second try: r3 %s → its state, and both tries told', async (_name, replies, state, note) => {
   const { view, row } = await seen(replies);
   expect([row.state, row.note]).toEqual([state, note]);
@@ -59,8 +59,8 @@ test.each([
 });
 
 test.each([
-  [50, 'answered at the second try (no answer at handshake within 100 ms: no answer)'],
-  [500, 'no answer at handshake within 100 ms: no answer, twice'],
+  [50, 'responded at the second attempt (no answer at handshake within 100 ms: no answer)'],
+  [500, 'no response within 100 ms, twice'],
 ])('second try: the connection is open %i ms after the first limit → %s', async (openAt, note) => {
   const { nodes: real, close } = await threeNodes([]);
   const clock = new ManualClock();
@@ -111,9 +111,9 @@ async function watching(held: NodeReply<never>[], budget: () => boolean) {
 test.each([
   ['answers at once', [], ['OK'], [], 1],
   ['is late once', [LATE], ['OK'], ['r3 answered at the second try: no answer at call within 100 ms: no answer'], 2],
-  ['is late twice', [LATE, LATE], ['DOWN'], ['r3 gone: no answer at call within 100 ms: no answer, twice'], 2],
+  ['is late twice', [LATE, LATE], ['DOWN'], ['r3 gone: no response within 100 ms, twice'], 2],
   ['is late for two probes', [LATE, LATE, LATE], ['DOWN', 'DOWN'], [expect.stringMatching(/^r3 gone: /)], 3],
-  ['refuses the connection', [REFUSED], ['DOWN'], ['r3 gone: no answer at connect within 100 ms: ECONNREFUSED'], 1],
+  ['refuses the connection', [REFUSED], ['DOWN'], ['r3 gone: connection failed: ECONNREFUSED'], 1],
 ])(
   'watch: r3 %s, after it answered → its state in the same probe, and it is told',
   async (_name, replies, states, told, calls) => {

@@ -48,7 +48,7 @@ describe('tui: components', () => {
     stdin.write('y');
     stdin.write('q');
     await until('effects', () => effects.length === 2);
-    expect(effects).toEqual([{ do: 'copy', text: 'seq stream diff --on r3 -c lab' }, { do: 'quit' }]);
+    expect(effects).toEqual([{ do: 'copy', text: 'seq wait --for healthy --timeout 30s -c lab' }, { do: 'quit' }]);
   });
 
   test('store: an answer alone draws nothing; a settled look does', async () => {

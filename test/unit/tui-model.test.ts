@@ -106,8 +106,8 @@ describe('tui: what the looks add up to', () => {
   });
 
   test.each([
-    ['y7@3', 'DIVERGED', `DIVERGED: at height 7 it holds block ${hash('y', 7).slice(0, 16)}, the committed one is `],
-    ['x7@3', 'NODE_LAGGING', '2 blocks behind the committed head'],
+    ['y7@3', 'DIVERGED', 'diverged at height 7, 2 blocks behind'],
+    ['x7@3', 'NODE_LAGGING', '2 blocks behind'],
   ])('watch: a node behind shows %s, another one has read x7 → %s', (word, code, note) => {
     const words = `x9@3 x9@3 ${word}`;
     const read = {
@@ -149,7 +149,7 @@ describe('tui: what the looks add up to', () => {
     [
       'a node goes and comes back',
       ['x9@3 x9@3 x9@3', 'x9@3 x9@3 ?', 'x9@3 x9@3 x9@3'],
-      ['r3 back after', 'r3 gone: no answer'],
+      ['r3 back after', 'r3 gone: request failed'],
     ],
     [
       'the leader changes',
@@ -198,7 +198,7 @@ describe('tui: what the looks add up to', () => {
       .split('\n')
       .find((line) => / r3 /.test(line) && line.includes('DOWN'))!;
     expect(row).toMatch(/r3 +DOWN +seq-a\? +\? +3\? +9\? +\? +\? +7s/);
-    expect(screen(probe(probe(start(3), '? ? ?'), '? ? ?'))).toMatch(/CRIT.*0 of 3 nodes can vote/);
+    expect(screen(probe(probe(start(3), '? ? ?'), '? ? ?'))).toMatch(/CRIT.*there is no quorum/);
   });
 
   test.each([
@@ -385,7 +385,7 @@ describe('tui: keys', () => {
       state: { ui: { intervalMs: 500 } },
       effect: { do: 'interval', ms: 500 },
     });
-    expect(press(ready(), 'y').effect).toEqual({ do: 'copy', text: 'seq stream diff --on r3 -c lab' });
+    expect(press(ready(), 'y').effect).toEqual({ do: 'copy', text: 'seq wait --for healthy --timeout 30s -c lab' });
     expect((['q', 'ctrl-c', 'ctrl-z', 'r', 'o'] as const).map((key) => press(ready(), key).effect?.do)).toEqual([
       'quit',
       'interrupt',
@@ -591,7 +591,7 @@ describe('tui: what is not known is not made up', () => {
     const state = probe(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x10@3 x10@3 y10@3'), 'x10@3 x10@3 y10@3');
     expect(state.data.view).toMatchObject({ verdict: 'CRIT', reasonCode: 'CONFLICT' });
     expect(state.data.view?.findings.map((one) => one.code)).not.toContain('NODE_ORPHAN');
-    expect(state.data.view?.nodes[2]?.note).toContain('under the same epoch (a conflict');
+    expect(state.data.view?.nodes[2]?.note).toContain('conflicts with another node at height 10');
     expect(screen(state)).toMatch(/orphan 0 +conflict 1/);
   });
 });

@@ -1,6 +1,7 @@
 // What the checks share: thresholds, formats, and their own exit codes: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. A check
 // that cannot judge (bad arguments, no configuration, its own failure) ends with 3, so that a pager never takes it for
 // an answer.
+import { Flags } from '@oclif/core';
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { runChecks, type CheckRequest } from '../../core/inspect/report/check-read.js';
@@ -12,23 +13,29 @@ import { toSeqError, usageError } from '../support/failure.js';
 import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag } from '../support/flags.js';
 import { Interrupted } from '../support/interrupt.js';
 import { writeOut } from '../support/output.js';
-import { checkResult, nagiosFailure } from '../present/cluster/check.js';
+import { checkResult, nagiosFailure, type CheckDisplay } from '../present/cluster/check.js';
 import type { Result } from '../present/result.js';
 import { onlyDefaultLane, type Scope } from '../../core/inspect/survey/scope.js';
 
-export const CHECK_DESCRIPTION =
-  "Exits 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN. -o nagios is a plugin's line with perfdata, -o " +
-  'prometheus text for a collector.';
+export const CHECK_DESCRIPTION = [
+  'Exits with 0 for OK, 1 for WARNING, 2 for CRITICAL and 3 for UNKNOWN. -o nagios prints a plugin line with ' +
+    'performance data, and -o prometheus prints metrics for a textfile collector.',
+  'Each check evaluates only its own subject, so only `check leader` and `check all` fail when there is no leader. ' +
+    'Without a quorum, every check fails.',
+].join('\n');
 
 export const CHECK_FLAGS = {
   ...READ_FLAGS,
   ...FUEL_FLAGS,
   ...LANES_FLAG,
   output: outputFlag(['nagios', 'prometheus']),
+  problems: Flags.boolean({
+    description: 'list only failing checks; as text, print nothing if all pass (no effect on nagios and prometheus)',
+  }),
 };
 export const MARGIN_FLAGS = {
-  'margin-warn': countFlag({ description: 'WARNING when fewer than N nodes may still be lost (1)' }),
-  'margin-crit': countFlag({ description: 'CRITICAL when fewer than N nodes may still be lost (0)' }),
+  'margin-warn': countFlag({ description: 'WARNING when fewer than N more nodes can fail (1)' }),
+  'margin-crit': countFlag({ description: 'CRITICAL when fewer than N more nodes can fail (0)' }),
 };
 export const LAG_FLAGS = {
   'lag-warn': positiveFlag({ description: 'WARNING when a node or sequencer is N blocks behind (10)' }),
@@ -44,12 +51,14 @@ export const DEPTH_FLAGS = {
   depth: positiveFlag({ description: 'how many of the newest heights to check (20)' }),
 };
 
+export const ALL_CHECK_FLAGS = { ...CHECK_FLAGS, ...DEPTH_FLAGS, ...LAG_FLAGS, ...MARGIN_FLAGS, ...NODES_FLAGS };
+
 type Given = Partial<
   Record<
     'margin-warn' | 'margin-crit' | 'lag-warn' | 'lag-crit' | 'nodes-warn' | 'nodes-crit' | 'depth',
     number | undefined
   >
-> & { lanes?: string };
+> & { lanes?: string; problems?: boolean };
 
 export abstract class CheckCommand extends SeqCommand {
   static override readsFuel = true;
@@ -61,35 +70,39 @@ export abstract class CheckCommand extends SeqCommand {
     const given = flags as unknown as Given;
     const checks = this.what === 'all' ? CHECKS : [this.what];
     const asked = { checks, limits: thresholds(given), depth: given.depth ?? 20 };
+    const shown = { onlyProblems: given.problems === true, brief: await this.isBrief() };
     const fuel = given.lanes === undefined ? await this.fuel() : null;
     if (fuel !== null) {
       this.step(`checking ${this.what}`);
       const { checkFuel } = await import('../../core/fuel/check.js');
       const { view, answers } = await checkFuel({ ...fuel, signal: this.signal }, checks, asked.limits, asked.depth);
-      return checkResult(this.what, { ...view, cluster: fuel.leaseKey }, answers);
+      return checkResult(this.what, { ...view, cluster: fuel.leaseKey }, answers, shown);
     }
     const scope = await this.scope(given.lanes);
     this.step(`checking ${this.what}`);
     try {
-      return await this.check(scope, scope.lanes('open', { twice: true }), asked);
+      return await this.check(scope, scope.lanes('open', { twice: true }), asked, shown);
     } catch (error) {
       // Nodes that cannot even show their lanes are CRITICAL, as they are without --lanes.
       if (scope.listed === null || !(error instanceof SeqError) || error.code === 'LANE_NOT_FOUND') throw error;
       this.signal.throwIfAborted();
-      const own = await this.check(scope, scope.ownLane({ twice: true }), asked);
+      const own = await this.check(scope, scope.ownLane({ twice: true }), asked, shown);
       if (own.exit !== EXIT.critical) throw error;
       return own;
     }
   }
 
-  private async check({ cluster }: Scope, lanes: LaneSet, asked: CheckRequest): Promise<Result> {
-    const { only, silent, answers, whole, troubled, outside } = await runChecks(lanes, asked);
-    if (only !== null) return { ...checkResult(this.what, only.view, answers), warnings: onlyDefaultLane(outside) };
+  private async check({ cluster }: Scope, lanes: LaneSet, asked: CheckRequest, shown: CheckDisplay): Promise<Result> {
+    const { only, silent, answers, whole, troubled, outside, unreported } = await runChecks(lanes, asked);
+    if (only !== null) {
+      const warnings = [...unreported, ...onlyDefaultLane(outside)];
+      return { ...checkResult(this.what, only.view, answers, shown), warnings };
+    }
     const { nodes, quorum, identity } = cluster;
     const counts = { configured: nodes.length, answered: nodes.length - silent.length, quorum };
     const of = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode };
-    const { data, tables = [], ...result } = checkResult(this.what, of, answers);
-    if (troubled.length > 0) tables.push(verdictTable(troubled, await this.isBrief()));
+    const { data, tables = [], ...result } = checkResult(this.what, of, answers, shown);
+    if (troubled.length > 0) tables.push(verdictTable(troubled, shown.brief === true));
     return { ...result, tables, data: { ...(data as object), counts: whole.counts, lanes: troubled } };
   }
 
@@ -121,6 +134,8 @@ export abstract class CheckCommand extends SeqCommand {
   }
 }
 
+const WARN_FIRST = 'choose thresholds at which WARNING is reached before CRITICAL';
+
 function thresholds(given: Given): Thresholds {
   const limits = {
     marginWarn: given['margin-warn'] ?? 1,
@@ -131,16 +146,14 @@ function thresholds(given: Given): Thresholds {
     nodesCrit: given['nodes-crit'] ?? Number.MAX_SAFE_INTEGER,
   };
   if (limits.lagWarn > limits.lagCrit)
-    throw usageError(`--lag-warn ${limits.lagWarn} is above --lag-crit ${limits.lagCrit}`, [
-      advice('a warning comes before it is critical'),
-    ]);
+    throw usageError(`--lag-warn ${limits.lagWarn} is above --lag-crit ${limits.lagCrit}`, [advice(WARN_FIRST)]);
   if (limits.nodesWarn > limits.nodesCrit)
     throw usageError(`--nodes-warn ${limits.nodesWarn} is above --nodes-crit ${limits.nodesCrit}`, [
-      advice('a warning comes before it is critical'),
+      advice(WARN_FIRST),
     ]);
   if (limits.marginCrit > limits.marginWarn)
     throw usageError(`--margin-crit ${limits.marginCrit} is above --margin-warn ${limits.marginWarn}`, [
-      advice('a warning comes before it is critical'),
+      advice(WARN_FIRST),
     ]);
   return limits;
 }

@@ -45,15 +45,19 @@ export const REPAIR_FLAGS = {
     multiple: true,
     multipleNonGreedy: true,
     helpValue: 'URL',
-    description: 'a sequencer whose store is asked about conflicting blocks (default: all announced ones)',
+    description:
+      'also ask the store of this sequencer about conflicting blocks (repeat; known sequencers are always asked)',
   }),
-  store: Flags.directory({ helpValue: 'DIR', description: 'a store on this machine that is asked, too' }),
+  store: Flags.directory({
+    helpValue: 'DIR',
+    description: 'also ask this store on the local machine about conflicting blocks',
+  }),
   ...CALLER_FLAGS,
   'without-store': Flags.string({
     multiple: true,
     multipleNonGreedy: true,
     helpValue: 'ID',
-    description: 'continue although this store does not answer; it may hold a conflicting block (repeat)',
+    description: 'continue without the store of this sequencer, although it may hold a conflicting block (repeat)',
   }),
 };
 
@@ -149,21 +153,25 @@ export abstract class RepairCommand extends SeqCommand {
           plan.chosen.length === 0
             ? null
             : {
-                rule: 'a block that stands against another one is chosen by a person',
+                rule: 'only an operator may choose between conflicting blocks',
                 flag: 'choose-block',
                 given: true,
               };
         const rule = against ?? chosen;
+        // A digest pins a decision about data. A plan that only copies committed blocks makes no such decision.
+        const needsDigest = !plan.copiesOnly || rule !== null || flags.confirm !== undefined;
+        if (needsDigest && flags.yes && flags.confirm === undefined)
+          this.note('--yes is not enough, because this plan does more than copy committed blocks');
         await confirmChange(
           {
-            level: 'decides-data',
+            level: needsDigest ? 'decides-data' : 'disruptive',
             what: `repair ${[...new Set(plan.steps.map((step) => step.node))].join(', ')}`,
             effect: [],
             digest: plan.digest,
             ...(rule === null ? {} : { against: rule }),
           },
           {
-            yes: false,
+            yes: flags.yes === true,
             confirm: flags.confirm,
             mayAsk: this.mayAsk,
             command,

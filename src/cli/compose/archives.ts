@@ -35,12 +35,15 @@ async function localArchives(options: Local): Promise<LocalArchive[]> {
   const { lane, store, backup, onClose, signal = new AbortController().signal } = options;
   const archives: LocalArchive[] = [];
   if (store !== undefined) {
-    const { openStoreReader } = await import('../../core/adapters/store/lmdb-reader.js');
+    const { openStoreFolder, openStoreReader } = await import('../../core/adapters/store/lmdb-reader.js');
     const reader = openStoreReader(store, lane);
     onClose(() => reader.close());
+    const folder = openStoreFolder(store);
+    await folder.close();
     archives.push({
       name: `the store ${store}`,
       id: store,
+      owner: folder.owner,
       first: () => reader.first(),
       head: () => reader.head().height,
       async *read(from, to) {

@@ -255,7 +255,14 @@ function people(result: Result, style: TextStyle): string[] {
 }
 
 function verdictLines({ verdict, reason }: NonNullable<Result['verdict']>, style: TextStyle): string[] {
-  return (style.wrap ?? whole)(`${paint(verdict, COLOURS[verdict], style.colour)}  `, flat(reason));
+  const { wrap = whole } = style;
+  const label = `${paint(verdict, COLOURS[verdict], style.colour)}  `;
+  const text = flat(reason);
+  const lines = wrap(label, text);
+  // A reason starts with its main clause. If it needs several lines, that clause is the headline.
+  const end = text.search(/; (?![^(]*\))/);
+  if (lines.length === 1 || end < 0) return lines;
+  return [...wrap(label, text.slice(0, end)), ...wrap(' '.repeat(verdict.length + 2), text.slice(end + 2))];
 }
 
 /** Lines on the terminal, which folds what is too long. */

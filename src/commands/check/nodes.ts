@@ -1,7 +1,7 @@
 import { CHECK_DESCRIPTION, CHECK_FLAGS, CheckCommand, NODES_FLAGS } from '../../cli/command/check-command.js';
 
 export default class CheckNodes extends CheckCommand {
-  static override summary = 'Check that every node answers, is admitted and is healthy';
+  static override summary = 'Check that every node is reachable, admitted and healthy';
   static override description = CHECK_DESCRIPTION;
   static override examples = [
     '<%= config.bin %> check nodes -o nagios',

@@ -2,7 +2,7 @@ import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { marginText } from '../../cli/present/cluster/cluster-view.js';
+import { marginText } from '../../core/inspect/view/restart-safety.js';
 import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings } from '../../cli/run/agreed-given.js';
 import { givenCommand } from '../../cli/support/confirm.js';

@@ -3,14 +3,12 @@ import type { Result } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
 
 export default class RepairApply extends RepairCommand {
-  static override summary = 'Carry out a repair plan by its digest, and read every node again';
+  static override summary = 'Carry out a repair plan, and verify the nodes afterwards';
   static override description = [
-    'The plan is made anew, and refused (76) when it is not the one that was confirmed. With a ' +
-      "leader the leader's term carries it out (--timeout, 60s); without one this command promotes " +
-      'itself for it.',
-    'After an interruption (Ctrl-C, kill -9, a lost node), `seq repair plan` shows what is left and the next ' +
-      'run finishes it. If two blocks of one epoch conflict, --choose-block names the one that stays; the other ' +
-      "is kept in the node's orphans.",
+    'The plan is computed again, and refused with exit code 76 if it differs from the confirmed one. If there is a ' +
+      'leader, the leader carries it out within --timeout (60s). Otherwise this command takes the lease.',
+    'After an interruption, `seq repair plan` shows what is left, and the next run finishes it. If two blocks of one ' +
+      'epoch conflict, --choose-block names the one to keep; the node keeps the other one as an orphan.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair apply --confirm 1a2b3c4d',

@@ -3,17 +3,18 @@ import type { Result } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
 
 export default class Repair extends RepairCommand {
-  static override summary =
-    'Find missing or wrong blocks on the nodes, confirm a plan, repair them, and verify the result';
+  static override summary = 'Repair nodes that lack blocks or hold wrong ones: plan, confirm, apply and verify';
   static override description = [
-    'Walks through all of `repair plan`, `repair apply` and `repair verify`. On a terminal it asks ' +
-      "for the first 8 digits of the plan's digest; a script gives them with --confirm.",
-    'With a leader its own term does the work; without one this command promotes itself for the repair, ' +
-      'writes, and releases the locks. Nothing else ever writes a block.',
+    'Runs `repair plan`, `repair apply` and `repair verify` in one step. If the plan only copies committed blocks to ' +
+      'nodes that lack them, --yes confirms it. Any other plan needs the first 8 digits of its digest, typed on a ' +
+      'terminal or given with --confirm.',
+    'If there is a leader, the leader does the repair. Otherwise this command takes the lease, writes the blocks and ' +
+      'releases the lease.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair -c lab',
     '<%= config.bin %> repair --dry-run',
+    '<%= config.bin %> repair --yes',
     '<%= config.bin %> repair --confirm 1a2b3c4d --reason "r2 was cut off"',
   ];
   static override ownTimeoutMs = 60_000;

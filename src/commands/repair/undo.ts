@@ -9,13 +9,14 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 export default class RepairUndo extends RepairCommand {
   static override summary = 'Undo the decision of the last repair, as long as nothing depends on it';
   static override description = [
-    'Committed blocks that a repair filled in are never taken away again. Where it settled a head against ' +
-      "another block, that block is in the nodes' orphans and can take its place again: only while nobody leads, " +
-      'every node answers and has its head at that height, and no store holds the settled block.',
-    'All sequencers that announce themselves are asked. A store that does not answer blocks the undo: start ' +
-      'that sequencer, or name the store by --without-store. A stopped sequencer announces nothing: name its ' +
-      'store by --store.',
-    'It sets a committed block aside, so it needs --replace-committed as well as the digest.',
+    'Committed blocks that a repair copied are never removed. If the repair chose between two ' +
+      'blocks at the head, the ' +
+      'other block is kept as an orphan and can be restored. This works only while there is no leader, every node is ' +
+      'reachable and has its head at that height, and no store holds the chosen block.',
+    'The store of every sequencer seen in the last day is checked. A store that cannot be read ' +
+      'blocks the undo. Start ' +
+      'its sequencer, give its directory with --store, or skip it with --without-store.',
+    'The undo replaces a committed block, so it needs --replace-committed as well as the digest.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair undo --dry-run',

@@ -8,13 +8,13 @@ import { verifyStreams } from '../../core/inspect/stream/verify.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class RepairVerify extends RepairCommand {
-  static override summary =
-    'Prove that nothing is left to repair: every node is healthy, and all streams are intact and identical; ' +
-    'exit 1 otherwise';
-  static override description = 'A node that did not answer is not proven, so the answer is no. Changes nothing.';
+  static override summary = 'Verify that nothing is left to repair';
+  static override description =
+    'Exits with 0 if every node is admitted and all streams are valid and identical, and with 1 otherwise. An ' +
+    'unreachable node cannot be verified, so it also gives 1. Nothing is changed.';
   static override examples = [
     '<%= config.bin %> repair verify -c lab',
-    '<%= config.bin %> repair verify -q && echo sound',
+    '<%= config.bin %> repair verify -q && echo repaired',
   ];
   static override flags = {
     ...READ_FLAGS,
@@ -36,7 +36,7 @@ export default class RepairVerify extends RepairCommand {
     const options = this.evidenceOptions(cluster, flags);
     this.step('reading what every node holds');
     const { plan, evidence } = await plannedRepair(options);
-    this.step('proving every stream');
+    this.step('verifying every stream');
     const verified = await verifyStreams(options);
     options.endProgress();
     const [first] = verified.violations;

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { diffResult } from '../../cli/present/stream/stream-diff.js';
-import { advice } from '../../core/base/steps.js';
+import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
@@ -12,9 +12,8 @@ import { EXIT } from '../../core/base/errors.js';
 export default class StreamDiff extends SeqCommand {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
   static override description =
-    '--on names one node or two. Differences are read twice, so that a block that is being written is not ' +
-    "reported. Heights that either side has trimmed are not compared. Entries outside the range in a node's " +
-    'record are listed.';
+    '--on names one node or two. Each difference is read twice, so a block that is still being written is not ' +
+    'reported. Heights that either side has trimmed are skipped. Stream entries that seq did not write are listed.';
   static override examples = [
     '<%= config.bin %> stream diff --on r2',
     '<%= config.bin %> stream diff --on r1,r3 --exit-code',
@@ -34,9 +33,10 @@ export default class StreamDiff extends SeqCommand {
     const { flags } = await this.parse(StreamDiff);
     const on = flags.on ?? [];
     if (on.length < 1 || on.length > 2)
-      throw usageError(`--on names ${on.length} nodes`, [
-        advice('--on ID (against the committed chain)'),
-        advice('--on ID,ID (against each other)'),
+      throw usageError(`stream diff needs one or two nodes in --on, but got ${on.length}`, [
+        advice('--on ID compares a node with the committed chain'),
+        advice('--on ID,ID compares two nodes with each other'),
+        advice('to compare all nodes', seq('stream inspect')),
       ]);
     if (on[0] === on[1]) throw usageError(`--on names ${on[0]} twice`, [advice('--on ID,ID with two nodes')]);
     const fuel = await this.fuel();

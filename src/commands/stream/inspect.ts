@@ -13,14 +13,14 @@ import { strayText } from '../../core/inspect/stream/strays.js';
 import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/inspect/stream/matrix.js';
 
 export default class StreamInspect extends SeqCommand {
-  static override summary =
-    'Show which block every node holds at every height, newest first, and the class of each height';
+  static override summary = 'Show which block each node holds at each height, and where the nodes diverge';
   static override description = [
-    'The same letter in a row is the same block. Classes: committed, pending, undetermined, orphan, ' +
-      'conflict, damaged, missing, trimmed (docs/PROTOCOL.md section 9).',
-    '--on shows only the columns of some nodes; each height is still classified over all nodes.',
-    'Any range is read a piece at a time; plain, csv and ndjson are written as they come, a table ' +
-      'and JSON hold up to 100,000 heights.',
+    'Shows the newest 20 heights, and the first divergent height however far below the head it is. Within a row, the ' +
+      'same letter is the same block. Each height has a class: committed, pending, undetermined, orphan, conflict, ' +
+      'damaged, missing or trimmed (see `seq explain CLASS`).',
+    'Only the heights that are shown are checked for corrupt blocks. `seq stream verify` checks all of them.',
+    '--on shows only some nodes, but each height is still classified over all nodes. A table or a JSON document ' +
+      'holds up to 100,000 heights; plain, csv and ndjson are streamed and have no limit.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream inspect -c lab',
@@ -33,7 +33,9 @@ export default class StreamInspect extends SeqCommand {
     ...FUEL_FLAGS,
     ...RANGE_FLAGS,
     height: heightFlag({ exclusive: ['from', 'to'], description: 'only this height' }),
-    limit: positiveFlag({ description: 'maximum number of heights, newest first (20; all of --from … --to)' }),
+    limit: positiveFlag({
+      description: 'maximum number of heights, newest first (default: 20, or the whole range with --from)',
+    }),
     differing: Flags.boolean({ description: 'only heights at which the nodes differ' }),
     data: Flags.boolean({ description: 'show the items in the blocks' }),
   };
@@ -47,8 +49,7 @@ export default class StreamInspect extends SeqCommand {
     const fuel = await this.fuel();
     const limit = flags.limit ?? (from === undefined ? 20 : Number.MAX_SAFE_INTEGER);
     if (fuel !== null) {
-      if (flags.data)
-        throw usageError('--data: the payload of this dialect is not decoded', [advice('leave --data out')]);
+      if (flags.data) throw usageError('--data is not supported in this dialect', [advice('remove --data')]);
       return this.performFuel(fuel, { from, to, limit }, Boolean(flags.differing));
     }
     const cluster = await this.cluster();
@@ -61,7 +62,7 @@ export default class StreamInspect extends SeqCommand {
         signal: this.signal,
         ...(cluster.settings.on === null ? {} : { only }),
       },
-      { from, to, limit, keepData: Boolean(flags.data) },
+      { from, to, limit, keepData: Boolean(flags.data), withDivergence: from === undefined && to === undefined },
     );
     const summary = new MatrixSummary();
     const now = cluster.clock.wall();
@@ -93,6 +94,7 @@ export default class StreamInspect extends SeqCommand {
       progress.at(summary.rows, writer.heights);
     }
     progress.end();
+    for (const row of matrix.divergentRows) summary.addFault(row);
     this.signal.throwIfAborted();
     await writer.flush();
     // Where every line is a height there is no place for other entries.
@@ -105,6 +107,8 @@ export default class StreamInspect extends SeqCommand {
           only,
           asText: !['json', 'ndjson', 'yaml'].includes(format),
           runs: format === 'table',
+          // Programs that read rows expect only the heights of the range.
+          listsDivergence: format !== 'csv' && !flags.quiet && flags.fields === undefined && flags.limit === undefined,
         });
   }
 

@@ -10,16 +10,17 @@ import { verifyStreams, type VerifyOptions } from '../../core/inspect/stream/ver
 import { EXIT } from '../../core/base/errors.js';
 
 export default class StreamVerify extends SeqCommand {
-  static override summary =
-    "Prove every node's stream: hashes, parent links, contiguity, epochs, times, admission; and that " +
-    'no two nodes contradict each other';
-  static override description =
-    'Every violation comes with its witness. A node that did not answer is reported as not verified. --on ' +
-    'verifies only some nodes. Exits 1 when there is a violation, 69 when too few nodes could be read. Changes ' +
-    'nothing.';
+  static override summary = 'Verify every block on every node, and that no two nodes contradict each other';
+  static override description = [
+    'Checks hashes, parent links, gaps, epochs, timestamps and admission, and lists each violation with its ' +
+      'evidence. An unreachable node is reported as not verified. --on verifies only some nodes. Nothing is changed.',
+    'Exits with 1 if there is a violation, and with 69 if too few nodes could be read. A node that ' +
+      'only lags or holds ' +
+      'an uncommitted block is reported, but is no violation; `seq repair verify` exits with 1 for that too.',
+  ].join('\n');
   static override examples = [
     '<%= config.bin %> stream verify -c lab',
-    '<%= config.bin %> stream verify -q && echo sound',
+    '<%= config.bin %> stream verify -q && echo valid',
   ];
   static override deadline = false;
   static override readsFuel = true;
@@ -43,7 +44,7 @@ export default class StreamVerify extends SeqCommand {
     const fuel = await this.fuel();
     if (fuel !== null) return this.performFuel(fuel);
     const cluster = await this.cluster();
-    this.step('reading and proving the streams of every node');
+    this.step('verifying the streams of every node');
     const progress = this.longReading('verified');
     return this.verify(cluster, flags, progress.at).finally(() => progress.end());
   }

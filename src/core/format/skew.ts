@@ -38,7 +38,7 @@ export function releasesText(sequencers: readonly Pick<SequencerRelease, 'id' | 
 export function formatText(level: number, sequencers: readonly SequencerRelease[]): string {
   const isOther = ({ version, level: known }: SequencerRelease): boolean =>
     version !== sequencers[0]!.version || known !== FORMAT_LEVEL;
-  const needs = `level ${level}, needs ${releasesFor(level)}`;
+  const needs = `level ${level} (the data on the nodes requires ${releasesFor(level)})`;
   if (sequencers.some(isOther)) return `${needs}; the sequencers run ${releasesText(sequencers)}`;
   return level < FORMAT_LEVEL ? `${needs}; seq cluster upgrade raises it to ${FORMAT_LEVEL}` : needs;
 }

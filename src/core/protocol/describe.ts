@@ -75,38 +75,29 @@ function headline(v: HeightVerdict): string {
   const block = v.hash === null ? '' : shortHash(v.hash);
   switch (v.verdict) {
     case 'committed':
-      if (v.holders.length === 0) return `${at}: ${block} is committed, and no node that answered shows it`;
-      return (
-        `${at}: ${block} is committed, ${v.copies} of ${v.n} hold it` +
-        (v.evidence === 'successor'
-          ? ' (the next block proves it)'
-          : v.evidence === 'floor'
-            ? ' (a floor proves it)'
-            : '')
-      );
+      if (v.holders.length === 0) return `${at}: ${block} is committed, but no reachable node holds it`;
+      return `${at}: ${block} is committed and on ${v.copies} of ${v.n} nodes`;
     case 'pending':
     case 'undetermined': {
-      if (v.hash === null) return `${at}: undetermined, too few nodes answered to tell`;
+      if (v.hash === null) return `${at}: unknown, because too few nodes responded`;
       const epochs =
-        v.epochs.length > 1 ? ` (it stands under epochs ${listed(v.epochs.map(String))}, which do not add up)` : '';
-      const need = `${v.copies} of ${v.n} hold ${block} under epoch ${v.epoch}, ${quorumOf(v.n)} are needed${epochs}`;
-      return (
-        `${at}: ${v.verdict}, ` +
-        `${need}${v.mayBeCommitted ? '; those that cannot be asked or believed could make it committed' : ''}`
-      );
+        v.epochs.length > 1 ? `; copies from different epochs (${v.epochs.join(', ')}) do not count together` : '';
+      const state = v.mayBeCommitted ? 'not known to be committed' : 'uncommitted';
+      const copies = `on ${v.copies} of ${v.n} nodes in epoch ${v.epoch}, quorum is ${quorumOf(v.n)}`;
+      return `${at}: ${block} is ${state} (${copies})${epochs}`;
     }
     case 'orphan':
-      return `${at}: an orphan, ${block} is committed there and retained by no node that answered`;
+      return `${at}: ${block} is committed, but the reachable nodes hold only an orphan block`;
     case 'conflict':
       return `${at}: CONFLICT, ${v.why}`;
     case 'damaged':
-      return `${at}: damaged, and too few sound copies to tell what is committed`;
+      return `${at}: damaged, and too few valid copies remain to show which block is committed`;
     case 'missing':
-      return `${at}: missing from a node that holds what is below and above it`;
+      return `${at}: missing from a node that holds the blocks below and above it`;
     case 'trimmed':
-      return `${at}: trimmed, committed and no longer retained`;
+      return `${at}: committed, and trimmed from the nodes`;
     case 'empty':
-      return `${at}: nothing there`;
+      return `${at}: no block`;
   }
 }
 
@@ -118,19 +109,13 @@ function besides(v: HeightVerdict): string[] {
   if (without.length > 0 && v.verdict !== 'empty' && v.hash !== null && v.verdict !== 'conflict') {
     out.push(`${listed(without)} ${without.length === 1 ? 'lacks' : 'lack'} it`);
   }
-  if (orphans.length > 0)
-    out.push(
-      `${listed(v.orphans.map((one) => `${one.node} holds ${shortHash(one.hash)} of epoch ${one.epoch}`))}, an orphan`,
-    );
+  for (const one of v.orphans)
+    out.push(`${one.node} holds the orphan block ${shortHash(one.hash)} from epoch ${one.epoch}`);
   for (const one of v.damaged) out.push(`${one.node} is damaged there (${one.why})`);
   if (v.missing.length > 0) out.push(`${listed(v.missing)} ${v.missing.length === 1 ? 'has' : 'have'} a hole there`);
   if (v.trimmed.length > 0 && v.verdict !== 'trimmed')
     out.push(`${listed(v.trimmed)} ${v.trimmed.length === 1 ? 'has' : 'have'} trimmed it`);
-  if (v.leftOut.length > 0)
-    out.push(
-      `${listed(v.leftOut)} ${v.leftOut.length === 1 ? 'is' : 'are'} not admitted and ` +
-        `${v.leftOut.length === 1 ? 'counts' : 'count'} for nothing`,
-    );
-  if (v.unknown.length > 0) out.push(`${listed(v.unknown)} did not answer`);
+  if (v.leftOut.length > 0) out.push(`${listed(v.leftOut)} ${v.leftOut.length === 1 ? 'is' : 'are'} not admitted`);
+  if (v.unknown.length > 0) out.push(`${listed(v.unknown)} could not be read`);
   return out;
 }

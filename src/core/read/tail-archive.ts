@@ -14,6 +14,8 @@ export interface Archive {
   readonly name: string;
   /** What flags call it: the sequencer's id, else its address or directory. Absent: its name. */
   readonly id?: string;
+  /** Of a store directory: the sequencer that ran on it last, if the store records that. */
+  readonly owner?: string | undefined;
   /**
    * Blocks from…to in order. If it ends early or throws, the archive does not have all of them. It throws NotReached
    * when its chain is known to end below `from`.

@@ -11,13 +11,26 @@ import type { Result } from '../result.js';
 const CHECK_EXIT = { OK: EXIT.ok, WARN: EXIT.no, CRIT: EXIT.critical, UNKNOWN: EXIT.unknown } as const;
 const NAGIOS: Record<Verdict, string> = { OK: 'OK', WARN: 'WARNING', CRIT: 'CRITICAL', UNKNOWN: 'UNKNOWN' };
 
+export interface CheckDisplay {
+  /** `--problems`. */
+  onlyProblems?: boolean;
+  /** A person reads the table, so a reason is not repeated. */
+  brief?: boolean;
+}
+
+const NO_TEXT = { table: '', wide: '', plain: '', csv: '' };
+
 export function checkResult(
   name: string,
   view: Pick<ClusterView, 'cluster' | 'configured' | 'answered' | 'quorum'> & { reasonCode?: string },
   answers: readonly CheckAnswer[],
+  { onlyProblems = false, brief = false }: CheckDisplay = {},
 ): Result {
+  const listed = answers.filter(({ verdict }) => !onlyProblems || verdict !== 'OK');
   const worst = worstOf(answers, view.reasonCode);
-  const { verdict, reason, reasonCode } = worst;
+  const { verdict, reasonCode } = worst;
+  // The reason of one passing check would not describe all of them.
+  const reason = verdict === 'OK' && answers.length > 1 ? `all ${answers.length} checks pass` : worst.reason;
   const next = distinct([worst, ...answers].flatMap((answer) => (answer.verdict === 'OK' ? [] : answer.next)));
   return {
     data: {
@@ -25,28 +38,37 @@ export function checkResult(
       check: name,
       result: verdict === 'OK' ? 'ok' : verdict.toLowerCase(),
       exit: CHECK_EXIT[verdict],
-      checks: answers,
+      checks: listed,
       next,
     },
     verdict: { verdict, reason, reasonCode },
     next,
     exit: CHECK_EXIT[verdict],
-    items: [...answers],
+    items: listed,
     tables:
       answers.length === 1
         ? []
         : [
             {
               columns: [{ key: 'check' }, { key: 'verdict' }, { key: 'code' }, { key: 'reason' }],
-              rows: answers.map((a) => ({ check: a.check, verdict: a.verdict, code: a.reasonCode, reason: a.reason })),
+              rows: listed.map((answer) => ({
+                check: answer.check,
+                verdict: answer.verdict,
+                code: answer.reasonCode,
+                reason: brief && verdict !== 'OK' && answer.reason === reason ? '(see above)' : answer.reason,
+              })),
             },
           ],
-    texts: { nagios: nagiosText(name, answers, worst), prometheus: prometheusText(view.cluster, answers) },
+    texts: {
+      nagios: nagiosText(name, answers, worst),
+      prometheus: prometheusText(view.cluster, answers),
+      ...(listed.length === 0 ? NO_TEXT : {}),
+    },
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
 }
 
-/** `SEQ LEADER OK - seq-a leads under epoch 3 | epoch=3;;;0`; for several checks, one line each below. */
+/** `SEQ LEADER OK - seq-a leads in epoch 3 | epoch=3;;;0`; for several checks, one line each below. */
 export function nagiosText(name: string, answers: readonly CheckAnswer[], worst = worstOf(answers)): string {
   const perf = answers
     .flatMap((answer) => answer.metrics.map((m) => perfdata(answers.length > 1 ? `${answer.check}_` : '', m)))

@@ -1,11 +1,12 @@
 // ClusterView → Result: verdict, facts, nodes, sequencers, next. Pure. The names in `data` are a contract
 // (schemas/status.json).
 import { remarksOn } from '../../../core/format/child-report.js';
+import { FORMAT_LEVEL } from '../../../core/format/level.js';
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
-import { powerCutText } from '../../../core/inspect/view/power-cut.js';
-import { restartSafety } from '../../../core/inspect/view/restart-safety.js';
+import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
+import { marginText, restartSafety, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Column, Result, Table } from '../result.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
@@ -42,10 +43,10 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
         'leader',
         leader === null
           ? view.leaderKnown
-            ? 'nobody'
+            ? 'none'
             : 'unknown'
-          : `${leader.id}, epoch ${leader.epoch}, ${seconds(leader.ttlMs)} left, on ` +
-            `${leader.nodes.length}/${view.configured} nodes`,
+          : `${leader.id}, epoch ${leader.epoch}, lease on ${leader.nodes.length}/${view.configured} nodes, ` +
+            `${seconds(leader.ttlMs)} left`,
       ],
       [
         'committed',
@@ -76,6 +77,37 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
   };
 }
 
+/**
+ * For a terminal: leaves out the facts and the column that need no attention. `-o wide` and `-o plain` have them all.
+ */
+export function briefStatus(result: Result, view: ClusterView): Result {
+  const { restart, powerCut } = result.data as { restart: RestartSafety; powerCut: PowerCut };
+  const releases = view.format?.sequencers ?? [];
+  const isQuiet: Record<string, boolean> = {
+    // A critical verdict and a margin of zero already say that no node may be stopped.
+    restart: restart.safe || view.verdict === 'CRIT' || view.margin < 1,
+    'power cut': !view.autoRecover || powerCut.recovers === true,
+    format:
+      view.format?.level === FORMAT_LEVEL &&
+      releases.every(({ level, version }) => level === FORMAT_LEVEL && version === releases[0]!.version),
+    // The finding about the block says the same.
+    pending: true,
+  };
+  const floor = Math.max(0, ...view.nodes.map((node) => node.floor ?? 0));
+  const isBelowFloor =
+    view.nodes.some(({ admitted, head }) => admitted && (head ?? 0) < floor) ||
+    view.sequencers.some(({ margin }) => margin !== 'inside');
+  const hideFloor = (table: Table): Table => ({
+    ...table,
+    columns: table.columns.map((column) => (column.key === 'floor' ? { ...column, wide: true } : column)),
+  });
+  return {
+    ...result,
+    facts: result.facts?.filter(([name]) => !isQuiet[name]),
+    tables: isBelowFloor ? result.tables : result.tables?.map(hideFloor),
+  };
+}
+
 function aboutChildren({ sequencers }: ClusterView): string[] {
   return sequencers.flatMap(({ id, child }) => remarksOn(id, child));
 }
@@ -89,13 +121,6 @@ export function nodeListResult(view: ClusterView, only: ReadonlySet<string>): Re
     items: rows.map(nodeData),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
-}
-
-export function marginText(margin: number, quorum: number): string {
-  if (margin > 0) return `may lose ${margin} more ${margin === 1 ? 'node' : 'nodes'}`;
-  return margin === 0
-    ? `no node may be lost (${quorum} are needed)`
-    : `${-margin} ${margin === -1 ? 'node is' : 'nodes are'} missing for a quorum of ${quorum}`;
 }
 
 function nodeData(n: NodeRow) {

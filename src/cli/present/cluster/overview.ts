@@ -10,7 +10,10 @@ import {
   type LaneRow,
 } from '../../../core/inspect/survey/overview.js';
 import { countsText, whichLanes, worstFirst } from '../../../core/inspect/survey/whole.js';
+import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
+import { unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
+import { count } from '../../../core/inspect/view/words.js';
 import type { Result, Table } from '../result.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
@@ -25,8 +28,13 @@ export function listResult(survey: Overview, order: LaneOrder, leader: string | 
 }
 
 /** `brief`: for a person, who gets the worst lanes only. */
-export function fleetStatusResult(survey: Overview, brief: boolean, ofRoster: PowerCut): Result {
-  const powerCut = powerCutOfAll(ofRoster, survey.manual);
+export function fleetStatusResult(
+  survey: Overview,
+  brief: boolean,
+  home: Pick<ClusterView, 'powerCut' | 'autoRecover'>,
+): Result {
+  const powerCut = powerCutOfAll(home.powerCut, survey.manual);
+  const powerCutFact: [string, string] = ['power cut', powerCutText(powerCut)];
   const { whole, findings, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
@@ -52,7 +60,7 @@ export function fleetStatusResult(survey: Overview, brief: boolean, ofRoster: Po
     facts: [
       ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
       ['margin', margin === null ? null : marginText(margin)],
-      ['power cut', powerCutText(powerCut)],
+      ...(brief && (powerCut.recovers === true || !home.autoRecover) ? [] : [powerCutFact]),
     ],
     tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
   };
@@ -65,7 +73,7 @@ export function besideLanes(
 ): Result {
   const { verdict, reason, counts } = survey?.whole ?? { verdict: 'UNKNOWN', reason: 'not read in time', counts: null };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
-  const restart = { safe: false, why: unsafe };
+  const restart = unsafeRestart(unsafe);
   const powerCut = powerCutOfAll((status.data as { powerCut: PowerCut }).powerCut, survey?.manual);
   const data = {
     ...(status.data as object),
@@ -75,7 +83,7 @@ export function besideLanes(
   };
   const facts: Result['facts'] = (status.facts ?? []).map(([name, value]) => [
     name,
-    (name === 'restart' && unsafe) || (name === 'power cut' && powerCutText(powerCut)) || value,
+    (name === 'restart' && unsafe && restart.why) || (name === 'power cut' && powerCutText(powerCut)) || value,
   ]);
   facts.push(['lanes', reason]);
   if (verdict === 'OK') return { ...status, data, facts };
@@ -94,7 +102,7 @@ export function besideLanes(
   // A warning keeps its reason and its steps.
   if (status.verdict?.verdict !== 'OK') return { ...status, data, facts };
   const how = counts === null || survey?.whole.troubles.length === 0 ? reason : countsText(counts);
-  const but = `the default lane only; the other lanes are ${verdict} (${how})`;
+  const but = `only the default lane is healthy; the other lanes are ${verdict} (${how})`;
   const next = [seq('status', { lanes: '*' })];
   return { ...status, data: { ...data, reason: but, next }, facts, next, verdict: { ...status.verdict!, reason: but } };
 }
@@ -104,14 +112,16 @@ function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, la
   return {
     ...wholeResult(whole, { margin, sequencers, nodes, lanes }),
     items: lanes,
-    warnings: silent.map(({ node, why }) => `${node} did not show its lanes: ${why}`),
+    warnings: silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
     next: [...whole.next, ...(worst === undefined ? [] : [seq('status', { lane: worst.name })])],
   };
 }
 
 function marginText(margin: number): string {
-  if (margin > 0) return `every lane may lose ${margin} more ${margin === 1 ? 'node' : 'nodes'}`;
-  return margin === 0 ? 'the weakest lane may lose no node' : `the weakest lane is ${-margin} short of a quorum`;
+  if (margin > 0) return `${count(margin, 'more node')} can fail in every lane`;
+  return margin === 0
+    ? 'no more nodes can fail in the weakest lane'
+    : `the weakest lane is ${count(-margin, 'node')} short of a quorum`;
 }
 
 function laneTable(lanes: readonly LaneRow[]): Table {

@@ -7,7 +7,8 @@ import type { FuelMatrix, FuelRow, FuelSummary } from '../../../core/fuel/matrix
 import type { FuelVerified } from '../../../core/fuel/verify.js';
 import { short } from '../../../core/fuel/describe.js';
 import type { FuelView } from '../../../core/fuel/view.js';
-import { marginText, seconds } from '../cluster/cluster-view.js';
+import { marginText } from '../../../core/inspect/view/restart-safety.js';
+import { seconds } from '../cluster/cluster-view.js';
 import type { Cell, Column, Result } from '../result.js';
 import { rangeData } from '../range.js';
 import { DIFFERENCE_COLUMNS } from './stream-diff.js';

@@ -2,66 +2,51 @@
 // The names in `data` are a contract (schemas/repair.plan.json, repair.apply.json, repair.json, repair.verify.json).
 import { stepLine } from '../../../core/base/step-lines.js';
 import { withFlags } from '../../../core/base/given-step.js';
-import { advice, distinct, seq, type GivenStep } from '../../../core/base/steps.js';
+import { advice, distinct, seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
 import { EXIT } from '../../../core/base/errors.js';
-import { type Verdict, VERDICT_RANK } from '../../../core/base/verdicts.js';
+import { ok, type Judgement } from '../../../core/base/verdicts.js';
 import type { RepairPlan, Undecidable } from '../../../core/change/repair/plan.js';
 import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
-import { andYet } from '../../../core/inspect/view/standstill.js';
+import { withStandstill } from '../../../core/inspect/view/standstill.js';
+import { count, verb } from '../../../core/inspect/view/words.js';
 import type { Result } from '../result.js';
 
 const SHORT = 8;
 
-interface Told {
-  verdict: Verdict;
-  reason: string;
-  reasonCode: string;
-}
-
-/** Streams that are in order, or can be repaired, are no good news while nothing can be committed. */
-function planVerdict(plan: RepairPlan): Told {
-  return withAll(streamsVerdict(plan), plan.standstill);
-}
-
-function withAll(streams: Told, said: RepairPlan['standstill']): Told {
-  if (said === null || VERDICT_RANK[streams.verdict] >= VERDICT_RANK[said.verdict]) return streams;
-  const repair = streams.verdict === 'OK' ? 'nothing to repair in the streams' : streams.reason;
-  return { verdict: said.verdict, reason: andYet(repair, said), reasonCode: said.code };
-}
-
-function streamsVerdict({ steps, undecidable, goal }: RepairPlan): Told {
+/** `apply`: the steps that carry the plan out. */
+function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Judgement {
+  const { steps, undecidable, obstacles, findings, hand, goal } = plan;
+  const isPossible = steps.length > obstacles.length;
+  const next = distinct([
+    // If no repair can start, whatever blocks it comes first.
+    ...(hand.by === 'nobody' ? (plan.standstill?.next ?? []) : []),
+    ...(!isPossible ? [] : hand.by === 'nobody' ? hand.next : apply),
+    ...[...obstacles, ...undecidable].flatMap((one) => one.next),
+  ]);
   const conflict = undecidable.find((one) => one.class === 'conflict');
-  if (conflict !== undefined) return { verdict: 'CRIT', reason: conflict.why, reasonCode: 'CONFLICT' };
-  const open = undecidable.length === 0 ? '' : `; ${undecidable.map((one) => one.why).join('; ')}`;
+  if (conflict !== undefined) return { verdict: 'CRIT', reason: conflict.why, reasonCode: 'CONFLICT', next };
+  const open = undecidable.map(({ why }) => why);
   if (steps.length > 0) {
     const nodes = [...new Set(steps.map((step) => step.node))];
-    return {
-      verdict: 'WARN',
-      reason: `${nodes.join(', ')} ${nodes.length === 1 ? 'needs' : 'need'} repair${open}`,
-      reasonCode: 'REPAIR_NEEDED',
-    };
+    const cause = findings.filter((one) => one.nodes.some((id) => nodes.includes(id))).slice(0, 1);
+    const causes = (obstacles.length > 0 ? obstacles : cause).map(({ reason }) => reason);
+    const reason = [`${nodes.join(', ')} ${verb(nodes, 'needs', 'need')} repair`, ...causes, ...open].join('; ');
+    return { verdict: 'WARN', reason, reasonCode: 'REPAIR_NEEDED', next };
   }
-  if (undecidable.length > 0)
-    return {
-      verdict: 'UNKNOWN',
-      reason: `nothing to repair on the nodes that answered${open}`,
-      reasonCode: 'UNDECIDABLE',
-    };
-  return {
-    verdict: 'OK',
-    reason: `nothing to repair: every node holds what the others hold, up to height ${goal.height}`,
-    reasonCode: 'OK',
-  };
+  if (open.length === 0) return ok(`nothing to repair; all nodes agree up to height ${goal.height}`);
+  const reason = ['nothing to repair on the nodes that could be read', ...open].join('; ');
+  return { verdict: 'UNKNOWN', reason, reasonCode: 'UNDECIDABLE', next };
 }
 
 export function planLines(plan: RepairPlan): string[] {
   return [
-    `to be done by ${handText(plan)}:`,
+    `${handText(plan)}:`,
     ...plan.steps.map(
       (step) =>
         `  ${step.node}  ${step.kind}: ${step.writes}${step.removes === '' ? '' : `; ${step.removes}`} (${step.why})`,
     ),
+    ...plan.obstacles.map(({ reason }) => `  skipped: ${reason}`),
     ...plan.undecidable.map((one) => `  not decided: ${one.why}`),
     ...plan.chosen.map(
       (one) => `  chosen for height ${one.height}: ${one.hash.slice(0, 16)}, held by ${one.holders.join(', ')}`,
@@ -71,8 +56,9 @@ export function planLines(plan: RepairPlan): string[] {
 }
 
 function handText({ hand }: RepairPlan): string {
-  if (hand.by === 'leader') return `the leader ${hand.leader.id} (epoch ${hand.leader.epoch})`;
-  return hand.by === 'own-term' ? 'a term of this command: nobody leads' : `nobody now: ${hand.why}`;
+  if (hand.by === 'leader') return `the leader ${hand.leader.id} (epoch ${hand.leader.epoch}) will do the repair`;
+  if (hand.by === 'nobody') return `a repair cannot start now; ${hand.why}`;
+  return 'there is no leader, so this command will take the lease for the repair';
 }
 
 /** `data` of a plan. */
@@ -98,17 +84,14 @@ function planData(plan: RepairPlan) {
       why,
     })),
     undecidable,
+    obstacles: plan.obstacles,
+    copiesOnly: plan.copiesOnly,
   };
 }
 
 export function planResult(plan: RepairPlan, apply: GivenStep): Result {
-  const verdict = planVerdict(plan);
-  const next =
-    plan.steps.length > 0 && plan.hand.by !== 'nobody'
-      ? [withFlags(apply, { confirm: plan.digest.slice(0, SHORT) })]
-      : plan.hand.by === 'nobody' && plan.steps.length > 0
-        ? plan.hand.next
-        : [];
+  const own = judgeStreams(plan, [withFlags(apply, { confirm: plan.digest.slice(0, SHORT) })]);
+  const { next, ...verdict } = withStandstill(own, plan.standstill);
   return {
     data: { ...verdict, ...planData(plan) },
     verdict,
@@ -123,16 +106,7 @@ export function planResult(plan: RepairPlan, apply: GivenStep): Result {
     ],
     tables: [stepTable(plan), ...openTables(plan.undecidable)],
     items: plan.steps,
-    next: [
-      // Where nobody may write, what keeps a leader away comes first.
-      ...distinct([
-        ...(plan.hand.by === 'nobody' ? (plan.standstill?.next ?? []) : []),
-        ...next,
-        ...plan.undecidable.flatMap((one) => one.next),
-        ...(plan.standstill?.next ?? []),
-        ...(verdict.verdict === 'OK' ? [seq('stream verify')] : []),
-      ]),
-    ],
+    next: verdict.verdict === 'OK' ? [seq('stream verify')] : next,
   };
 }
 
@@ -202,12 +176,13 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
     const shown = planResult(plan, command);
     return {
       ...shown,
-      data: { ...planData(plan), ...planVerdict(plan), dryRun, done: null, left: null, warnings },
+      data: { ...planData(plan), ...shown.verdict, dryRun, done: null, left: null, warnings },
       warnings,
     };
   }
   const rate = done.ms > 0 ? Math.round((done.blocks * 1000) / done.ms) : 0;
   const open = after === null ? [] : after.undecidable;
+  const standing = after?.standstill;
   return {
     data: {
       ...planData(plan),
@@ -222,8 +197,8 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
     verdict: {
       verdict: open.length === 0 && (after?.steps.length ?? 0) === 0 ? 'OK' : 'WARN',
       reason:
-        `${done.nodes.map((node) => node.node).join(', ')} repaired by ${done.by} under epoch ` +
-        `${done.epoch}, read again and in order`,
+        `${done.nodes.map((node) => node.node).join(', ')} ${verb(done.nodes, 'was', 'were')} repaired and verified ` +
+        `(by ${plan.hand.by === 'leader' ? done.by : 'this command'}, in epoch ${done.epoch})`,
       reasonCode: 'OK',
     },
     facts: [
@@ -249,8 +224,8 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
       },
       ...openTables(open),
     ],
-    next: [seq('repair verify')],
-    warnings,
+    next: [seq('repair verify'), ...(standing?.next ?? [])],
+    warnings: [...warnings, ...(standing ? [standing.reason] : [])],
   };
 }
 
@@ -258,16 +233,17 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
 export function provenResult(plan: RepairPlan, violations: { total: number; first: string }): Result {
   // Whether the streams are repaired is one question, and the exit code answers it. The verdict is the same as in every
   // other command.
-  const planned = streamsVerdict(plan);
-  const proven =
+  const planned = judgeStreams(plan, [seq('repair')]);
+  const proven: Judgement =
     planned.verdict === 'OK' && violations.total > 0
       ? {
-          verdict: 'CRIT' as const,
-          reason: `${violations.total} violations: ${violations.first}`,
+          verdict: 'CRIT',
+          reason: `${count(violations.total, 'violation')}; ${violations.first}`,
           reasonCode: 'VIOLATIONS',
+          next: [seq('stream verify')],
         }
       : planned;
-  const verdict = withAll(proven, plan.standstill);
+  const { next, ...verdict } = withStandstill(proven, plan.standstill);
   return {
     data: {
       ...verdict,
@@ -281,10 +257,7 @@ export function provenResult(plan: RepairPlan, violations: { total: number; firs
       ['violations', violations.total],
     ],
     tables: plan.steps.length > 0 ? [stepTable(plan), ...openTables(plan.undecidable)] : openTables(plan.undecidable),
-    next: [
-      ...(plan.standstill?.next ?? []),
-      ...(proven.verdict === 'OK' ? [] : [seq('repair plan'), ...(violations.total > 0 ? [seq('stream verify')] : [])]),
-    ],
+    next,
     exit: proven.verdict === 'OK' ? EXIT.ok : EXIT.no,
   };
 }
@@ -297,7 +270,7 @@ export function undoneResult(undone: Undone, dryRun: boolean, command: GivenStep
       : done === null
         ? `height ${plan.goal.height} would be ${plan.goal.hash.slice(0, 16)} again, in place of ` +
           `${last.hash.slice(0, 16)}`
-        : `height ${plan.goal.height} is ${plan.goal.hash.slice(0, 16)} again under epoch ${done.epoch}`;
+        : `height ${plan.goal.height} is ${plan.goal.hash.slice(0, 16)} again, in epoch ${done.epoch}`;
   return {
     data: {
       result: plan === null ? 'nothing-to-undo' : done === null ? 'planned' : 'undone',

@@ -1,10 +1,14 @@
 // `seq stream diff` → Result. Pure. The names in `data` are a contract (schemas/stream.diff.json).
-import { seq } from '../../../core/base/steps.js';
+import { distinct, seq } from '../../../core/base/steps.js';
+import { ok, type Judgement } from '../../../core/base/verdicts.js';
 import { straysText } from '../../../core/inspect/stream/strays.js';
 import type { Diff } from '../../../core/inspect/stream/matrix-diff.js';
 import type { Result, Table } from '../result.js';
 import { rangeData } from '../range.js';
-import { strayTables, unlessStandstill } from './stream-matrix.js';
+import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
+import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
+import { count, span } from '../../../core/inspect/view/words.js';
+import { strayTables } from './stream-matrix.js';
 
 export const DIFFERENCE_COLUMNS: Table['columns'] = [
   { key: 'height', align: 'right' },
@@ -15,61 +19,53 @@ export const DIFFERENCE_COLUMNS: Table['columns'] = [
 ];
 
 const SENTENCES: Record<Diff['differences'][number]['kind'], string> = {
-  lacks: 'lacks it',
+  lacks: 'lacks that block',
   hole: 'has a hole there',
-  other: 'holds another block',
-  damaged: 'is damaged there',
-  unknown: 'cannot be told',
+  other: 'holds a different block',
+  damaged: 'holds a damaged block',
+  unknown: 'could not be compared',
 };
+
+function judgeDiff(
+  { view, range, compared, differences, total, untold, strays }: Diff,
+  on: readonly string[],
+): Judgement {
+  const what = `${on[0]} and ${on[1] ?? 'the committed chain'}`;
+  const outside = straysText(strays.found);
+  if (outside !== '' && total === untold)
+    return { verdict: 'WARN', reason: outside, reasonCode: 'STRAY', next: [seq('stream verify')] };
+  const [first] = differences;
+  if (first === undefined)
+    return ok(
+      range === null
+        ? `${what} have no heights to compare`
+        : `${what} agree at ${span('height', range.from, range.to)}`,
+    );
+  const findings = streamFindings(view, on);
+  const isDamage = differences.some(({ kind }) => kind === 'damaged' || kind === 'hole');
+  const remedies = [...findings.flatMap(({ next }) => next), ...(isDamage ? [seq('repair')] : [])];
+  const next = distinct([...remedies, seq('stream inspect', { height: first.height })]);
+  const cause = findings.slice(0, 1).map(({ reason }) => reason);
+  const notCompared = `could not be compared at ${untold} of ${count(compared, 'height')}`;
+  if (total === untold) {
+    const reason = [`${what} ${notCompared}, first at ${first.height}`, ...cause].join('; ');
+    return { verdict: 'UNKNOWN', reason, reasonCode: 'NOT_COMPARED', next };
+  }
+  const differing = differences.find(({ kind }) => kind !== 'unknown');
+  const reason = [
+    `${what} differ at ${total - untold} of ` +
+      `${count(compared, 'height')}${differing ? `, first at ${differing.height}` : ''}`,
+    ...(cause.length > 0 || differing === undefined ? cause : [`${differing.node} ${SENTENCES[differing.kind]}`]),
+    ...(untold === 0 ? [] : [`they ${notCompared}`]),
+    ...(outside === '' ? [] : [outside]),
+  ].join('; ');
+  const isConflict = findings.some(({ code }) => code === 'CONFLICT');
+  return { verdict: isConflict ? 'CRIT' : 'WARN', reason, reasonCode: 'DIFFERENT', next };
+}
 
 export function diffResult(diff: Diff, on: readonly string[]): Result {
   const { view, range, compared, differences, total, strays } = diff;
-  const what = on.length === 1 ? `${on[0]} and the committed chain` : `${on[0]} and ${on[1]}`;
-  const first = differences[0];
-  const differ = differences.find((one) => one.kind !== 'unknown');
-  const untold =
-    diff.untold === 0
-      ? ''
-      : `${diff.untold} of ${compared} heights could not be compared, the first is ` +
-        `${differences.find((one) => one.kind === 'unknown')?.height ?? first?.height}`;
-  const outside = straysText(strays.found);
-  const found =
-    outside !== '' && total === diff.untold
-      ? { verdict: 'WARN' as const, reason: outside, reasonCode: 'STRAY' }
-      : total === 0
-        ? {
-            verdict: 'OK' as const,
-            reason:
-              range === null
-                ? `${what}: nothing to compare`
-                : `${what} are the same at ${compared} heights (${range.from} to ${range.to})`,
-            reasonCode: 'OK',
-          }
-        : total === diff.untold
-          ? {
-              verdict: 'UNKNOWN' as const,
-              reason: `${what}: ${untold}: ${first?.node} ${SENTENCES.unknown}`,
-              reasonCode: 'NOT_COMPARED',
-            }
-          : {
-              verdict: 'WARN' as const,
-              reason:
-                `${what} differ at ${total - diff.untold} of ${compared} heights` +
-                (differ === undefined ? '' : `, first at ${differ.height}: ${differ.node} ${SENTENCES[differ.kind]}`) +
-                (untold === '' ? '' : `; ${untold}`) +
-                (outside === '' ? '' : `; ${outside}`),
-              reasonCode: 'DIFFERENT',
-            };
-  const steps =
-    first === undefined
-      ? outside === ''
-        ? []
-        : [seq('stream verify')]
-      : [
-          seq('stream inspect', { height: first.height }),
-          ...(view.leader === null ? [seq('status')] : [seq('status', { watch: true })]),
-        ];
-  const { next, ...verdict } = unlessStandstill(view, { ...found, next: steps });
+  const { next, ...verdict } = withStandstill(judgeDiff(diff, on), saidByAll(view));
   return {
     data: {
       cluster: view.cluster,

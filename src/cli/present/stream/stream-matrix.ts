@@ -1,19 +1,36 @@
 // The matrix of `seq stream inspect` → Result. Pure. The names in `data` are a contract (schemas/stream.inspect.json).
-import type { Judgement } from '../../../core/base/verdicts.js';
 import { decodeBlockData } from '../../../core/format/items.js';
-import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import type { Matrix, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
+import type { Matrix, MatrixCell, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
 import type { Stray } from '../../../core/inspect/stream/strays.js';
-import { andYet, saidByAll } from '../../../core/inspect/view/standstill.js';
+import type { Divergence } from '../../../core/inspect/stream/stream-findings.js';
+import { verb } from '../../../core/inspect/view/words.js';
+import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import { wire } from '../envelope.js';
 import type { Column, Result, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
 
-const LEGEND =
-  'A B … blocks (the same letter is the same block; lower case: on a node that does not count)   . ' +
-  'not there   - trimmed   _ hole   ! damaged   ? no answer';
+/** The legend explains only the marks that the table shows. */
+const LEGEND: [mark: RegExp, meaning: string][] = [
+  [/^[A-Z]/, 'A, B = blocks (within a row, the same letter is the same block)'],
+  [/@/, "A@7 = block A written in epoch 7, which is not the row's epoch"],
+  [/^[a-z]/, 'a, b = blocks on a node that is not admitted'],
+  [/^\.$/, '. = not there (the node has not reached this height)'],
+  [/^-$/, '- = trimmed'],
+  [/^_$/, '_ = hole in the stream'],
+  [/^!/, '! = damaged'],
+  [/^\?$/, '? = no answer (the node is unreachable or empty)'],
+];
+
+function legendOf(rows: readonly MatrixRow[]): string[] {
+  const marks = [...new Set(rows.flatMap((row) => row.cells.map((cell) => markOf(cell, row))))];
+  return LEGEND.filter(([mark]) => marks.some((shown) => mark.test(shown))).map(([, meaning]) => meaning);
+}
+
+function markOf({ mark, epoch }: MatrixCell, row: MatrixRow): string {
+  return epoch !== null && epoch !== row.epoch ? `${mark}@${epoch}` : mark;
+}
 
 export function rowData(row: MatrixRow, now: number): Record<string, unknown> {
   const { data, timestamp, ...rest } = row;
@@ -69,12 +86,7 @@ export function matrixColumns(nodes: readonly string[], withData: boolean): Colu
 }
 
 export function matrixCells(row: MatrixRow, now: number): Record<string, string | number | null> {
-  const cells = Object.fromEntries(
-    row.cells.map((cell) => [
-      cell.node,
-      cell.epoch !== null && cell.epoch !== row.epoch ? `${cell.mark}@${cell.epoch}` : cell.mark,
-    ]),
-  );
+  const cells = Object.fromEntries(row.cells.map((cell) => [cell.node, markOf(cell, row)]));
   return {
     height: row.height,
     class: row.class,
@@ -136,19 +148,32 @@ function runNote(run: readonly MatrixRow[]): string {
   return run.length === 1 ? first.note : `heights ${heightsOf(run)}: ${withoutBlock(first)}`;
 }
 
+interface MatrixDisplay {
+  withData: boolean;
+  only: ReadonlySet<string>;
+  asText: boolean;
+  /** Collapses consecutive heights that look alike. */
+  runs: boolean;
+  /** Adds the rows around the first divergence to the table. */
+  listsDivergence?: boolean;
+}
+
 export function matrixResult(
   matrix: Matrix,
   rows: readonly MatrixRow[],
   summary: MatrixSummary,
   now: number,
-  { withData, only, asText, runs }: { withData: boolean; only: ReadonlySet<string>; asText: boolean; runs: boolean },
+  { withData, only, asText, runs, listsDivergence = false }: MatrixDisplay,
 ): Result {
-  const { view, range, strays } = matrix;
-  const { next, ...verdict } = unlessStandstill(view, summary.verdict(view, strays.found));
+  const { view, range, strays, firstDivergence, divergentRows } = matrix;
+  const own = summary.verdict(view, strays.found, only);
+  const { next, ...verdict } = withStandstill(own, saidByAll(view));
   const shown = view.nodes.filter((n) => only.has(n.id));
   const ids = shown.map((n) => n.id);
   const data = rows.map((row) => rowData(row, now));
-  const together = !asText ? [] : runs && !withData ? matrixRuns(rows) : rows.map((row) => [row]);
+  const listed = !asText ? [] : listsDivergence ? [...rows, ...divergentRows] : rows;
+  const together = runs && !withData ? matrixRuns(listed) : listed.map((row) => [row]);
+  const notes = together.filter(([row]) => row?.same === false).map(runNote);
   return {
     data: {
       cluster: view.cluster,
@@ -156,6 +181,7 @@ export function matrixResult(
       range: rangeData(range),
       classes: summary.classes,
       heights: data,
+      firstDivergence: firstDivergence && { ...firstDivergence, rows: divergentRows.map((row) => rowData(row, now)) },
       strays: strays.found,
       next,
       nodes: shown.map((n) => ({
@@ -175,6 +201,7 @@ export function matrixResult(
     facts: [
       ['heights', range === null ? 'none' : `${range.from} to ${range.to}`],
       ['committed', view.committed?.height ?? 'unknown'],
+      ...(firstDivergence === null ? [] : [['divergence', divergenceText(firstDivergence)] as [string, string]]),
       ...shown
         .filter((n) => n.state !== 'OK')
         .map((n): [string, string] => [n.id, `${n.state}${n.note === '' ? '' : `: ${n.note}`}`]),
@@ -189,26 +216,16 @@ export function matrixResult(
           ...strayTables(strays.found),
         ]
       : [],
-    ...(rows.length === 0
-      ? {}
-      : {
-          text: [
-            ...together
-              .filter(([row]) => row?.same === false)
-              .slice(0, 20)
-              .map(runNote),
-            LEGEND,
-          ].join('\n'),
-        }),
+    ...(listed.length === 0 ? {} : { text: [...notes.slice(0, MAX_NOTES), ...legendOf(listed)].join('\n') }),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
 }
 
-/** A look at the streams says what it found there. It does not say OK while nothing can be committed. */
-export function unlessStandstill(view: ClusterView, own: Judgement): Judgement {
-  const said = own.verdict === 'OK' ? saidByAll(view) : null;
-  if (said === null) return own;
-  return { verdict: said.verdict, reason: andYet(own.reason, said), reasonCode: said.code, next: said.next };
+const MAX_NOTES = 20;
+
+function divergenceText({ height, nodes, kind }: Divergence): string {
+  const lacks = `${nodes.join(', ')} ${verb(nodes, 'lacks', 'lack')} that block`;
+  return `starts at height ${height}${kind === 'missing-block' ? ` (${lacks})` : ''}`;
 }
 
 export function strayTables(strays: readonly Stray[]): Table[] {

@@ -1,66 +1,70 @@
 // `seq stream verify` → Result. Pure. The names in `data` are a contract (schemas/stream.verify.json).
 import { distinct, seq, type NextStep } from '../../../core/base/steps.js';
-import { VERDICT_RANK } from '../../../core/base/verdicts.js';
+import { judgementOf, ok, type Judgement } from '../../../core/base/verdicts.js';
 import type { Verified } from '../../../core/inspect/stream/verify.js';
-import { andYet, saidByAll } from '../../../core/inspect/view/standstill.js';
+import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
+import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
+import { count, span } from '../../../core/inspect/view/words.js';
 import type { Result, Table } from '../result.js';
 import { rangeData } from '../range.js';
 
 /** A node that answers and shows no stream of this chain is not silent. */
 function whyUnread({ view }: Verified, id: string): string {
   const state = view.nodes.find((node) => node.id === id)?.state ?? 'DOWN';
-  if (state === 'REFUSED') return 'refuses us';
-  return ['DOWN', 'OK', 'WARN'].includes(state) ? 'did not answer' : `is ${state}`;
+  if (state === 'REFUSED') return 'rejects requests';
+  return ['DOWN', 'OK', 'WARN'].includes(state) ? 'is unreachable' : `is ${state}`;
+}
+
+function judgeVerified(verified: Verified, unread: readonly string[]): Judgement {
+  const { view, range, violations, total, nodes, narrowed } = verified;
+  const read = nodes.length - unread.length;
+  const findings = streamFindings(
+    view,
+    nodes.map(({ id }) => id),
+  );
+  const remedies = findings.flatMap(({ next }) => next);
+  const conflict = violations.find((one) => one.code === 'CONFLICT');
+  const first = conflict ?? violations[0];
+  if (first !== undefined) {
+    const at = first.height === null ? '' : ` at height ${first.height}`;
+    const where = `${first.node === '' ? 'between nodes' : `on ${first.node}`}${at}`;
+    const reason = `${count(total, 'violation')}${total === 1 ? '' : ', the first'} ${where}; ${first.witness}`;
+    // `seq status` reads only the heads, so it has no finding for damage further down.
+    const isExplained = findings.some((one) => one.code === 'CONFLICT' || one.nodes.includes(first.node));
+    const next = distinct([
+      ...remedies,
+      ...(isExplained ? [] : [seq(conflict ? 'repair plan' : 'repair')]),
+      stepTo(first),
+    ]);
+    return { verdict: conflict ? 'CRIT' : 'WARN', reason, reasonCode: conflict ? 'CONFLICT' : 'VIOLATIONS', next };
+  }
+  // When only some nodes were asked, every one of them counts. For the whole cluster a quorum is enough.
+  if (read < (narrowed ? nodes.length : view.quorum)) {
+    const reason = `only ${read} of ${nodes.length} nodes could be read; no violation was found on them`;
+    const reasonCode = narrowed ? 'NODE_DOWN' : 'NO_QUORUM';
+    return { verdict: 'UNKNOWN', reason, reasonCode, next: distinct([...remedies, seq('status')]) };
+  }
+  const heights = range === null ? ', which hold no blocks' : `, ${span('height', range.from, range.to)}`;
+  const valid = `no violation on ${read} of ${nodes.length} nodes${heights}`;
+  // A valid stream may still differ from the committed chain. That is no violation, so the exit code stays 0.
+  const diverged = findings.find(({ code }) => code === 'DIVERGED' || code === 'NODE_ORPHAN');
+  if (diverged !== undefined) return { ...judgementOf(diverged), reason: `${diverged.reason}; ${valid}` };
+  const incomplete = findings.filter(({ code }) => code === 'NODE_LAGGING' || code === 'PENDING_BLOCK');
+  const reason = [valid, ...unread, ...incomplete.map((finding) => finding.reason)].join('; ');
+  return { ...ok(reason), next: distinct(incomplete.flatMap(({ next }) => next)) };
 }
 
 export function verifyResult(verified: Verified): Result {
   const { view, range, violations, total, nodes } = verified;
-  const unread = nodes.filter((n) => !n.verified).map((n) => n.id);
+  const unread = nodes.filter((n) => !n.verified).map(({ id }) => `${id} ${whyUnread(verified, id)}`);
   const read = nodes.length - unread.length;
-  // When only some nodes were asked, every one of them counts. For the whole cluster a quorum is enough.
-  const needed = verified.narrowed ? nodes.length : view.quorum;
-  const conflict = violations.find((one) => one.code === 'CONFLICT');
-  const first = conflict ?? violations[0];
-  const where = first?.height == null ? '' : ` at height ${first.height}`;
-  const unreadText = unread.map((id) => `${id} ${whyUnread(verified, id)}`);
-  const proven =
-    first !== undefined
-      ? {
-          verdict: conflict ? ('CRIT' as const) : ('WARN' as const),
-          reason:
-            `${total} ${total === 1 ? 'violation' : 'violations'}: ` +
-            `${first.node === '' ? 'between nodes' : first.node}${where}: ${first.witness}`,
-          reasonCode: conflict ? 'CONFLICT' : 'VIOLATIONS',
-        }
-      : read < needed
-        ? {
-            verdict: 'UNKNOWN' as const,
-            reason: `only ${read} of ${nodes.length} nodes could be read, without a violation`,
-            reasonCode: verified.narrowed ? 'NODE_DOWN' : 'NO_QUORUM',
-          }
-        : {
-            verdict: 'OK' as const,
-            reason:
-              `no violation on ${read} of ${nodes.length} nodes` +
-              (range === null ? ', which hold no block' : `, heights ${range.from} to ${range.to}`) +
-              (unread.length === 0 ? '' : `; ${unreadText.join('; ')}`),
-            reasonCode: 'OK',
-          };
-  // The exit code speaks of the streams. The verdict is that of all verbs: sound streams are no good news while
-  // nothing can be committed.
-  const said = saidByAll(view);
-  const isWorse = said !== null && VERDICT_RANK[said.verdict] > VERDICT_RANK[proven.verdict];
-  const verdict = isWorse
-    ? { verdict: said.verdict, reason: andYet(proven.reason, said), reasonCode: said.code }
-    : proven;
-  const ofStreams = first !== undefined ? [stepTo(first)] : proven.verdict === 'UNKNOWN' ? [seq('status')] : [];
-  const next = distinct([...(isWorse ? said.next : []), ...ofStreams]);
+  const { next, ...verdict } = withStandstill(judgeVerified(verified, unread), saidByAll(view));
   return {
     data: { cluster: view.cluster, range: rangeData(range), total, violations, nodes, next },
     verdict,
     next,
     items: violations,
-    warnings: [...unreadText.map((text) => `${text}: nothing of it is verified`), ...verified.untold],
+    warnings: [...unread.map((text) => `${text}, so it was not verified`), ...verified.untold],
     tables: verifyTables(nodes, violations),
     meta: { nodesAsked: view.configured, nodesAnswered: read, quorum: view.quorum },
   };

@@ -74,17 +74,23 @@ async function refuseSecond(leader: Asked['leader'], options: LeaderRepairOption
   });
 }
 
+function obstacleOf({ obstacles }: RepairPlan, node: string): string | undefined {
+  return obstacles.find((one) => one.node === node)?.reason;
+}
+
 function orderFor(plan: RepairPlan, { timeoutMs }: LeaderRepairOptions): RepairOrder {
   return {
     digest: plan.digest,
     limitMs: timeoutMs,
     chosen: plan.chosen.map(({ height, hash }) => ({ height, hash })),
-    nodes: plan.steps.map((one) => ({
-      id: one.node,
-      replace: one.kind === 'replace',
-      incarnation: one.incarnation,
-      why: one.why.slice(0, 200),
-    })),
+    nodes: plan.steps
+      .filter(({ node }) => obstacleOf(plan, node) === undefined)
+      .map((one) => ({
+        id: one.node,
+        replace: one.kind === 'replace',
+        incarnation: one.incarnation,
+        why: one.why.slice(0, 200),
+      })),
   };
 }
 
@@ -94,9 +100,9 @@ async function withdraw({ leader, id }: Asked, waitedMs: number, options: Leader
   return new SeqError({
     code: 'REPAIR_UNANSWERED',
     message:
-      `${leader.id} did not say within ${waitedMs} ms what became of the ` +
-      `repair${withdrawn ? '; the request was withdrawn' : ''}`,
-    why: "its term ended, another operator's request took the place of this one, or it is still at work",
+      `${leader.id} did not report the result of the repair within ${waitedMs} ms` +
+      `${withdrawn ? '; the request was withdrawn' : ''}`,
+    why: "the leader's term ended, another operator's request replaced this one, or the repair is still running",
     changed: 'unknown',
     next: [seq('repair plan')],
     retryable: true,
@@ -109,7 +115,7 @@ function refusedBy({ leader }: Asked, answer: LeaderAnswer, options: LeaderRepai
   return new SeqError({
     code: busy ? 'REPAIR_UNDER_WAY' : 'REPAIR_REFUSED',
     message: `${leader.id} ${answerText(answer)}`,
-    why: 'with a leader only its own term writes',
+    why: 'while there is a leader, only the leader writes to the nodes',
     changed: 'nothing',
     next: [seq('repair plan')],
     retryable: busy,
@@ -119,17 +125,16 @@ function refusedBy({ leader }: Asked, answer: LeaderAnswer, options: LeaderRepai
 function resultOf(plan: RepairPlan, { leader }: Asked, answer: LeaderAnswer): TermOutcome {
   const done = answer.is === 'done';
   const inOrder = answer.is === 'partly' ? answer.inOrder : [];
+  const failure = `${leader.id} could not finish (${'why' in answer ? answer.why : answerText(answer)})`;
   return {
     epoch: leader.epoch,
     owner: leader.owner,
     height: plan.goal.height,
     hash: plan.goal.hash,
-    nodes: plan.steps.map((one) => ({
-      node: one.node,
-      done: done || inOrder.includes(one.node),
-      blocks: one.blocks,
-      why: done ? '' : answerText(answer),
-    })),
+    nodes: plan.steps.map(({ node, blocks }) => {
+      const why = obstacleOf(plan, node) ?? (done || inOrder.includes(node) ? '' : failure);
+      return { node, done: why === '', blocks, why };
+    }),
   };
 }
 

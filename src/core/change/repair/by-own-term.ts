@@ -70,7 +70,7 @@ export async function repairByTerm(
 async function runTerms(work: Work, first: Candidacy): Promise<{ driver: TermDriver; end: TermEnd; owner: string }> {
   let candidacy = first;
   for (let term = 1; ; term++) {
-    work.options.step(`promoting for the repair (term ${term})`);
+    work.options.step(`taking the lease for the repair (term ${term})`);
     const driver = driverFor(candidacy, work);
     const end = await runOne(driver, candidacy.votes, work);
     const last = { driver, end, owner: candidacy.owner };
@@ -196,8 +196,8 @@ function refuseLost(end: TermEnd): void {
   if (end.code !== 'PROMOTION_LOST' && end.code !== 'CLAIM_LOST' && end.code !== 'CHOICE_OVERTAKEN') return;
   throw new SeqError({
     code: 'REPAIR_LOST',
-    message: `the repair was not promoted: ${end.reason}`,
-    why: 'somebody else leads or repairs now, or a node moved since the plan was made; no block was written',
+    message: `the repair could not take the lease (${end.reason})`,
+    why: 'a sequencer or another repair took the lease, or a node changed after the plan was made',
     changed: 'nothing',
     next: [seq('repair plan'), seq('status')],
     retryable: true,
@@ -209,7 +209,7 @@ function refuseUnsettled(state: TermState, end: TermEnd, { progress }: Work): vo
   throw new SeqError({
     code: 'REPAIR_UNFINISHED',
     exit: EXIT.outcomeUnknown,
-    message: `the head at height ${state.settleTo} was not settled: ${end.reason}`,
+    message: `block ${state.settleTo} could not be committed (${end.reason})`,
     why: `${end.code}: too few nodes accepted the block in time`,
     changed: 'unknown',
     changedNodes: [...progress.keys()],
@@ -234,7 +234,9 @@ function outcomeOf(state: TermState, end: TermEnd, owner: string, { plan, option
         done,
         blocks:
           progress.get(step.node) ?? (done && step.kind !== 'readmit' && step.kind !== 'replace' ? step.blocks : 0),
-        why: done ? '' : [track.why, end.code === 'REPAIRED' ? '' : end.reason].filter(Boolean).join(', and '),
+        why: done
+          ? ''
+          : `${step.node}: ${[track.why, end.code === 'REPAIRED' ? '' : end.reason].filter(Boolean).join(', and ')}`,
       };
     }),
   };

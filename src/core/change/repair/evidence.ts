@@ -63,8 +63,8 @@ export async function gatherEvidence(options: EvidenceOptions): Promise<RepairEv
       if (attempt < ATTEMPTS) continue;
       throw new SeqError({
         code: 'CLUSTER_MOVES',
-        message: `nobody leads, and yet the nodes changed each of the ${ATTEMPTS} times they were read`,
-        why: 'leadership is moving, or somebody writes by hand',
+        message: `there is no leader, but the nodes changed during each of ${ATTEMPTS} attempts to read them`,
+        why: 'an election is in progress, or something else is writing to the nodes',
         changed: 'nothing',
         next: [seq('status')],
         retryable: true,
@@ -215,7 +215,7 @@ async function withStores(evidence: RepairEvidence, options: EvidenceOptions): P
   if (evidence.contests.length === 0 || options.archives === undefined) return evidence;
   const archives = await options.archives(evidence.view);
   const heights = evidence.contests.slice(0, 8).map(({ height }) => height);
-  return { ...evidence, stores: await askStores(archives, heights, options.signal) };
+  return { ...evidence, stores: await askStores(archives, evidence.view.absent, heights, options.signal) };
 }
 
 /** Everything about a node that a plan depends on while nobody leads. */

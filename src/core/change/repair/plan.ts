@@ -10,8 +10,12 @@ import { SeqError } from '../../base/errors.js';
 import { incarnationNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
+import { noQuorumText } from '../../inspect/view/findings/cluster.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
 import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './evidence.js';
+import { streamFindings } from '../../inspect/stream/stream-findings.js';
+import { count, span } from '../../inspect/view/words.js';
+import { findObstacles, type Obstacle } from './obstacles.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';
 
@@ -22,7 +26,7 @@ type StepKind =
   | 'rebase'
   /** An uncommitted head gives way; it is kept in the node's orphans. */
   | 'supersede'
-  /** A pending head is proposed again under a new epoch. */
+  /** A pending head is proposed again in a new epoch. */
   | 'settle'
   /** Its stream is damaged: set aside, filled anew, admitted. */
   | 'replace'
@@ -72,6 +76,12 @@ export interface RepairPlan {
   chosen: { height: Height; hash: Hash; holders: string[] }[];
   steps: RepairStep[];
   undecidable: Undecidable[];
+  /** The steps that the leader cannot carry out. */
+  obstacles: Obstacle[];
+  /** The plan only copies committed blocks to nodes that lack them. It removes nothing and decides nothing. */
+  copiesOnly: boolean;
+  /** What `seq status` reports about the streams. */
+  findings: Finding[];
   /** Why nothing can be committed, whatever the streams hold. null when somebody leads, or may lead at any moment. */
   standstill: Finding | null;
 }
@@ -118,7 +128,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
       node: '',
       height,
       class: 'missing',
-      why: `height ${height} is committed, and no node that answered holds it: a sequencer's store must have it`,
+      why: `height ${height} is committed, but no reachable node holds it; a sequencer's store must have it`,
       copies: [],
       stores: [],
       next: [seq('stream tail', { from: height, to: height })],
@@ -157,7 +167,9 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
         copies: [],
         stores: [],
         next: [seq('stream verify')],
-        why: `${step.why}; only ${trusted.length} of the ${view.quorum} nodes needed could vouch for what replaces it`,
+        why:
+          `${step.why}; only ${trusted.length} of the ${view.quorum} nodes needed to confirm the ` +
+          `replacement are trustworthy`,
       });
     }
   }
@@ -165,8 +177,23 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
   // An undecidable height at the head comes before everything else, because a term would have to decide it.
   const written = blocked && !leads ? [] : kept;
   const hand = handOf(evidence, trusted);
-  const plan = { cluster: view.cluster, hand, goal, chosen, steps: written, undecidable, standstill: saidByAll(view) };
+  const plan = {
+    cluster: view.cluster,
+    hand,
+    goal,
+    chosen,
+    steps: written,
+    undecidable,
+    obstacles: hand.by === 'leader' ? findObstacles(view, written) : [],
+    copiesOnly: evidence.contests.length === 0 && written.every(isCopy),
+    findings: streamFindings(view),
+    standstill: saidByAll(view),
+  };
   return { digest: digestOf(evidence, plan), ...plan };
+}
+
+function isCopy({ kind, removes }: RepairStep): boolean {
+  return kind === 'backfill' || (kind === 'readmit' && removes === '');
 }
 
 /** A claimant adopts the copy of the highest epoch. With one epoch only, the block with most copies counts. */
@@ -189,25 +216,30 @@ function stepFor(
 ): RepairStep | null {
   const { goal, floor, leads } = plan;
   const view = node.view as NodeView;
-  const head = leads ? "the leader's head" : `height ${goal.height}`;
+  const blocksFrom = (from: Height): string =>
+    leads ? `blocks from ${from} up to the leader's head` : span('block', from, Math.max(from, goal.height));
+  const setAside = `its stream of ${count(view.length, 'block')} is set aside for a day`;
   const base = { node: node.id, incarnation: view.incarnation, to: goal.height };
   const anew = {
     from: floor.height + 1,
     blocks: Math.max(0, goal.height - floor.height),
     writes:
       goal.height > floor.height
-        ? `committed blocks ${floor.height + 1} to ${head}, then its admission`
-        : 'its admission: there is no block yet',
+        ? `${blocksFrom(floor.height + 1)}, then re-admission`
+        : 're-admission only (there are no blocks yet)',
   };
   if (!plan.counts) {
-    const state = `it is ${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}`;
+    const detail = `${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}`;
+    const state =
+      view.admission === 'pristine' ? 'it is empty and has lost its data' : `it is not admitted (${detail})`;
     return {
       ...base,
       ...anew,
       kind: 'readmit',
       class: 'forgotten',
-      removes: view.length > 0 ? `its stream of ${view.length} entries is set aside for a day` : '',
-      why: view.admission === 'admitted' ? 'its incarnation is not the one that counts' : state,
+      removes: view.length > 0 ? setAside : '',
+      why:
+        view.admission === 'admitted' ? 'its data is from an admission that the other nodes no longer accept' : state,
     };
   }
   const [worst] = node.damage;
@@ -221,7 +253,7 @@ function stepFor(
       ...anew,
       kind: 'replace',
       class: hole ? 'missing' : 'divergent',
-      removes: `its stream of ${view.length} entries is set aside for a day`,
+      removes: setAside,
       why,
     };
   }
@@ -233,9 +265,9 @@ function stepFor(
       class: 'orphaned',
       from: height,
       blocks: Math.max(1, goal.height - height + 1),
-      writes: `committed blocks ${height} to ${head}`,
-      removes: `block ${height} ${hash.slice(0, 8)} of epoch ${epoch} (${owner}) is kept in its orphans`,
-      why: `another block is committed at height ${height}`,
+      writes: blocksFrom(height),
+      removes: orphanText({ height, hash, epoch, owner }),
+      why: `a different block is committed at height ${height}`,
     };
   }
   const contest = leads ? undefined : plan.contests.find((one) => one.height === goal.height);
@@ -247,11 +279,9 @@ function stepFor(
       class: contest?.kind === 'conflict' ? 'divergent' : 'orphaned',
       from: goal.height,
       blocks: 1,
-      writes: `block ${goal.height} ${goal.hash.slice(0, 8)} under a new epoch`,
-      removes:
-        `block ${goal.height} ${copy.hash.slice(0, 8)} of epoch ${copy.epoch} (${copy.owner}) is kept in ` +
-        'its orphans',
-      why: `${goal.hash.slice(0, 8)} takes that height`,
+      writes: `block ${goal.height} ${goal.hash.slice(0, 8)} in a new epoch`,
+      removes: orphanText({ height: goal.height, ...copy }),
+      why: `block ${goal.hash.slice(0, 8)} is kept at that height`,
     };
   }
   if (copy !== undefined) {
@@ -261,13 +291,12 @@ function stepFor(
       class: 'pending',
       from: goal.height,
       blocks: 1,
-      writes: `block ${goal.height} ${goal.hash.slice(0, 8)} again, under a new epoch`,
+      writes: `block ${goal.height} ${goal.hash.slice(0, 8)} again, in a new epoch`,
       removes: '',
       why:
-        `${copy.nodes.length} hold it under epoch ${copy.epoch}` +
-        (copy.nodes.length < plan.quorum
-          ? `, ${plan.quorum} are needed`
-          : ', from before the last recovery, re-admission or resize'),
+        copy.nodes.length < plan.quorum
+          ? `it is uncommitted (on ${count(copy.nodes.length, 'node')}, quorum is ${plan.quorum})`
+          : `it was written in epoch ${copy.epoch}, before the last recovery, re-admission or resize`,
     };
   }
   const lacks = goal.height - view.head;
@@ -279,15 +308,19 @@ function stepFor(
     class: 'under-replicated',
     from: (rebased ? floor.height : view.head) + 1,
     blocks: goal.height - (rebased ? floor.height : view.head),
-    writes: `blocks ${(rebased ? floor.height : view.head) + 1} to ${head}`,
-    removes: rebased ? `its stream of ${view.length} entries below the retained range is set aside for a day` : '',
-    why: `its head is ${view.head}`,
+    writes: blocksFrom((rebased ? floor.height : view.head) + 1),
+    removes: rebased ? `${setAside}, because it ends below the retained range` : '',
+    why: `its stream ends at height ${view.head}`,
   };
+}
+
+function orphanText({ height, hash, epoch, owner }: Omit<Copy, 'nodes'> & { height: Height }): string {
+  return `block ${height} ${hash.slice(0, 8)} (epoch ${epoch}, by ${owner}) is kept as an orphan`;
 }
 
 /** A lock that was written by hand may never expire. */
 function lastsText(pttlMs: number): string {
-  return pttlMs < 0 ? 'for ever' : `${pttlMs} ms left`;
+  return pttlMs < 0 ? 'never expires' : `${pttlMs} ms left`;
 }
 
 function openQuestion(node: EvidenceNode, view: ClusterView): Undecidable | null {
@@ -296,14 +329,14 @@ function openQuestion(node: EvidenceNode, view: ClusterView): Undecidable | null
     return {
       ...none,
       class: 'silent',
-      why: `${node.id} did not answer (${node.why}): what it holds is not known, it is left as it is`,
+      why: `${node.id} could not be read (${node.why}), so it is left unchanged`,
       next: judgedNext(node, view) ?? [seq('doctor', { on: node.id })],
     };
   if (node.view.admission === 'foreign')
     return {
       ...none,
       class: 'foreign',
-      why: `${node.id} belongs to something else: ${node.view.admissionWhy || node.view.cluster}`,
+      why: `${node.id} is not this cluster's node (${node.view.admissionWhy || node.view.cluster})`,
       next: judgedNext(node, view) ?? [seq('node list')],
     };
   return null;
@@ -334,7 +367,7 @@ function undecided(contest: Contest, evidence: RepairEvidence): Undecidable {
     node: '',
     height: contest.height,
     class: 'conflict',
-    why: `height ${contest.height}: ${contest.why}; which one stays is for a person to choose`,
+    why: `the nodes conflict at height ${contest.height}; ${contest.why}; you must choose which block to keep`,
     copies: contest.copies,
     stores: evidence.stores
       .filter((one) => one.height === contest.height)
@@ -357,9 +390,9 @@ function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['c
         message:
           `--choose-block ${prefix}: ` +
           (found.length === 0
-            ? 'no contested height has a block of that hash'
-            : 'more than one contested block begins with that'),
-        why: 'only a block that stands against another one can be chosen',
+            ? 'no conflicting block has that hash'
+            : 'more than one conflicting block starts with those digits'),
+        why: 'only a block that competes with another block can be chosen',
         changed: 'nothing',
         next,
       });
@@ -374,13 +407,16 @@ function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['c
         message:
           `${copy.hash.slice(0, 8)} cannot be chosen for height ${contest.height}: ${against.store} holds ` +
           `${against.hash?.slice(0, 8)} as committed`,
-        why: 'what a store holds was acknowledged; choosing against it would fork the chain',
+        why: 'a block in a store was acknowledged to clients, so choosing another one would fork the chain',
         changed: 'nothing',
         next: [seq('repair plan', { 'choose-block': against.hash?.slice(0, 16) })],
       });
     }
+    const stores = evidence.stores.filter((one) => one.height === contest.height);
+    // A store that holds the block proves that it was acknowledged. The stores of stopped sequencers add nothing then.
+    const isAcknowledged = stores.some(({ hash }) => hash === copy.hash);
     refuseSilentStores(
-      evidence.stores.filter((one) => one.height === contest.height),
+      stores.filter(({ isAbsent }) => !(isAbsent && isAcknowledged)),
       `${copy.hash.slice(0, 8)} cannot be chosen for height ${contest.height} yet`,
       wish,
     );
@@ -399,7 +435,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
     return {
       by: 'nobody',
       code: 'LOCKS_HELD',
-      why: `a repair (${leader.id}) is under way or was broken off; its locks end in ${leader.ttlMs} ms`,
+      why: `another repair (${leader.id}) is running or was interrupted; its locks expire in ${leader.ttlMs} ms`,
       next: status,
       retryable: true,
     };
@@ -409,7 +445,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
     return {
       by: 'nobody',
       code: 'LEADER_UNKNOWN',
-      why: `whether somebody leads cannot be told: ${view.reason}`,
+      why: view.reason,
       next: status,
       retryable: true,
     };
@@ -417,7 +453,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
     return {
       by: 'nobody',
       code: 'NO_QUORUM',
-      why: `${admitted} of the ${view.quorum} nodes needed answer and are admitted`,
+      why: noQuorumText(admitted, view),
       // A node that may come back comes back first: a recovery without it may lose what only it holds.
       next: standstill(view)?.next ?? status,
       retryable: false,
@@ -431,7 +467,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       by: 'nobody',
       code: 'HELD',
       why: view.hold
-        ? `promotions are on hold by ${view.hold.by}: ${view.hold.reason}`
+        ? `elections are on hold (set by ${view.hold.by}: ${view.hold.reason})`
         : `a hold is left on ${view.heldOn.join(', ')}`,
       next: [seq('resume')],
       retryable: false,
@@ -444,8 +480,8 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       by: 'nobody',
       code: 'LOCKS_HELD',
       why:
-        `a repair is under way or was broken off: it holds ${rest.map((node) => node.id).join(', ')} for ` +
-        `${leftMs} ms yet`,
+        `another repair is running or was interrupted; its locks on ${rest.map((node) => node.id).join(', ')} ` +
+        `expire in ${leftMs} ms`,
       next: status,
       retryable: true,
     };
@@ -459,8 +495,8 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       by: 'nobody',
       code: 'LOCKS_HELD',
       why:
-        `${free.length} of the ${view.quorum} nodes needed are ` +
-        `free${held.length === 0 ? '' : `; held: ${held.join(', ')}`}`,
+        `the lock is free on only ${count(free.length, 'node')} (quorum is ${view.quorum})` +
+        (held.length === 0 ? '' : `; it is held on ${held.join(', ')}`),
       next: status,
       retryable: true,
     };

@@ -1,16 +1,20 @@
 // Plans a repair, carries it out and proves it (docs/PROTOCOL.md sections 6, 8, 9). When there is a leader, its term
 // does the work, on a request in `seq:leader:request`. Without a leader, a term of this command does it. Nothing else
 // ever writes. Success means that the nodes were read again and are in order.
-import { seq } from '../../base/steps.js';
+import { distinct, seq } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { displaced } from '../../protocol/configuration.js';
 import { nodeMoved, requireExpectedOf } from '../../nodes/change-all.js';
 import { gatherEvidence, type EvidenceOptions, type RepairEvidence } from './evidence.js';
+import { pause } from '../../nodes/pause.js';
+import type { Obstacle } from './obstacles.js';
 import { planRepair, type Hand, type RepairPlan, type RepairWish } from './plan.js';
 import { repairByLeader, type LeaderRepairOptions } from './by-leader.js';
 import { repairByTerm, type RepairedNode, type TermOutcome } from './by-own-term.js';
 import { repairedHeadText } from '../../format/repair-record.js';
+
+const LEADER_VIEW_AGE_MS = 1500;
 
 export interface RepairOptions extends EvidenceOptions, RepairWish, Omit<LeaderRepairOptions, 'expectedCluster'> {
   host: string;
@@ -45,7 +49,7 @@ export async function plannedRepair(
 export async function applyRepair(options: RepairOptions): Promise<Repaired> {
   const { clock, step } = options;
   step('reading what every node holds');
-  const { plan, evidence } = await plannedRepair(options);
+  const { plan, evidence } = await planWithSettledLeader(options);
   refuseUnexpected(evidence, options);
   if (options.dryRun || plan.steps.length === 0) {
     if (!options.dryRun) refuseUndecided(plan);
@@ -53,6 +57,7 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
   }
   const { hand } = plan;
   if (hand.by === 'nobody') throw nobodyMay(hand);
+  if (plan.obstacles.length === plan.steps.length) throw leaderCannot(plan.obstacles);
   const confirmed = await confirm(plan, evidence, options);
   const startedAt = clock.now();
   const first =
@@ -75,11 +80,11 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
   if (unfinished.length > 0)
     throw new SeqError({
       code: 'REPAIR_UNFINISHED',
-      message: `${done.length} of ${result.nodes.length} nodes are repaired; ${outcome}`,
-      why: 'what was written is whole, and no node is worse than before',
+      message: `only ${done.length} of ${result.nodes.length} nodes were repaired; ${unfinished.join('; ')}`,
+      why: 'the repair stopped early; every block that it wrote is complete, and no node is worse off than before',
       changed: done.length > 0 ? 'some' : 'unknown',
       changedNodes: done,
-      next: [seq('repair plan')],
+      next: distinct([...after.obstacles.flatMap(({ next }) => next), seq('repair plan')]),
       retryable: true,
     });
   const blocks = result.nodes.reduce((sum, node) => sum + node.blocks, 0);
@@ -89,6 +94,26 @@ export async function applyRepair(options: RepairOptions): Promise<Repaired> {
     after,
     warnings,
   };
+}
+
+/** The leader's view of a node is about a second old, so a node that has just come back may still be listed. */
+async function planWithSettledLeader(options: RepairOptions): Promise<{ plan: RepairPlan; evidence: RepairEvidence }> {
+  const first = await plannedRepair(options);
+  if (options.dryRun || !first.plan.obstacles.some(({ kind }) => kind === 'cut-off')) return first;
+  await pause(options.clock, LEADER_VIEW_AGE_MS, options.signal);
+  options.signal?.throwIfAborted();
+  return plannedRepair(options);
+}
+
+function leaderCannot(obstacles: readonly Obstacle[]): SeqError {
+  return new SeqError({
+    code: 'REPAIR_UNFINISHED',
+    message: obstacles.map(({ reason }) => reason).join('; '),
+    why: 'while there is a leader, only the leader writes to the nodes',
+    changed: 'nothing',
+    next: distinct(obstacles.flatMap(({ next }) => next)),
+    retryable: true,
+  });
 }
 
 /**
@@ -126,10 +151,13 @@ async function confirm(
 
 /** What the repair left undone, by its own answer and by what the nodes showed afterwards. Empty: it succeeded. */
 function unfinishedWork(plan: RepairPlan, result: TermOutcome, after: RepairPlan): string[] {
-  const left = after.steps.filter((one) => plan.steps.some((planned) => planned.node === one.node));
+  const failed = result.nodes.filter(({ done }) => !done);
+  const left = after.steps.filter(
+    ({ node }) => plan.steps.some((planned) => planned.node === node) && !failed.some((one) => one.node === node),
+  );
   return [
-    ...result.nodes.filter((node) => !node.done).map((node) => `${node.node}: ${node.why}`),
-    ...left.map((one) => `${one.node}: ${one.kind} is still needed`),
+    ...new Set(failed.map(({ why }) => why)),
+    ...left.map(({ node, kind }) => `${node} still needs the step ${kind}`),
   ];
 }
 
@@ -163,8 +191,8 @@ export function nobodyMay(hand: Extract<Hand, { by: 'nobody' }>): SeqError {
         : hand.code === 'LOCKS_HELD'
           ? EXIT.tryAgain
           : EXIT.precondition,
-    message: `nothing can be repaired now: ${hand.why}`,
-    why: "only a term writes blocks: the leader's, or one of this command",
+    message: `the repair cannot start; ${hand.why}`,
+    why: "a repair needs the lease, which is either the leader's or is taken by this command",
     changed: 'nothing',
     next: hand.next,
     retryable: hand.retryable,
@@ -179,8 +207,8 @@ async function reread(
   if (again.plan.digest === plan.digest) return again;
   throw new SeqError({
     code: 'PLAN_STALE',
-    message: `the cluster moved while you were asked: ${whatMoved(plan, again.plan)}`,
-    why: 'a plan is carried out only on what it was made from',
+    message: `the cluster changed while you were confirming; ${whatMoved(plan, again.plan)}`,
+    why: 'a plan is valid only for the state that it was made from',
     changed: 'nothing',
     next: [seq('repair plan')],
     retryable: true,
@@ -193,7 +221,7 @@ function whatMoved(before: RepairPlan, now: RepairPlan): string {
   if (before.goal.hash !== now.goal.hash) return `the head is ${now.goal.height} now`;
   const steps = (plan: RepairPlan): string =>
     plan.steps.map((step) => `${step.node} ${step.kind}`).join(', ') || 'nothing to do';
-  return steps(before) === steps(now) ? 'a node shows something else' : `it would be ${steps(now)} now`;
+  return steps(before) === steps(now) ? 'the state of a node has changed' : `the plan is now: ${steps(now)}`;
 }
 
 function refuseUnexpected({ view }: RepairEvidence, { expect }: RepairOptions): void {
@@ -214,10 +242,10 @@ function refuseUndecided(plan: RepairPlan): void {
       conflict.copies
         .map(
           ({ hash, epoch, owner, nodes }) =>
-            `${hash.slice(0, 16)} of epoch ${epoch} by ${owner || 'nobody known'} on ${nodes.join(', ')}`,
+            `${hash.slice(0, 16)} of epoch ${epoch} by ${owner || 'an unknown writer'} on ${nodes.join(', ')}`,
         )
         .join('; '),
-    why: 'it goes against a safety rule to choose between conflicting blocks: it needs --choose-block',
+    why: 'seq never chooses between conflicting blocks by itself; name the block to keep with --choose-block',
     changed: 'nothing',
     next: conflict.next.length > 0 ? conflict.next : [seq('repair plan')],
   });

@@ -6,6 +6,8 @@ import { shellWord } from '../../base/step-lines.js';
 import { withFlags } from '../../base/given-step.js';
 import { advice, type GivenStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
+import type { AbsentSequencer } from '../../inspect/view/presence.js';
+import { inWords } from '../../inspect/view/lease.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { NotReached, type Archive } from '../../read/tail-archive.js';
 
@@ -19,6 +21,8 @@ export interface StoreCopy {
   /** Why it shows no block. '' when it shows one. */
   why: string;
   answered: boolean;
+  /** Its sequencer is not running, so the store was not asked. */
+  isAbsent?: true;
 }
 
 /** The part of a repair's options that says what is known about silent stores. */
@@ -31,12 +35,24 @@ export interface SilentStores {
 
 const STORE_MS = 2000;
 
-export function askStores(
+/**
+ * `absent`: sequencers that no longer send heartbeats. The store of each is silent, unless an archive stands for it.
+ */
+export async function askStores(
   archives: readonly Archive[],
+  absent: readonly AbsentSequencer[],
   heights: readonly Height[],
   signal: AbortSignal | undefined,
 ): Promise<StoreCopy[]> {
-  return Promise.all(archives.flatMap((archive) => heights.map((height) => askStore(archive, height, signal))));
+  const asked = archives.flatMap((archive) => heights.map((height) => askStore(archive, height, signal)));
+  const unread = absent
+    .filter(({ id }) => !archives.some((archive) => archive.id === id || archive.owner === id))
+    .flatMap(({ id, seenMs }) => {
+      const why = `its sequencer was last seen ${inWords(seenMs)} ago`;
+      const copy = { store: `the store of ${id}`, id, hash: null, why, answered: false, isAbsent: true as const };
+      return heights.map((height) => ({ ...copy, height }));
+    });
+  return [...(await Promise.all(asked)), ...unread];
 }
 
 async function askStore(archive: Archive, height: Height, signal: AbortSignal | undefined): Promise<StoreCopy> {
@@ -48,7 +64,7 @@ async function askStore(archive: Archive, height: Height, signal: AbortSignal | 
     return { ...none, why: 'it does not hold that height', answered: true };
   } catch (error) {
     const why = limit.aborted
-      ? `no answer within ${STORE_MS} ms`
+      ? `no response within ${STORE_MS} ms`
       : error instanceof Error
         ? error.message
         : String(error);
@@ -65,20 +81,20 @@ export function refuseSilentStores(
   const silent = copies.filter(({ answered }, at) => !answered && copies.findIndex(sameStore(copies[at]!)) === at);
   const unknown = silent.filter(({ id }) => !without.includes(id));
   if (unknown.length === 0)
-    return silent.map(({ store, why }) => `${store} did not answer (${why}); you answer for it`);
+    return silent.map(({ store, why }) => `${store} could not be read (${why}), and was skipped with --without-store`);
   const ids = unknown.map(({ id }) => id);
   throw new SeqError({
     code: 'STORE_SILENT',
-    message: `${what}: ${unknown.map(({ store, why }) => `${store} did not answer (${why})`).join('; ')}`,
+    message: `${what}; ${unknown.map(({ store, why }) => `${store} could not be read (${why})`).join('; ')}`,
     why:
-      'a store may hold the block that would be set aside: its sequencer has acknowledged that block, and the chain ' +
-      'would fork',
+      'an unread store may hold the block that would be discarded; that block was acknowledged, ' +
+      'so the chain would fork',
     changed: 'nothing',
     next: [
-      advice('start these sequencers, or name their stores by --store or --peer, and try again'),
+      advice('start these sequencers, or give their stores with --store or --peer, and try again'),
       command === undefined
         ? advice(ids.map((id) => `--without-store ${shellWord(id)}`).join(' '))
-        : withFlags(command, { 'without-store': ids }),
+        : advice('only if these stores are lost for good', withFlags(command, { 'without-store': ids })),
     ],
     retryable: true,
   });

@@ -48,13 +48,11 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
   const none = { last, plan: null, done: null, warnings: [] };
   const { found, silent } = await supersededBy(last, options);
   if (found === null && silent.length > 0)
-    throw refused(`${silent.join(', ')} did not show what it keeps: the block that gave way may be there`);
+    throw refused(`${silent.join(', ')} could not be read, and may hold the block that the repair replaced`);
   if (found === null)
     return {
       ...none,
-      why:
-        'it decided against no block that is kept: it filled committed blocks in, and those are never ' +
-        'taken from a node again',
+      why: 'the repair replaced no block that the nodes still keep; committed blocks that it copied are never removed',
     };
   refuseBuiltUpon(last, found.block, evidence);
   if (
@@ -63,7 +61,9 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
   )
     return {
       ...none,
-      why: `it is undone: height ${found.block.height} is ${found.block.hash.slice(0, 8)} on every node`,
+      why:
+        `the repair is already undone; height ${found.block.height} is ` +
+        `${found.block.hash.slice(0, 8)} on every node`,
     };
   const warnings = await refuseInStore(last, evidence, options);
   const plan = planUndo(evidence, found);
@@ -93,7 +93,7 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
     throw new SeqError({
       code: 'REPAIR_UNFINISHED',
       message: `the repair was not undone everywhere: ${outcome}`,
-      why: 'what was written is whole',
+      why: 'the undo stopped early; every block that it wrote is complete',
       changed: 'some',
       changedNodes: result.nodes.filter((node) => node.done).map((node) => node.node),
       next: [seq('repair plan')],
@@ -123,9 +123,9 @@ async function lastRepair({ nodes, limitMs, clock }: RepairOptions): Promise<Las
     throw new SeqError({
       code: 'NO_QUORUM',
       message:
-        `${answered} of ${nodes.length} nodes showed what operators changed: the last repair may be ` +
+        `${answered} of ${nodes.length} nodes returned their audit log; the last repair may be ` +
         'recorded on the others',
-      why: 'a record is on a quorum of nodes',
+      why: 'an audit record is only guaranteed to be on a quorum of nodes',
       changed: 'nothing',
       next: [seq('status')],
       retryable: true,
@@ -136,8 +136,8 @@ async function lastRepair({ nodes, limitMs, clock }: RepairOptions): Promise<Las
   if (newest === undefined || after === undefined) {
     throw new SeqError({
       code: 'NOTHING_TO_UNDO',
-      message: 'no repair is recorded on the nodes that answered',
-      why: 'the audit keeps the newest 10000 changes',
+      message: 'no repair is recorded on the reachable nodes',
+      why: 'the audit log keeps the newest 10000 changes',
       changed: 'nothing',
       next: [seq('history')],
     });
@@ -205,11 +205,11 @@ function refuseBuiltUpon(last: LastRepair, other: Block, evidence: RepairEvidenc
     .map((node) => node.id);
   const why =
     view.leader !== null
-      ? `${view.leader.id} leads since: what the repair settled is being built upon`
+      ? `${view.leader.id} is the leader now, and is building on the repaired block`
       : silent.length > 0
-        ? `${silent.join(', ')} did not answer: something may stand on what the repair settled`
+        ? `${silent.join(', ')} could not be read, and may hold blocks above the repaired one`
         : elsewhere.length > 0
-          ? `${elsewhere.join(', ')} ended elsewhere than at height ${last.height} ${last.hash.slice(0, 8)}; ` +
+          ? `${elsewhere.join(', ')} moved on from block ${last.height} ${last.hash.slice(0, 8)}; ` +
             `the head is height ${top.height} ${top.hash.slice(0, 8)} now`
           : undefined;
   if (why !== undefined) throw refused(why);
@@ -221,7 +221,7 @@ function refuseBuiltUpon(last: LastRepair, other: Block, evidence: RepairEvidenc
  */
 async function refuseInStore(last: LastRepair, evidence: RepairEvidence, options: RepairOptions): Promise<string[]> {
   const archives = (await options.archives?.(evidence.view)) ?? [];
-  const copies = await askStores(archives, [last.height], options.signal);
+  const copies = await askStores(archives, evidence.view.absent, [last.height], options.signal);
   const holder = copies.find(({ hash }) => hash === last.hash);
   if (holder !== undefined)
     throw refused(`${holder.store} holds ${last.hash.slice(0, 8)} at height ${last.height} as committed`);
@@ -231,8 +231,8 @@ async function refuseInStore(last: LastRepair, evidence: RepairEvidence, options
 function refused(why: string): SeqError {
   return new SeqError({
     code: 'UNDO_REFUSED',
-    message: `the repair cannot be undone: ${why}`,
-    why: 'a block that somebody may rely on stays (I4)',
+    message: `the repair cannot be undone; ${why}`,
+    why: 'a block that clients may rely on is never removed',
     changed: 'nothing',
     next: [seq('stream orphans'), seq('status')],
   });
@@ -241,7 +241,7 @@ function refused(why: string): SeqError {
 function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; holders: string[] }): RepairPlan {
   const { hand, undecidable, cluster } = planRepair({ ...evidence, contests: [] }, { choose: [] });
   if (hand.by === 'nobody') throw nobodyMay(hand);
-  if (hand.by === 'leader') throw refused('somebody leads');
+  if (hand.by === 'leader') throw refused('there is a leader');
   const { top } = evidence;
   const steps = evidence.nodes
     .filter((node) => node.view?.admission === 'admitted')
@@ -256,9 +256,9 @@ function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; 
         to: block.height,
         blocks: 1,
         incarnation,
-        writes: `block ${block.height} ${block.hash.slice(0, 8)} under a new epoch`,
-        removes: there ? '' : `block ${block.height} ${headHash.slice(0, 8)} is kept in its orphans`,
-        why: there ? 'an undoing was broken off after it' : 'the repair is undone',
+        writes: `block ${block.height} ${block.hash.slice(0, 8)} in a new epoch`,
+        removes: there ? '' : `block ${block.height} ${headHash.slice(0, 8)} is kept as an orphan`,
+        why: there ? 'an earlier undo was interrupted' : 'the repair is undone',
       };
     });
   const digest = createHash('sha256')
@@ -280,6 +280,9 @@ function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; 
     chosen: [{ height: block.height, hash: block.hash, holders }],
     steps,
     undecidable,
+    obstacles: [],
+    copiesOnly: false,
+    findings: [],
     standstill: saidByAll(evidence.view),
   };
 }

@@ -6,6 +6,7 @@ import { readStrays } from '../stream/strays.js';
 import type { LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
 import { judgeWhole, laneVerdict, withDrains, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
 import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';
+import { saidByAll } from '../view/standstill.js';
 import { judgeCheck, worstOf } from './check.js';
 
 export interface CheckRequest {
@@ -21,6 +22,8 @@ export interface Checked extends Pick<Survey<unknown>, 'only' | 'silent'> {
   /** The lanes that are not OK, worst first. */
   troubled: LaneVerdict[];
   outside: Outside | null;
+  /** Why the named lane cannot commit, if none of the checks that were run reports it. */
+  unreported: string[];
 }
 
 /** The check of a stream reads blocks with their content, so fewer lanes are in memory at once. */
@@ -46,7 +49,10 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
     const metrics = Object.entries(counts).map(([word, count]) => metric(`lanes_${word.toLowerCase()}`, count));
     return { check, verdict, reason, reasonCode, next, metrics };
   });
-  return { only, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside };
+  const standing = only && saidByAll(only.view);
+  const isReported = answers.some(({ reasonCode }) => reasonCode === standing?.code);
+  const unreported = standing === null || isReported ? [] : [standing.reason];
+  return { only, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside, unreported };
 }
 
 async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): Promise<CheckAnswer[]> {

@@ -1,9 +1,9 @@
 // One question about the cluster, one of four answers, with the numbers behind it (docs/PROTOCOL.md sections 8 and 9).
 // Pure. A silent node counts as lost. It is no reason for UNKNOWN. UNKNOWN is only for a question that the answers of
-// the other nodes do not settle.
-import { seq } from '../../base/steps.js';
+// the other nodes do not settle. Each check evaluates only its own subject: a missing leader fails `leader` alone.
+import { distinct, seq } from '../../base/steps.js';
 import { VERDICT_RANK, isWorse, judgementOf, ok, type Judgement } from '../../base/verdicts.js';
-import { restartSafety } from '../view/restart-safety.js';
+import { marginText, restartSafety } from '../view/restart-safety.js';
 import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import {
@@ -21,8 +21,10 @@ import {
 } from '../view/check-answer.js';
 import { epochsOf } from '../view/epochs.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
-import { saidByAll } from '../view/standstill.js';
+import { noQuorumText } from '../view/findings/cluster.js';
+import { count, verb } from '../view/words.js';
 import type { Stray } from '../stream/strays.js';
+import { streamFindings } from '../stream/stream-findings.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
 import { canVote } from '../view/write-refusal.js';
 
@@ -91,8 +93,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
 export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): CheckAnswer {
   const answer = { leader, quorum, epoch, stream, lag, nodes }[check](seen, limits);
   const { findings } = seen.view;
-  // Whatever its own question is, no check says OK while nothing can be committed.
-  const spoken = saidByAll(seen.view) ?? findings.find(({ code }) => code !== 'OK' && SPEAKS[code] === check);
+  const spoken = findings.find(({ code }) => code !== 'OK' && SPEAKS[code] === check);
   if (spoken === undefined || isWorse(answer, spoken)) return { check, ...answer };
   // Of two answers that say "unknown", the one from `seq status` names the next step.
   if (spoken.verdict === answer.verdict && answer.verdict !== 'UNKNOWN') return { check, ...answer };
@@ -103,11 +104,11 @@ function votersOf(view: ClusterView): number {
   return view.nodes.filter(canVote).length;
 }
 
-/** Undefined while a quorum can vote. Otherwise it takes the place of every check's own verdict. */
+/** Undefined while a quorum can vote. Without a quorum no height and no epoch is proven, so every check fails. */
 function noQuorum(view: ClusterView): Judgement | undefined {
   if (votersOf(view) >= view.quorum) return undefined;
   const codes = ['LANE_REMOVED', 'WRONG_CLUSTER', 'CLUSTER_MIXED', 'NOT_INITIALISED', 'NO_QUORUM', 'NODE_DENIED'];
-  const reason = `${votersOf(view)} of ${view.configured} nodes can vote, ${view.quorum} are needed`;
+  const reason = noQuorumText(votersOf(view), view);
   return findingOf(view, ...codes) ?? { verdict: 'CRIT', reason, reasonCode: 'NO_QUORUM', next: view.next };
 }
 
@@ -117,19 +118,19 @@ function leader({ view }: Seen): Answer {
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
   const judged =
-    noQuorum(view) ?? (found ? judgementOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads under epoch ${at}`));
+    noQuorum(view) ?? (found ? judgementOf(found) : ok(view.locksOnly ? LOCKS_ONLY : `${id} leads in epoch ${at}`));
   return { ...judged, metrics: leaderMetrics(view.leader) };
 }
 
 function quorum({ view }: Seen, limits: Thresholds): Answer {
   // A node with a stuck lock votes for nobody.
   const stuck = view.nodes.filter((n) => canVote(n) && n.lockStuck !== '').map((n) => n.id);
-  const missing = stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'some of them are behind';
-  const left = view.margin === 0 ? 'no node may be lost' : `${view.margin} more may be lost`;
+  const missing = stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'too few of them are up to date';
   const reason =
-    `${votersOf(view) - stuck.length} of ${view.configured} nodes can vote, ${view.quorum} are needed: ` +
-    (view.margin < 0 ? missing : left);
-  const answer = marginAnswer(view, limits, reason);
+    `${votersOf(view) - stuck.length} of ${view.configured} nodes can vote; ` +
+    (view.margin < 0 ? missing : marginText(view.margin, view.quorum));
+  const ofNodes = view.findings.filter(({ nodes }) => nodes.length > 0).flatMap(({ next }) => next);
+  const answer = marginAnswer({ ...view, next: ofNodes.length > 0 ? distinct(ofNodes) : view.next }, limits, reason);
   answer.metrics.push(
     metric('voters', votersOf(view)),
     metric('answered', view.answered),
@@ -150,15 +151,17 @@ function epoch({ view, probes }: Seen): Answer {
   if (view.leader !== null && above.length > 0) {
     const isRefused = above.length > view.configured - view.quorum;
     const reason = isRefused
-      ? `${above.join(', ')} are above the epoch ${reference} of ${view.leader.id}: a quorum refuses it`
-      : `${above.join(', ')}: epoch above ${reference}, that of ${view.leader.id}`;
+      ? `${view.leader.id} is fenced by a quorum; ${above.join(', ')} are above its epoch ${reference}`
+      : `${above.join(', ')} ${verb(above, 'is', 'are')} above the leader's epoch ${reference}`;
     const verdict = isRefused ? 'CRIT' : 'WARN';
     return { verdict, reason, reasonCode: 'NODE_FENCED', next: [seq('epoch show')], metrics };
   }
   if (below.length === 0)
     return { ...ok(`${same.length} of ${view.configured} nodes are at epoch ${reference}`), metrics };
-  const reason = `${below.join(', ')}: epoch below ${reference}`;
-  return { verdict: 'WARN', reason, reasonCode: 'EPOCH_BEHIND', next: [seq('epoch heal')], metrics };
+  const reason = `${below.join(', ')} ${verb(below, 'is', 'are')} below epoch ${reference}`;
+  // Whatever fixes the stream of a node also raises its epoch.
+  const [cause] = streamFindings(view, below);
+  return { verdict: 'WARN', reason, reasonCode: 'EPOCH_BEHIND', next: cause?.next ?? [seq('epoch heal')], metrics };
 }
 
 function stream({ view, rows, strays }: Seen): Answer {
@@ -172,7 +175,8 @@ function stream({ view, rows, strays }: Seen): Answer {
     metric('pending', view.pending === null ? 0 : 1),
     metric('strays', strays.length),
   ];
-  const found = findingOf(view, 'CONFLICT') ?? noQuorum(view) ?? findingOf(view, 'PENDING_BLOCK', 'NODE_ORPHAN');
+  const found =
+    findingOf(view, 'CONFLICT') ?? noQuorum(view) ?? findingOf(view, 'DIVERGED', 'PENDING_BLOCK', 'NODE_ORPHAN');
   if (found?.verdict === 'CRIT') return { ...found, metrics };
   const told = summary.verdict(view, strays);
   // A head between two writes is no fault of the stream. Nor is a node that is one block behind, or silent.
@@ -180,7 +184,7 @@ function stream({ view, rows, strays }: Seen): Answer {
     told.verdict === 'WARN' && ['PENDING', 'UNDER_REPLICATED', 'NODE_DOWN', 'ORPHAN'].includes(told.reasonCode);
   if (told.verdict !== 'OK' && !harmless) return { ...told, metrics };
   return {
-    ...(found ?? ok(`height ${height} is committed; the newest ${rows.length} heights hold together`)),
+    ...(found ?? ok(`height ${height} is committed; no fault in the newest ${count(rows.length, 'height')}`)),
     metrics,
   };
 }
@@ -194,14 +198,16 @@ function lag({ view }: Seen, limits: Thresholds): Answer {
   const metrics = lags.map((one) => metric(`${one.what}_lag`, one.lag, { of: one.id, warn, crit }));
   const worst = worstLag(lags, limits);
   const closing = worst.verdict === 'CRIT' ? undefined : findingOf(view, 'RETENTION_LOST', 'RETENTION_CLOSING');
-  const behind = lags.filter((one) => one.lag >= warn).map((one) => `${one.id} is ${one.lag} blocks behind`);
-  const reason = behind.join(', ') || (worst.lag === 0 ? 'nobody is behind' : `${worst.id} is ${worst.lag} behind`);
-  const own = graded(worst.verdict, { reason, reasonCode: 'NODE_LAGGING', next: [seq('status', { o: 'wide' })] });
+  const behind = lags.filter((one) => one.lag >= warn).map((one) => `${one.id} is ${count(one.lag, 'block')} behind`);
+  const slight = `${worst.id} is ${count(worst.lag, 'block')} behind (the warning threshold is ${warn})`;
+  const reason = behind.join(', ') || (worst.lag === 0 ? 'no node or sequencer is behind' : slight);
+  const next = streamFindings(view, [worst.id])[0]?.next ?? [seq('status', { o: 'wide' })];
+  const own = graded(worst.verdict, { reason, reasonCode: 'NODE_LAGGING', next });
   return { ...(noQuorum(view) ?? closing ?? own), metrics };
 }
 
 function nodes({ view }: Seen, limits: Thresholds): Answer {
-  const allIsWell = `all ${view.configured} nodes are in order; restart: ${restartSafety(view).why}`;
+  const allIsWell = `all ${view.configured} nodes are healthy; ${restartSafety(view).why}`;
   const narrowed = view.nodes.every(({ state }) => state === 'OK') ? findingOf(view, 'RETENTION_NARROWED') : undefined;
   return { ...nodesAnswer(view, limits, allIsWell), ...(noQuorum(view) ?? narrowed) };
 }

@@ -27,7 +27,7 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
   const severity = isShort(256 * MIB, 2 * HOUR_MS) ? 'CRIT' : isShort(1024 * MIB, 2 * DAY_MS) ? 'WARN' : 'INFO';
   // An earlier release does not tell its size.
   if (severity === 'INFO' && size === undefined) return [];
-  const pace = measured === undefined ? 'at the pace of the newest blocks' : 'at the pace of the last hour';
+  const pace = measured === undefined ? 'at the rate of the newest blocks' : 'at the rate of the last hour';
   const full = new Date((factOf(one, 'seenAtMs') ?? 0) + Math.min(lastsMs, FAR_MS)).toISOString().slice(0, 10);
   const parts = [
     `the disk of the store of ${one.id} has ${mib(free)} left` +
@@ -37,12 +37,12 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
   ];
   const fix = advice(
     severity !== 'INFO'
-      ? 'give that disk room, or move the store (--store) while the sequencer is stopped; its flag --keep bounds it'
+      ? 'free space on that disk, move the store (--store) while the sequencer is stopped, or limit it with --keep'
       : stops
-        ? 'nothing: the disk has room for that'
+        ? 'nothing to do; the disk has enough space'
         : keep !== undefined
-          ? `--keep ${keep} may not stop it in time; a size such as --keep 10GiB holds for the whole store`
-          : 'to bound the store, start the sequencer with --keep (docs/DISK.md)',
+          ? `--keep ${keep} may not stop it in time; a size such as --keep 10GiB limits the whole store`
+          : 'to limit the store, start the sequencer with --keep (docs/DISK.md)',
   );
   return [{ severity, check: 'disk', node: '', what: parts.join('; '), fix }];
 }

@@ -35,8 +35,7 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
     const { admission, admissionWhy } = view.value;
     const why = admissionWhy === '' ? '' : ` (${admissionWhy})`;
     // No leader takes over another cluster's data. Before there is a cluster, no leader admits any node.
-    const fix =
-      admission === 'foreign' ? seq('config show') : noCluster ? INIT_IF_NEW : seq('node admit', { on: id });
+    const fix = admission === 'foreign' ? seq('config show') : noCluster ? INIT_IF_NEW : seq('node admit', { on: id });
     return [remark('WARN', 'admission', `not admitted: ${admission}${why}`, fix)];
   }
   if (view.outcome === 'refused') {
@@ -45,7 +44,7 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
     if (reason === 'NOPERM' && checkup.outcome === 'accepted' && (checkup.value.denied ?? []).length > 0) return [];
     const fix =
       reason === 'NOAUTH' ? PASSWORD_ADVICE : reason === 'NOPERM' ? grantOn(url, detail.grant) : seq('explain', reason);
-    return [remark(judged ?? 'CRIT', 'rights', `our scripts cannot run: ${describeReply(view)}`, fix)];
+    return [remark(judged ?? 'CRIT', 'rights', `seq cannot run its scripts: ${describeReply(view)}`, fix)];
   }
   return [];
 }
@@ -91,22 +90,23 @@ function ofKind({ info }: Facts, judged: Severity | undefined): Remark[] {
   const [major = 0, minor = 0] = (version ?? '').split('.').map(Number);
   // Without +info nothing is known of the server, not even that it is too old.
   if (version !== undefined && (major < 6 || (major === 6 && minor < 2))) {
-    const what = `Redis ${version}: 6.2 or newer is needed`;
+    const what = `Redis ${version} is too old; seq needs 6.2 or newer`;
     found.push(remark('CRIT', 'version', what, advice('install a newer redis-server there')));
   }
   if (info['cluster_enabled'] === '1') {
-    const what = 'runs in cluster mode: keys of one chain would be spread';
-    found.push(remark('CRIT', 'version', what, advice('name plain servers')));
+    const what = 'runs in Redis Cluster mode, which seq does not support';
+    found.push(remark('CRIT', 'version', what, advice('use standalone Redis servers')));
   }
   const replica = info['role'] === 'slave';
   // The finding of `seq status` has the fix, because it is made from all nodes.
-  const fix = judged === undefined ? advice('name its master') : null;
-  if (replica) found.push(remark(judged ?? 'CRIT', 'version', 'is a replica: it cannot be written to', fix));
+  const fix = judged === undefined ? advice('use the address of its primary') : null;
+  if (replica) found.push(remark(judged ?? 'CRIT', 'version', 'is a replica, so it rejects writes', fix));
   const attached = Number(info['connected_slaves'] ?? 0);
   if (!replica && attached > 0) {
     const what =
-      `${attached} ${attached === 1 ? 'replica is' : 'replicas are'} attached: none of them is a copy that counts; ` +
-      'to attach the first or to take away the last while no sequencer runs makes this node restarted';
+      `${attached} ${attached === 1 ? 'replica is' : 'replicas are'} attached; replicas do not ` +
+      `count towards the quorum, and ` +
+      'attaching the first or detaching the last one while no sequencer runs makes this node count as restarted';
     found.push(remark('INFO', 'replica', what, advice('attach and detach replicas while a sequencer runs')));
   }
   return found;
@@ -117,15 +117,15 @@ function ofMemory({ info }: Facts, options: DoctorOptions, set: SetCommand): Rem
   const found: Remark[] = [];
   const policy = info['maxmemory_policy'] ?? 'noeviction';
   if (policy !== 'noeviction') {
-    const what = `maxmemory-policy ${policy}: it may forget a promise`;
+    const what = `maxmemory-policy ${policy} lets Redis evict locks and blocks`;
     found.push(remark('CRIT', 'eviction', what, set('maxmemory-policy', 'noeviction')));
   }
   const limit = Number(info['maxmemory'] ?? 0);
   const need = Math.ceil((options.retainBytes * 1.25 + 2 * options.maxBlockBytes) / MIB) + 64;
   if (limit > 0 && limit < need * MIB) {
     const what =
-      `maxmemory ${Math.floor(limit / MIB)} MiB; the retained range, orphans and one block more need ` +
-      `about ${need} MiB at the limit of --retain-bytes`;
+      `maxmemory ${Math.floor(limit / MIB)} MiB is too low; with the current --retain-bytes, ` +
+      `the node may need about ${need} MiB`;
     found.push(remark('WARN', 'memory', what, set('maxmemory', `${need}mb`)));
   }
   return found;
@@ -139,23 +139,22 @@ function ofPersistence({ info, config, managed }: Facts, set: SetCommand): Remar
     const what =
       `${appends ? 'append-only file on' : 'no append-only file'}; fsync policy ` +
       'and notifications cannot be read (CONFIG is not allowed, and not needed)';
-    found.push(remark('INFO', 'persistence', what, advice('look at redis.conf there')));
+    found.push(remark('INFO', 'persistence', what, advice('check redis.conf on that host')));
   }
   if (info['aof_enabled'] === '0') {
     const snapshots = config !== null && (config['save'] ?? '') !== '';
     const what =
-      `${snapshots ? 'snapshots only' : 'memory only'}: when a quorum restarts at once, acknowledged ` +
-      `blocks are left in the sequencers' stores alone`;
+      `${snapshots ? 'snapshots only' : 'memory only'} (no append-only file); if a quorum restarts at once, ` +
+      `only the sequencers' stores keep all acknowledged blocks`;
     // Managed services may offer no append-only file. A warning that nobody can end would hide the real ones.
     found.push(remark(managed ? 'INFO' : 'WARN', 'persistence', what, set('appendonly', 'yes')));
   }
   if (appends && config?.['appendfsync'] === 'no') {
-    const what = 'appendfsync no: a power cut may take half a minute of blocks from this node';
+    const what = 'with appendfsync no, this node may lose 30 s of blocks in a power cut';
     found.push(remark('WARN', 'fsync', what, set('appendfsync', 'always')));
   }
   if (appends && config?.['appendfsync'] === 'everysec') {
-    const what =
-      'appendfsync everysec: a power cut of a quorum may take the last second from the nodes (the stores have it)';
+    const what = 'with appendfsync everysec, this node may lose 1 s of blocks in a power cut (the stores keep them)';
     found.push(remark('INFO', 'fsync', what, set('appendfsync', 'always')));
   }
   return found;
@@ -164,23 +163,23 @@ function ofPersistence({ info, config, managed }: Facts, set: SetCommand): Remar
 /** Did its last writes succeed, and will it go on writing? */
 function ofWriting({ info, config }: Facts, set: SetCommand): Remark[] {
   const found: Remark[] = [];
-  const fix = advice('look at its disk: df, dmesg');
+  const fix = advice('check its disk with df and dmesg');
   if (info['aof_last_write_status'] === 'err')
     found.push(remark('CRIT', 'disk', 'the last write to its append-only file failed', fix));
   if (info['rdb_last_bgsave_status'] === 'err')
-    found.push(remark('CRIT', 'disk', 'its last snapshot failed: it may refuse writes (MISCONF)', fix));
+    found.push(remark('CRIT', 'disk', 'its last snapshot failed, so it may reject writes (MISCONF)', fix));
   if (info['aof_last_bgrewrite_status'] === 'err') {
-    const what = 'its last rewrite of the append-only file failed: the file grows without bound';
+    const what = 'its last rewrite of the append-only file failed, so the file grows without bound';
     found.push(remark('WARN', 'disk', what, fix));
   }
   const delayed = info['aof_delayed_fsync'] ?? 0;
   if (Number(delayed) > 0) {
-    const what = `${delayed} writes waited for an fsync since it started: its disk is slower than the load`;
-    found.push(remark('WARN', 'fsync', what, advice('a faster disk, or appendfsync everysec')));
+    const what = `${delayed} writes waited for an fsync since the server started; its disk is too slow for the load`;
+    found.push(remark('WARN', 'fsync', what, advice('use a faster disk, or set appendfsync everysec')));
   }
   const wanted = Number(config?.['min-replicas-to-write'] ?? 0);
   if (wanted > 0) {
-    const what = `min-replicas-to-write ${wanted}: it refuses every write while fewer replicas are connected`;
+    const what = `with min-replicas-to-write ${wanted}, it rejects all writes while fewer replicas are connected`;
     found.push(remark('WARN', 'persistence', what, set('min-replicas-to-write', '0')));
   }
   return found;
@@ -191,7 +190,7 @@ function ofDisk({ info, config }: Facts, free: number | null | undefined): Remar
   const writes = info['aof_enabled'] === '1' || (config?.['save'] ?? '') !== '';
   const room = Math.max(64 * MIB, 2 * Number(info['used_memory'] ?? 0));
   if (!writes || typeof free !== 'number' || free >= room) return [];
-  const what = `${mib(free)} are left where it keeps its data; a rewrite or snapshot may need ${mib(room)}`;
+  const what = `${mib(free)} are free on its data disk; a rewrite or snapshot may need ${mib(room)}`;
   return [remark(free < room / 4 ? 'CRIT' : 'WARN', 'disk', what, advice(`df -h ${config?.['dir'] ?? ''}`.trim()))];
 }
 
@@ -211,8 +210,8 @@ function ofReading({ config }: Facts, largest: number, set: SetCommand): Remark[
   const need = largest + MIB;
   if (!(least < need)) return [];
   const what =
-    `client-output-buffer-limit normal ${hard} ${soft} ${seconds}: it ends the connection of any reader of a block ` +
-    `of ${mib(largest)}, the largest that the cluster allows`;
+    `client-output-buffer-limit normal ${hard} ${soft} ${seconds} is too low; Redis would disconnect a client that ` +
+    `reads a block of the maximum size, ${mib(largest)}`;
   return [remark('WARN', 'reach', what, set('client-output-buffer-limit', 'normal 0 0 0'))];
 }
 
@@ -222,7 +221,7 @@ function ofNotifications({ config }: Facts, set: SetCommand): Remark[] {
   if (notify === undefined) return [];
   const tells = notify.includes('E') && (notify.includes('A') || (notify.includes('x') && notify.includes('g')));
   if (tells) return [];
-  const what = `notify-keyspace-events '${notify}': the end of a lease is noticed by polling alone, up to 700 ms later`;
+  const what = `with notify-keyspace-events '${notify}', sequencers notice an expired lease up to 700 ms late`;
   return [remark('INFO', 'notify', what, set('notify-keyspace-events', 'Exg'))];
 }
 
@@ -230,7 +229,7 @@ function ofNotifications({ config }: Facts, set: SetCommand): Remark[] {
 function ofRights(url: string, { denied, user, grant, scriptsOnly }: NodeCheckup): Remark[] {
   const found: Remark[] = [];
   if (denied === null) {
-    const what = 'rights cannot be tried beforehand (ACL DRYRUN is missing or not allowed)';
+    const what = 'permissions could not be tested (ACL DRYRUN is missing or not allowed)';
     found.push(remark('INFO', 'rights', what, seq('doctor', { acl: true })));
   }
   // One line for everything that one command gives, and one for each command that the server hides.
@@ -238,13 +237,14 @@ function ofRights(url: string, { denied, user, grant, scriptsOnly }: NodeCheckup
   const lacking = (denied ?? []).filter((one) => !hidden.includes(one));
   if (lacking.length > 0) found.push(remark('CRIT', 'rights', deniedText(user, lacking), grantOn(url, grant)));
   for (const one of hidden) {
-    const fix = advice('take rename-command for it out of redis.conf there');
+    const fix = advice('remove that rename-command from redis.conf on that host');
     found.push(remark('CRIT', 'rights', `user ${user} may not run ${one}`, fix));
   }
   const [spared] = scriptsOnly ?? [];
   if (spared !== undefined) {
     const what =
-      `user ${user} may not run ${spared}: each block costs this server a script, about ` + 'twice the processor time';
+      `user ${user} may not run ${spared}, so each block is written by a script, which ` +
+      `takes about twice the CPU time`;
     found.push(remark('INFO', 'rights', what, seq('doctor', { acl: true })));
   }
   return found;
@@ -257,10 +257,10 @@ function ofLatency({ roundTripsMs }: NodeCheckup, { nodeTimeoutMs }: DoctorOptio
   const worst = trips.at(-1) ?? 0;
   if (worst <= nodeTimeoutMs && middle <= nodeTimeoutMs / 4) return [];
   const what =
-    `round trips: ${middle.toFixed(1)} ms in the middle, ${partOf(trips, 0.95).toFixed(1)} ms for 95 ` +
-    `of 100, ${worst.toFixed(1)} ms at worst; the node timeout is ${nodeTimeoutMs} ms`;
+    `round trips are slow for a node timeout of ${nodeTimeoutMs} ms (median ${middle.toFixed(1)} ms, ` +
+    `p95 ${partOf(trips, 0.95).toFixed(1)} ms, max ${worst.toFixed(1)} ms)`;
   const severity = middle > nodeTimeoutMs / 2 ? 'CRIT' : 'WARN';
-  return [remark(severity, 'latency', what, advice('--node-timeout at least four times the middle one'))];
+  return [remark(severity, 'latency', what, advice('set --node-timeout to at least four times the median'))];
 }
 
 /** Did it restart a moment ago? */

@@ -59,7 +59,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
   return [
     ...differ(
       'WARN',
-      'the sequencers count different nodes',
+      'the sequencers use different lists of nodes',
       (one) => one.configDigest,
       advice('start every sequencer with the same --node list'),
     ),
@@ -88,7 +88,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ),
     ...differ(
       'WARN',
-      'the sequencers make blocks by different producers',
+      'the sequencers use different producers',
       (one) => {
         const producer = factOf(one, 'producer');
         return producer === undefined ? '' : producerText(producer);
@@ -120,7 +120,7 @@ function ofReleases(nodes: readonly CheckedNode[]): DoctorFinding[] {
     const what = `the sequencers run ${releasesText(sequencers)}, which is not the release of this command`;
     return [{ ...about, severity: 'INFO', what, fix: advice('use one release for commands and sequencers') }];
   }
-  const what = `the format level is ${level}, and every sequencer knows level ${known}`;
+  const what = `the format level is ${level}, and every sequencer supports level ${known}`;
   return [{ ...about, severity: 'INFO', what, fix: seq('cluster upgrade', { 'dry-run': true }) }];
 }
 
@@ -129,7 +129,7 @@ function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
   const shown = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value.config] : []));
   const agreed = newest(...shown)?.settings.producer;
   if (agreed !== '') return [];
-  const what = 'the lane has agreed on no producer: the next leader lets the nodes note its own';
+  const what = 'no producer is recorded for this lane yet; the next leader records its own';
   return [
     {
       severity: 'INFO',
@@ -159,7 +159,7 @@ function ofClock(one: Presence, aheadMs: number): DoctorFinding[] {
       severity: 'WARN',
       check: 'clock',
       node: '',
-      what: `${what}; its log and its records bear that time, its blocks do not`,
+      what: `${what}; this affects its log and heartbeats, but not the timestamps of blocks`,
       fix: advice('chronyc tracking (on that host)'),
     },
   ];

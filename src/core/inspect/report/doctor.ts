@@ -120,7 +120,7 @@ function ofClocks(nodes: readonly CheckedNode[], { ttlMs }: DoctorOptions): Doct
       severity: 'WARN',
       check: 'clock',
       node: id,
-      what: `its clock is ${Math.round(at - middle)} ms off the others'`,
+      what: `its clock is ${Math.round(at - middle)} ms off the clocks of the other nodes`,
       fix: advice('chronyc tracking (on that host)'),
     }));
 }
@@ -138,7 +138,7 @@ function ofEpochs(nodes: readonly CheckedNode[], lane: string): DoctorFinding[] 
       severity: 'WARN',
       check: 'epoch',
       node: id,
-      what: `its epoch ${epoch} was reached by no term (the others are at ${reachedByAll}): it takes no block`,
+      what: `its epoch ${epoch} was written by hand (the other nodes are at ${reachedByAll}), so it rejects all blocks`,
       fix: deleteEpoch(url, lane),
     }));
 }
@@ -155,7 +155,7 @@ function ofReach(nodes: readonly CheckedNode[], { judged }: DoctorOptions): Doct
       severity: 'CRIT',
       check: 'reach',
       node: '',
-      what: `${silent.map(({ id }) => id).join(', ')} gave no answer that can be used: fewer than a quorum are left`,
+      what: `there is no quorum; ${silent.map(({ id }) => id).join(', ')} did not respond`,
       fix: silent.map(({ url, view }) => reachCommand(url, describeReply(view)))[0] ?? null,
     },
   ];

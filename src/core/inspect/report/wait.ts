@@ -41,7 +41,7 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
     case 'leader':
       return {
         met: leader !== null,
-        now: leader === null ? view.reason : `${leader.id} leads under epoch ${leader.epoch}`,
+        now: leader === null ? view.reason : `${leader.id} leads in epoch ${leader.epoch}`,
       };
     case 'healthy':
       return { met: view.verdict === 'OK', now: view.reason };
@@ -59,11 +59,11 @@ export function meets(view: ClusterView, condition: Condition): { met: boolean; 
     case 'epoch':
       return {
         met: leader !== null && leader.epoch > condition.above,
-        now: leader === null ? view.reason : `${leader.id} leads under epoch ${leader.epoch}`,
+        now: leader === null ? view.reason : `${leader.id} leads in epoch ${leader.epoch}`,
       };
     case 'follower': {
       const found = view.sequencers.find((one) => one.id === condition.id);
-      if (found === undefined) return { met: false, now: `no node shows ${condition.id}` };
+      if (found === undefined) return { met: false, now: `no node has a heartbeat from ${condition.id}` };
       if (!found.alive) return { met: false, now: whyUnable(found) };
       if (found.role !== 'follower') return { met: false, now: `${condition.id} is ${found.role}` };
       const behind = found.lag ?? Infinity;
@@ -120,14 +120,15 @@ export async function waitFor({
 export async function readRound(set: LaneSet, condition: Condition): Promise<Round> {
   const survey = await set.survey(({ name, view }) => ({ ...laneVerdict(name, view), ...meets(view, condition) }));
   const round = survey.only === null ? roundOfMany(survey, condition) : roundOfOne(survey.only.view, condition);
-  const finding = round.met && condition.is === 'healthy' ? (await set.outside('OK'))?.finding : null;
+  const outside = round.met && condition.is === 'healthy' ? await set.outside('OK') : null;
+  const finding = outside?.finding ?? outside?.warning;
   return finding ? { ...round, met: false, now: finding.reason, next: finding.next } : round;
 }
 
 /** While the list of lanes is not certain, the condition is not met. */
 function roundOfMany({ lanes, doubt, silent }: Survey<LaneVerdict & Round>, condition: Condition): Round {
   if (doubt !== null) return { met: false, now: doubt.message, next: doubt.steps };
-  if (lanes.length === 0) return { met: false, now: 'no open lane fits', next: [seq('lane ls')] };
+  if (lanes.length === 0) return { met: false, now: 'no open lane matches', next: [seq('lane ls')] };
   const unmet = lanes.filter(({ met }) => !met).sort(worstFirst);
   const count = `met in ${lanes.length - unmet.length} of ${lanes.length} lanes`;
   const [worst] = unmet;
@@ -135,7 +136,7 @@ function roundOfMany({ lanes, doubt, silent }: Survey<LaneVerdict & Round>, cond
   // The list of lanes lives in the data of the nodes, too.
   const [lacks] = condition.is === 'restart-safe' ? silent : [];
   if (lacks === undefined) return { met: true, now: count, next: [] };
-  return { met: false, now: `${lacks.node} does not show the list of lanes: ${lacks.why}`, next: [seq('status')] };
+  return { met: false, now: `${lacks.node} did not return the list of lanes (${lacks.why})`, next: [seq('status')] };
 }
 
 function roundOfOne(view: ClusterView, condition: Condition): Round {

@@ -1,17 +1,19 @@
 // The height × node matrix: the block that each node holds at each height, and each height's verdict (docs/PROTOCOL.md
 // section 9). Newest first. The same letter is the same block. A is the committed block, or else the one with the most
 // copies. Verdicts come from the ledger and are never guesses.
-import { seq } from '../../base/steps.js';
+import { distinct, seq } from '../../base/steps.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { ok, type Judgement } from '../../base/verdicts.js';
 import { describeVerdict } from '../../protocol/describe.js';
 import { readLedger, type HeightVerdict, type VerdictKind } from '../../protocol/ledger.js';
 import { sequencerOf, type Entry, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
-import type { ClusterView } from '../view/cluster-view.js';
+import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
+import { count } from '../view/words.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { heldRange, readChunks, type Chunk } from './chunks.js';
+import { firstDivergence, streamFindings, type Divergence } from './stream-findings.js';
 import { readStrays, straysText, type Stray, type Strays } from './strays.js';
 
 export interface MatrixCell {
@@ -59,6 +61,8 @@ export interface MatrixRange {
   to?: Height;
   limit: number;
   keepData: boolean;
+  /** Also read the heights around the first divergence, if they are below the range. */
+  withDivergence?: boolean;
 }
 
 export interface Matrix {
@@ -68,6 +72,9 @@ export interface Matrix {
   range: { from: Height; to: Height } | null;
   /** Entries outside the records of the nodes that are shown. */
   strays: Strays;
+  firstDivergence: Divergence | null;
+  /** The first divergent height and its neighbours, newest first, as far as they are below `range`. */
+  divergentRows: MatrixRow[];
   /** Rows come in pieces: one promise for each of a million rows would take longer than the row itself. */
   pieces: AsyncGenerator<MatrixRow[]>;
 }
@@ -80,12 +87,20 @@ export async function openMatrix(options: MatrixOptions, wish: MatrixRange): Pro
   const from = held === null ? 1 : Math.max(wish.from ?? 1, held.from, to - wish.limit + 1);
   const range = held === null || from > to ? null : { from, to };
   const strays = await readStrays({ ...options, probes });
-  return { view, probes, range, strays, pieces: matrixPieces(options, { view, probes, range }, wish.keepData) };
+  const first = firstDivergence(view, options.only);
+  const divergentRows: MatrixRow[] = [];
+  if (wish.withDivergence && first !== null && held !== null && first.height < from) {
+    const around = { from: Math.max(held.from, first.height - 1), to: Math.min(from - 1, first.height + 1) };
+    for await (const rows of matrixPieces(options, { view, probes, range: around }, wish.keepData))
+      divergentRows.push(...rows);
+  }
+  const pieces = matrixPieces(options, { view, probes, range }, wish.keepData);
+  return { view, probes, range, strays, firstDivergence: first, divergentRows, pieces };
 }
 
 async function* matrixPieces(
   options: MatrixOptions,
-  { view, probes, range }: Omit<Matrix, 'pieces' | 'strays'>,
+  { view, probes, range }: Pick<Matrix, 'view' | 'probes' | 'range'>,
   keepData: boolean,
 ): AsyncGenerator<MatrixRow[]> {
   if (range === null) return;
@@ -212,28 +227,45 @@ export class MatrixSummary {
   add(row: MatrixRow): void {
     this.rows += 1;
     this.classes[row.class] = (this.classes[row.class] ?? 0) + 1;
-    if (row.same) return; // Nothing is wrong with it. Nearly every row is like that.
+    this.addFault(row);
+  }
+
+  /** A row outside the range affects the verdict, but not the counts. */
+  addFault(row: MatrixRow): void {
+    if (row.same) return;
     const [rank, code] = rankOf(row);
     if (rank > 0 && rank > (this.worst?.rank ?? 0)) this.worst = { rank, row, code };
   }
 
-  verdict(view: ClusterView, strays: readonly Stray[]): Judgement<MatrixCode | 'EMPTY'> {
+  /** `only`: the nodes that are shown. */
+  verdict(view: ClusterView, strays: readonly Stray[], only?: Iterable<string>): Judgement<MatrixCode | 'EMPTY'> {
     const { worst } = this;
     if (strays.length > 0 && (worst?.rank ?? 0) <= 3)
       return { verdict: 'WARN', reason: straysText(strays), reasonCode: 'STRAY', next: [seq('stream verify')] };
     if (this.rows === 0)
       return { verdict: 'OK', reason: 'no node holds a block in this range', reasonCode: 'EMPTY', next: [] };
-    if (worst === null) return ok(`${this.rows} ${this.rows === 1 ? 'height' : 'heights'}, all nodes hold the same`);
-    const verdict = worst.rank >= 5 ? 'CRIT' : worst.rank === 4 ? 'UNKNOWN' : 'WARN';
-    const next =
-      worst.rank >= 3
-        ? [seq('stream verify')]
-        : view.leader === null
-          ? [seq('status')]
-          : [seq('status', { watch: true })];
-    return { verdict, reason: worst.row.note, reasonCode: worst.code, next };
+    if (worst === null) return ok(`the nodes agree at the ${count(this.rows, 'height')} inspected`);
+    const { rank, row, code: reasonCode } = worst;
+    const verdict = rank >= 5 ? 'CRIT' : rank === 4 ? 'UNKNOWN' : 'WARN';
+    // The heads do not show damage further down, so `seq status` has no finding for it.
+    if (reasonCode === 'DAMAGED' || reasonCode === 'MISSING')
+      return { verdict, reason: row.note, reasonCode, next: [seq('repair'), seq('stream verify')] };
+    const findings = streamFindings(view, only);
+    const cause = findings.find(({ code }) => EXPLAINED_BY[reasonCode]?.includes(code));
+    const next = distinct([...(cause?.next ?? []), ...findings.flatMap((finding) => finding.next)]);
+    const fallback = reasonCode === 'CONFLICT' ? seq('repair plan') : seq(rank >= 3 ? 'stream verify' : 'status');
+    return { verdict, reason: cause?.reason ?? row.note, reasonCode, next: next.length > 0 ? next : [fallback] };
   }
 }
+
+/** The findings of `seq status` that give the cause of a row's fault. */
+const EXPLAINED_BY: Partial<Record<MatrixCode, readonly ReasonCode[]>> = {
+  CONFLICT: ['CONFLICT'],
+  ORPHAN: ['DIVERGED', 'NODE_ORPHAN'],
+  PENDING: ['PENDING_BLOCK'],
+  NODE_DOWN: ['NODE_DOWN', 'NODE_REFUSED', 'NODE_NOT_ADMITTED', 'NODE_FOREIGN'],
+  UNDER_REPLICATED: ['DIVERGED', 'NODE_NOT_ADMITTED', 'NODE_LAGGING', 'NODE_FENCED', 'NODE_REFUSED'],
+};
 
 function rankOf(row: MatrixRow): [number, MatrixCode] {
   switch (row.class) {

@@ -125,7 +125,7 @@ export function strayText(stray: Stray): string {
 
 /** The same, where the node stands beside it. */
 export function strayWitness({ id, writer, why }: Stray): string {
-  return `entry ${id}${writer === '' ? '' : ` of ${writer}`} stands ${why}`;
+  return `entry ${id}${writer === '' ? '' : ` of ${writer}`} is ${why}`;
 }
 
 /** The first stray entry, and how many there are. '' without one. */

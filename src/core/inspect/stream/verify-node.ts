@@ -2,6 +2,7 @@
 // entry for each height, correct hashes, and epochs and times in order (I3, I5, I6). It gets entries in ascending
 // order, piece by piece, and keeps only the last one. Pure.
 import type { DamagedEntry, Entry, Height, NodeView } from '../../protocol/types.js';
+import { span } from '../view/words.js';
 
 export type ViolationCode =
   | 'NOT_ADMITTED'
@@ -42,8 +43,8 @@ export class NodeProof {
       this.found(
         null,
         'NOT_ADMITTED',
-        `${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}; what it holds ` +
-          'counts for nothing until it is admitted again',
+        `the node is not admitted (${view.admission === 'pristine' ? 'empty' : view.admission}` +
+          `${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}), so its blocks are not trusted`,
       );
     }
   }
@@ -68,7 +69,7 @@ export class NodeProof {
       this.found(
         highestEpoch.height,
         'EPOCH_ABOVE_FENCE',
-        `entry ${highestEpoch.height}-${highestEpoch.epoch} bears an epoch above the node's ${fence}`,
+        `entry ${highestEpoch.height}-${highestEpoch.epoch} has an epoch above the node's ${fence}`,
       );
     }
     if (last !== null && last.height === view.head && last.epoch === view.headEpoch && last.hash !== view.headHash) {
@@ -96,7 +97,7 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `nothing from ${expected} to ${entry.height - 1}, the floor is ${view.floor}`,
+          `no block at ${span('height', expected, entry.height - 1)}, although the floor is ${view.floor}`,
         );
       if (entry.height === view.floor + 1 && entry.parent !== view.floorHash) {
         this.found(
@@ -123,7 +124,7 @@ export class NodeProof {
     }
     if (entry.height > last.height + 1) {
       if (!this.damagedAt.has(last.height + 1))
-        this.found(entry.height - 1, 'HOLE', `nothing from ${last.height + 1} to ${entry.height - 1}`);
+        this.found(entry.height - 1, 'HOLE', `no block at ${span('height', last.height + 1, entry.height - 1)}`);
       return;
     }
     if (entry.parent !== last.hash)

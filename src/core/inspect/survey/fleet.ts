@@ -76,8 +76,8 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
     await this.requireCertain(list);
     throw new SeqError({
       code: 'LANE_NOT_FOUND',
-      message: `no ${list.entries.length > 0 ? 'open ' : ''}lane of the cluster fits ${this.pattern}`,
-      why: 'lanes are those that seq lane add has listed',
+      message: `no ${list.entries.length > 0 ? 'open ' : ''}lane of the cluster matches ${this.pattern}`,
+      why: 'a pattern matches the lanes that were created with seq lane add',
       changed: 'nothing',
       next: [seq('lane ls')],
     });

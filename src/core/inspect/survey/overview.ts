@@ -6,7 +6,7 @@ import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
 import { configurationAmong } from '../../nodes/membership.js';
-import { restartSafety } from '../view/restart-safety.js';
+import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
@@ -87,7 +87,7 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<
   await measureRates(set, heads, rateMs);
   const whole = withDrains(judgeWhole(lanes, doubt), (await set.outside('OK'))?.finding ?? null);
   const overview = { whole, lanes, ...tally.result(), manual: manual.sort(), silent };
-  if (silent[0] !== undefined) overview.restartUnsafe = `not now: ${silent[0].node} does not show the list of lanes`;
+  if (silent[0] !== undefined) overview.restartUnsafe = `${silent[0].node} did not return the list of lanes`;
   return overview;
 }
 
@@ -124,8 +124,8 @@ function judgeNewer(lane: string): Judgement {
 }
 
 function judgeClosed({ leader }: ClusterView): Judgement {
-  if (leader === null) return ok('closed: nobody is to lead it');
-  const reason = `it is closed, and ${leader.id} still leads it`;
+  if (leader === null) return ok('the lane is closed and needs no leader');
+  const reason = `the lane is closed, but ${leader.id} still leads it`;
   return { verdict: 'WARN', reasonCode: 'LANE_IN_USE', reason, next: [seq('explain', 'LANE_IN_USE')] };
 }
 
@@ -170,8 +170,8 @@ class Tally {
 
   add(name: string, view: ClusterView): void {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
-    const { safe, why } = restartSafety(view);
-    if (!safe) this.restartUnsafe ||= `${name}: ${why}`;
+    const risk = restartRisk(view);
+    if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
     // A lane counts once for a code, with the first finding that has it.
     const firsts = new Map(view.findings.toReversed().map((one) => [`${one.verdict} ${one.code}`, one]));
     for (const finding of firsts.values()) this.findings.push(laneVerdict(name, judgementOf(finding)));

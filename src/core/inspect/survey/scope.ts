@@ -28,7 +28,7 @@ const SURVEY_MS = 5000;
 const NOT_READ: Judgement = {
   verdict: 'UNKNOWN',
   reasonCode: 'DEADLINE',
-  reason: `the default lane is in order; the other lanes were not read within ${SURVEY_MS / 1000} s`,
+  reason: `the default lane is healthy, but the other lanes were not read within ${SURVEY_MS / 1000} s`,
   next: [seq('status', { lanes: '*' })],
 };
 
@@ -121,10 +121,11 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     const { verdict, reasonCode, reason, next } = survey.whole;
     // A lane with a warning commits.
     const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING';
-    if (isSlight || !isWorse({ verdict }, { verdict: own })) return { survey, finding: null };
-    const state = own === 'OK' ? 'is in order' : 'commits';
-    const why = `the default lane ${state}; the other lanes are ${verdict} (${reason})`;
-    return { survey, finding: { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] } };
+    const state = own === 'OK' ? 'is healthy' : 'commits';
+    const why = `the default lane ${state}, but the other lanes are ${verdict}; ${reason}`;
+    const judgement = { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] };
+    if (isSlight) return { survey, finding: null, warning: judgement };
+    return { survey, finding: isWorse({ verdict }, { verdict: own }) ? judgement : null };
   }
 }
 
@@ -132,6 +133,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
 export function onlyDefaultLane(outside: Outside | null): string[] {
   if (outside === null || outside.finding !== null) return [];
   if ('survey' in outside && outside.survey === null)
-    return ["the other lanes of this cluster were not read in time; --lanes '*' judges them"];
-  return ["only the default lane was judged in full; --lanes '*' judges the other lanes of this cluster"];
+    return ["the other lanes of this cluster were not read in time; --lanes '*' checks them"];
+  if (outside.warning !== undefined) return [outside.warning.reason];
+  return ["only the default lane was checked in full; --lanes '*' checks the other lanes of this cluster"];
 }

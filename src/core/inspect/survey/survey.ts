@@ -33,6 +33,8 @@ export interface Survey<Seen> {
 export interface Outside {
   /** What is worse than the set's own verdict. Null: other lanes exist, and a brief look found nothing of the kind. */
   finding: Judgement | null;
+  /** Set when other lanes commit but have a warning. That leaves the set's own verdict as it is. */
+  warning?: Judgement;
 }
 
 export interface LaneSet<Lane extends ReadLane = ReadLane> {

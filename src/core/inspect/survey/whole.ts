@@ -37,7 +37,7 @@ export function judgeWhole(lanes: readonly LaneVerdict[], doubt: SeqError | null
   const [worst] = troubles;
   const told = { counts, troubles };
   if (doubt !== null && worst?.verdict !== 'CRIT') {
-    const reason = `the list of lanes is not certain: ${doubt.message}`;
+    const reason = `the list of lanes may be incomplete; ${doubt.message}`;
     return { verdict: 'UNKNOWN', reasonCode: doubt.code, reason, next: doubt.steps, ...told };
   }
   if (worst === undefined) return { ...ok(countsText(counts)), ...told };

@@ -6,7 +6,7 @@ import type { Finding as AnyFinding, Judgement } from '../../base/verdicts.js';
 import type { SequencerRelease } from '../../format/skew.js';
 import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
-import type { Committed, Conflict, Pending } from './proof.js';
+import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { PowerCut } from './power-cut.js';
 
 export type ReasonCode =
@@ -114,6 +114,8 @@ export interface NodeRow {
   lag: number | null;
   /** Its head is another block than the committed one at that height. null when it is not, or when nobody read it. */
   diverged: { height: Height; has: Hash; committed: Hash; epoch: Epoch } | null;
+  /** The lowest height at which it is known to hold another block than the committed chain. null when there is none. */
+  firstDivergentHeight: Height | null;
   /** Round trip of the last call that it answered. null when it answered none. */
   rttMs: number | null;
   error: NodeError | null;
@@ -170,6 +172,8 @@ export interface ClusterView extends Judgement<ReasonCode> {
   sequencers: SequencerRow[];
   /** Sequencers of the last day that no node shows any more. */
   absent: AbsentSequencer[];
+  /** Whether the lane has automatic recovery turned on. */
+  autoRecover: boolean;
   /** As far as this lane and the roster of stores say. */
   powerCut: PowerCut;
   /** The format level, and the release of each sequencer. Absent while no node is admitted. */
@@ -195,6 +199,8 @@ export interface SummarizeOptions {
     /** The highest block that a sequencer had announced then: q nodes held it. */
     announced?: { id: string; height: Height };
   };
+  /** Where the streams part. Without it, a divergence is reported at the head of the node. */
+  forks?: readonly Fork[];
   /** The fleet's processes that run, and have not opened this lane yet. */
   waiting?: readonly string[];
   /** The lane that the nodes were opened for. '' or absent: the default lane. */

@@ -15,7 +15,9 @@ import { newest } from '../../protocol/configuration.js';
 import { commonCluster, markForeign } from '../../nodes/cluster-name.js';
 import { membershipOf } from '../../nodes/membership.js';
 import { fleetFacts } from './fleet-facts.js';
-import { otherAtHead, summarize } from './model.js';
+import { findForks, hasDivergence } from './forks.js';
+import { summarize } from './model.js';
+import { otherAtHead } from './node-row.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { proveCommitted } from './proof.js';
@@ -51,7 +53,7 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
   const open = view.pending !== null || view.committed?.hash === null;
-  const unsettled = setBack || open || view.nodes.some((n) => (n.lag ?? 0) > 0);
+  const unsettled = setBack || open || hasDivergence(view) || view.nodes.some((n) => (n.lag ?? 0) > 0);
   if (!unsettled && !options.twice) return { view, probes: first };
   const answering = new Set(first.filter((o) => o.reply.outcome === 'accepted').map((o) => o.id));
   const again = await probeNodes({
@@ -64,7 +66,9 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const earlier = { ...options, earlier: { committed: view.committed, pending: view.pending, announced } };
   const now = summarize(second, earlier);
   const compared = await addChainAtHeads(second, now, options);
-  return { view: compared === second ? now : summarize(compared, earlier), probes: compared };
+  const atHeads = compared === second ? now : summarize(compared, earlier);
+  const forks = await findForks(atHeads, options);
+  return { view: forks.length === 0 ? atHeads : summarize(compared, { ...earlier, forks }), probes: compared };
 }
 
 /** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */

@@ -42,10 +42,10 @@ export function whyStuck(lock: NodeView['lock'], sequencers: readonly SequencerR
   if (lock === null) return '';
   const { owner, pttlMs } = lock;
   const holder = sequencerOf(owner);
-  if (pttlMs < 0) return `the lock of ${holder} never expires: no sequencer writes such a lock`;
+  if (pttlMs < 0) return `the lock of ${holder} never expires, so no sequencer wrote it`;
   const { ttlMs } = leaseTiming(holder, sequencers);
   if (ttlMs === null || pttlMs <= ttlMs + Math.max(COUNTDOWN_SLACK_MS, ttlMs / 100)) return '';
-  return `the lock of ${holder} expires in ${inWords(pttlMs)}, and no lease lasts longer than ${inWords(ttlMs)}`;
+  return `the lock of ${holder} expires in ${inWords(pttlMs)}, but a lease lasts at most ${inWords(ttlMs)}`;
 }
 
 /** Whether a lease that was renewed this long ago should have been renewed again by now. */

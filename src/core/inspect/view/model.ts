@@ -8,17 +8,8 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { quorumOf } from '../../base/config.js';
 import { isOfRemovedLane } from '../../format/generation.js';
 import { shownBy } from '../../protocol/copies.js';
-import {
-  isNearEnd,
-  MAX_EPOCH_LEAP,
-  sequencerOf,
-  type EntriesRead,
-  type Entry,
-  type NodeReply,
-  type NodeView,
-  type Owner,
-} from '../../protocol/types.js';
-import type { ClusterView, LeaderRow, NodeRow, SummarizeOptions } from './cluster-view.js';
+import { sequencerOf, type EntriesRead, type NodeReply, type NodeView, type Owner } from '../../protocol/types.js';
+import type { ClusterView, LeaderRow, SummarizeOptions } from './cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './copied-node.js';
 import { membershipOf } from '../../nodes/membership.js';
@@ -26,10 +17,11 @@ import { offClocks } from './off-clocks.js';
 import { otherLeaderOf } from './other-leader.js';
 import { leaseTiming, whyStuck } from './lease.js';
 import { absentSequencers, mergePresence, withWaiting, type SequencerRow } from './presence.js';
-import { proveCommitted, type Committed, type Conflict, type Pending } from './proof.js';
+import { connectionProblem } from './leader-view.js';
+import { isForeign, nodeRow, otherAtHead, strangerRow } from './node-row.js';
+import { proveCommitted, withForks, type Pending } from './proof.js';
 import { judge } from './verdict.js';
-import { canVote, whyNoWrites } from './write-refusal.js';
-import { isHanging } from '../../protocol/no-answer.js';
+import { canVote } from './write-refusal.js';
 import { powerCutOf, withReplacedChain } from './power-cut.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
@@ -68,16 +60,14 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     unanswered: configured - answers.length,
   });
   const lagAgainst = options.earlier?.committed ?? proof.committed;
-  const rows = probes.map((o) =>
-    nodeRow(o, options.expectedCluster, {
-      lagAgainst,
-      committed: proof.committed,
-      conflicts: proof.conflicts,
-      leader,
-      sequencers,
-    }),
-  );
-  const healthy = rows.filter((r) => canVote(r) && (r.lag ?? 0) === 0 && r.lockStuck === '').length;
+  const { expectedCluster, forks = [] } = options;
+  const conflicts = withForks(proof.conflicts, forks);
+  const context = { expectedCluster, lagAgainst, committed: proof.committed, conflicts, forks, leader, sequencers };
+  const rows = probes.map((probe) => nodeRow(probe, context));
+  const healthy = rows.filter(
+    (r) =>
+      canVote(r) && (r.lag ?? 0) === 0 && r.lockStuck === '' && (r.state === 'OK' || !connectionProblem(context, r)),
+  ).length;
   const pending = proof.pending !== null && isSettledPending(proof.pending, options.earlier) ? proof.pending : null;
 
   const views = admitted.map((a) => a.view);
@@ -97,7 +87,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     locksOnly: !hadSequencer && views.some((view) => view.knowsLocks),
     committed: proof.committed,
     pending,
-    conflicts: proof.conflicts,
+    conflicts,
     hold: onQuorum(
       admitted.map((a) => a.view.hold),
       quorum,
@@ -118,6 +108,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     ],
     sequencers,
     absent,
+    autoRecover: configuration?.settings.autoRecover === true,
     powerCut: powerCutOf({
       lane: options.lane ?? DEFAULT_LANE,
       isAgreed: configuration?.settings.autoRecover,
@@ -144,13 +135,6 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   };
   // No spread: in Node 20 a copy that gets further fields has a shape of its own, which slows a thousand lanes down.
   return Object.assign(judge(Object.assign(besides, facts), options), facts);
-}
-
-function isForeign(view: NodeView, expectedCluster: string | undefined): boolean {
-  if (view.admission === 'foreign') return true;
-  return (
-    expectedCluster !== undefined && expectedCluster !== '' && view.cluster !== '' && view.cluster !== expectedCluster
-  );
 }
 
 function headEntryOf(read: NodeReply<EntriesRead> | undefined, view: NodeView) {
@@ -199,217 +183,6 @@ function findLeader(
   const most = Math.max(0, ...[...byOwner.values()].map((held) => held.length));
   const couldBe = most + unanswered >= quorum && unanswered > 0 && configured > 0;
   return { leader: null, known: !couldBe };
-}
-
-/**
- * The row of a stranger. It is shown so that nobody takes its silence or its data for the cluster's. It counts for
- * nothing.
- */
-function strangerRow(o: NodeProbe, expectedCluster: string | undefined, members: readonly string[]): NodeRow {
-  const row = nodeRow(o, expectedCluster, {
-    lagAgainst: null,
-    committed: null,
-    conflicts: [],
-    leader: null,
-    sequencers: [],
-  });
-  const note = `it is no member of the cluster, whose nodes are ${members.join(', ')}`;
-  return {
-    ...row,
-    state: 'STRANGER',
-    admitted: false,
-    lag: null,
-    note: row.note === '' ? note : `${note}; ${row.note}`,
-  };
-}
-
-function nodeRow(
-  o: NodeProbe,
-  expectedCluster: string | undefined,
-  {
-    lagAgainst,
-    committed,
-    conflicts,
-    leader,
-    sequencers,
-  }: {
-    lagAgainst: Committed | null;
-    committed: Committed | null;
-    conflicts: Conflict[];
-    leader: LeaderRow | null;
-    sequencers: readonly SequencerRow[];
-  },
-): NodeRow {
-  const blank: NodeRow = {
-    id: o.id,
-    url: o.url,
-    admitted: false,
-    admission: null,
-    holder: null,
-    owner: null,
-    ttlMs: null,
-    lockStuck: '',
-    epoch: null,
-    floor: null,
-    head: null,
-    headEpoch: null,
-    headHash: null,
-    lag: null,
-    diverged: null,
-    rttMs: o.rttMs,
-    cluster: '',
-    runId: '',
-    info: {},
-    error: null,
-    hangs: isHanging(o.reply),
-    strayConfig: false,
-    state: 'DOWN',
-    note: '',
-  };
-  if (o.reply.outcome === 'unknown') {
-    const { step, cause, limitMs } = o.reply;
-    const limit = limitMs === undefined ? '' : ` within ${limitMs} ms`;
-    const message = `no answer at ${step}${limit}: ${cause}`;
-    return {
-      ...blank,
-      state: 'DOWN',
-      error: { step, limitMs: limitMs ?? null, code: 'NO_ANSWER', message },
-      note: message,
-    };
-  }
-  if (o.reply.outcome === 'refused') {
-    const { reason, detail } = o.reply;
-    // A server's own text begins with the word.
-    const text = (detail.message ?? detail.why ?? '').replace(new RegExp(`^${reason} `), '');
-    const message = text === '' ? reason : `${reason}: ${text}`;
-    const grant = detail.grant === undefined ? {} : { grant: detail.grant };
-    const error = { step: null, limitMs: null, code: reason, message, ...grant };
-    return { ...blank, state: 'REFUSED', error, note: message };
-  }
-  const view = o.reply.value;
-  const foreign = isForeign(view, expectedCluster);
-  const admitted = !foreign && view.admission === 'admitted';
-  const lag = admitted && lagAgainst !== null ? Math.max(0, lagAgainst.height - view.head) : null;
-  // It is filled in, not copied: a fleet has thousands of rows.
-  const row: NodeRow = Object.assign(blank, {
-    admitted,
-    admission: view.admission,
-    holder: view.lock === null ? null : sequencerOf(view.lock.owner),
-    owner: view.lock?.owner ?? null,
-    ttlMs: view.lock?.pttlMs ?? null,
-    lockStuck: admitted ? whyStuck(view.lock, sequencers) : '',
-    epoch: view.epoch,
-    floor: view.floor,
-    head: view.head,
-    headEpoch: view.headEpoch,
-    headHash: view.headHash,
-    lag,
-    diverged: admitted && (lag ?? 0) > 0 ? divergedAt(o, view) : null,
-    error: null,
-    strayConfig: view.admission === 'damaged' && view.strayConfig !== undefined,
-    cluster: view.cluster,
-    runId: view.runId,
-    info: view.info,
-  });
-  // Somebody made the server a replica by hand, or a failover did. Everything else about the node follows from that.
-  const replica = view.info['role'] === 'slave' ? 'its server is a replica and takes no writes' : '';
-  const said = (note: string): string => [note, replica].filter(Boolean).join('; ');
-  if (foreign)
-    return {
-      ...row,
-      state: 'FOREIGN',
-      note: said(
-        view.admissionWhy ||
-          `it belongs to cluster ${view.cluster}${expectedCluster ? `, not ${expectedCluster}` : ''}`,
-      ),
-    };
-  if (view.admission === 'pristine') return { ...row, state: 'EMPTY', note: said('it holds no key of this chain') };
-  if (!admitted) return { ...row, state: 'OUT', note: said(notAdmitted(view, leader)) };
-  const disputed = conflicts.some((one) => one.height === view.head && one.nodes.includes(o.id));
-  const wrong = said(whyNoWrites(view) || admittedNote(view, row, committed, disputed, leader));
-  // A healthy node that was busy for a moment is mentioned, but raises no alarm.
-  const late = o.firstTry === undefined ? '' : `answered at the second try (${o.firstTry})`;
-  row.state = wrong === '' ? 'OK' : 'WARN';
-  row.note = [wrong, late].filter(Boolean).join('; ');
-  return row;
-}
-
-/** The committed block at the node's own head, when another node has shown that it is another block. */
-export function otherAtHead({ chainAtHead }: NodeProbe, view: NodeView): Entry | undefined {
-  if (chainAtHead?.outcome !== 'accepted') return undefined;
-  const there = chainAtHead.value.entries.find((entry) => entry.height === view.head);
-  return there?.hash === view.headHash ? undefined : there;
-}
-
-function divergedAt(probe: NodeProbe, view: NodeView): NodeRow['diverged'] {
-  const there = otherAtHead(probe, view);
-  if (there === undefined) return null;
-  return { height: view.head, has: view.headHash, committed: there.hash, epoch: there.epoch };
-}
-
-function notAdmitted(view: NodeView, leader: LeaderRow | null): string {
-  const why = view.admissionWhy === '' ? '' : ` (${view.admissionWhy})`;
-  switch (view.admission) {
-    case 'restarted':
-      return `its server restarted${why}: what it promised before is no longer sure`;
-    case 'wiped':
-      return `its record is gone${why}: it lost its data`;
-    case 'damaged':
-      return view.strayConfig === undefined
-        ? `its keys disagree with its record${why}`
-        : `${view.admissionWhy}; somebody wrote it by hand: delete that field`;
-    case 'admitting':
-      return leader === null
-        ? `its re-admission was begun and not finished${why}: only a leader can go on with it, and nobody leads`
-        : `the leader is re-admitting it${why}`;
-    default:
-      return `a bootstrap is unfinished on it${why}`;
-  }
-}
-
-function admittedNote(
-  view: NodeView,
-  row: Pick<NodeRow, 'lag' | 'diverged' | 'lockStuck'>,
-  committed: Committed | null,
-  disputed: boolean,
-  leader: LeaderRow | null,
-): string {
-  // This is the cause of everything else that can be said about this node.
-  if (leader !== null && view.epoch > leader.epoch + MAX_EPOCH_LEAP)
-    return (
-      `no term has reached its epoch ${view.epoch} (the leader's is ${leader.epoch}): somebody wrote it by hand; ` +
-      'delete its epoch key if the leader does not re-admit it'
-    );
-  if (isNearEnd(view)) return `no term has reached its epoch ${view.epoch}: somebody wrote it by hand`;
-  const lag = row.lag ?? 0;
-  const { diverged } = row;
-  if (diverged !== null)
-    return (
-      `DIVERGED: at height ${diverged.height} it holds block ${diverged.has.slice(0, 16)}, the committed one is ` +
-      `${diverged.committed.slice(0, 16)}`
-    );
-  if (lag > 0) {
-    const behind = `${lag} ${lag === 1 ? 'block' : 'blocks'} behind the committed head`;
-    return row.lockStuck === '' ? behind : `${behind}; ${row.lockStuck}`;
-  }
-  if (committed?.hash && view.head > view.floor && view.head === committed.height && view.headHash !== committed.hash) {
-    // No leader replaces a block that was made under the same epoch. That would be a choice between the two blocks.
-    if (disputed)
-      return `holds another block at height ${view.head} under the same epoch (a conflict; nothing replaces it)`;
-    return `holds another block at height ${view.head} than the committed one (an orphan; the leader replaces it)`;
-  }
-  if (leader !== null && view.epoch > leader.epoch)
-    return (
-      `its epoch ${view.epoch} is above the leader's ${leader.epoch}: it refuses the leader until the ` +
-      'term is renewed'
-    );
-  if (row.lockStuck !== '') return row.lockStuck;
-  if (leader !== null && view.lock === null) return 'its lock is free: the leader has not taken it again yet';
-  if (leader !== null && view.lock !== null && view.lock.owner !== leader.owner)
-    return `its lock is held by ${sequencerOf(view.lock.owner)}, not by the leader`;
-  if (leader !== null && view.epoch < leader.epoch)
-    return `its epoch ${view.epoch} is below the leader's ${leader.epoch}: the leader has not claimed it yet`;
-  return '';
 }
 
 /** An uncommitted head is normal between two writes. It is reported when it stays the same in two probes. */

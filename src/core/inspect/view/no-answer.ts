@@ -18,7 +18,7 @@ export function locksUsOut({ error }: NodeRow): boolean {
 /** Which side is wrong cannot be seen from here. */
 export const PASSWORD_ADVICE: NextStep = advice(
   'give the user and password of the server (SEQ_USERNAME and SEQ_PASSWORD_FILE, or username and passwordFile in ' +
-    'the context); if its password was changed by mistake, set it back there',
+    'the context); if its password was changed by mistake, change it back',
 );
 
 /**
@@ -65,8 +65,8 @@ export function refuseNoAnswer(view: ClusterView): void {
   if (view.nodes.length > 0 && view.nodes.every((n) => n.error?.code === 'UNSUPPORTED'))
     throw new SeqError({
       code: 'SERVER_UNSUPPORTED',
-      message: `no server can be a node: ${view.nodes.map((n) => `${n.id} (${n.url}): ${n.note}`).join('; ')}`,
-      why: 'they answer, and lack what the protocol rests on: waiting does not help',
+      message: `none of the servers is supported; ${view.nodes.map((n) => `${n.id} (${n.url}): ${n.note}`).join('; ')}`,
+      why: 'the servers respond, but they lack features that seq needs, so retrying does not help',
       changed: 'nothing',
       next: [seq('explain', 'SERVER_UNSUPPORTED')],
     });
@@ -74,11 +74,11 @@ export function refuseNoAnswer(view: ClusterView): void {
   throw new SeqError({
     code: denied ? 'NODE_DENIED' : 'NO_ANSWER',
     message:
-      `none of ${view.configured} nodes ${denied ? 'lets us in' : 'answered'}: ` +
+      `none of ${view.configured} nodes ${denied ? 'accepted the login' : 'responded'}; ` +
       `${view.nodes.map((n) => `${n.id} (${n.url}): ${n.note}`).join('; ')}`,
     why: denied
-      ? 'the user or password is missing or wrong, or the user may not run what is needed'
-      : 'without an answer nothing is known of the cluster, neither good nor bad',
+      ? 'the user or password is missing or wrong, or the user lacks a required permission'
+      : 'the state of the cluster is unknown until a node responds',
     changed: 'nothing',
     next: denied ? deniedNext(view.nodes) : view.next,
     retryable: !denied,

@@ -4,6 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
+import type { NodeProblem } from '../../format/node-problems.js';
 import { factOf, runsManyLanes } from '../../format/presence.js';
 import { saysUnconfigured } from '../../format/unready-words.js';
 import { expiresAsRecordsDo, recordTtl } from '../../nodes/announced.js';
@@ -42,6 +43,10 @@ export interface SequencerRow {
   child?: ChildReport;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
+  /** False when it runs with --no-readmit. Absent for an older release. */
+  readmit?: boolean;
+  /** A leader's view of the nodes that have a problem. Absent for a follower or an older release. */
+  nodeProblems?: readonly NodeProblem[];
   /** The producer of its blocks, as lanes agree on it. '' when it does not say. */
   producer: string;
   /** Whether its store is inside the nodes' retained range, by its own statement. */
@@ -111,6 +116,8 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const dispute = factOf(presence, 'states')?.dispute;
       const child = factOf(presence, 'child');
       const unreached = factOf(presence, 'unreached');
+      const readmit = factOf(presence, 'readmit');
+      const nodeProblems = factOf(presence, 'nodeProblems');
       const unable = unsaidObstacle(presence, level);
       return {
         id: presence.id,
@@ -133,6 +140,8 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(dispute ? { dispute } : {}),
         ...(child ? { child } : {}),
         ...(unreached ? { unreached } : {}),
+        ...(readmit === undefined ? {} : { readmit }),
+        ...(nodeProblems ? { nodeProblems } : {}),
         producer: factOf(presence, 'producer') ?? '',
         margin: factOf(presence, 'margin') ?? 'inside',
         alive: alive.has(presence.id),

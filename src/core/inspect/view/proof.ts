@@ -41,6 +41,19 @@ export interface Conflict {
   nodes: string[];
 }
 
+/** The lowest height at which a node and a reference node were seen to hold different blocks (forks.ts). */
+export interface Fork {
+  node: string;
+  reference: string;
+  height: Height;
+  hash: Hash;
+  referenceHash: Hash;
+  /** False: the parents differ too, but they are trimmed or could not be read. */
+  isFirst: boolean;
+  /** The number of heights at which the two nodes differ. */
+  length: number;
+}
+
 export interface Proof {
   committed: Committed | null;
   pending: Pending | null;
@@ -52,25 +65,20 @@ export interface Proof {
 export function proveCommitted(nodes: readonly ProofNode[], cluster: { configured: number; silent: number }): Proof {
   const quorum = quorumOf(cluster.configured);
   const enough = enoughCopies(new Map(nodes.map(({ id, shown }) => [id, shown])), cluster.configured);
-  const claims: { height: Height; hash: Hash | null; why: string; nodes: string[] }[] = [];
+  const claims: { height: Height; hash: Hash | null; nodes: string[] }[] = [];
   const groups = groupHeads(nodes.filter((n) => n.admitted && n.facts.head > n.facts.floor));
 
   for (const node of nodes) {
     const { head, floor, floorHash } = node.facts;
-    claims.push({ height: floor, hash: floorHash === '' ? null : floorHash, why: 'the floor', nodes: [node.id] });
+    claims.push({ height: floor, hash: floorHash === '' ? null : floorHash, nodes: [node.id] });
     if (head > floor) {
       const parent = node.headEntry?.parent ?? (head - 1 === floor && floorHash !== '' ? floorHash : null);
-      claims.push({ height: head - 1, hash: parent, why: `the entry at ${head}`, nodes: [node.id] });
+      claims.push({ height: head - 1, hash: parent, nodes: [node.id] });
     }
   }
   for (const group of groups) {
     if (enough(group.nodes, group.epoch)) {
-      claims.push({
-        height: group.height,
-        hash: group.hash,
-        why: `${group.nodes.length} copies at epoch ${group.epoch}`,
-        nodes: group.nodes,
-      });
+      claims.push({ height: group.height, hash: group.hash, nodes: group.nodes });
     }
   }
 
@@ -106,8 +114,8 @@ function provenAhead({ chainEntry }: ProofNode, all: readonly ProofNode[]) {
   const { height, hash, parent } = chainEntry;
   const nodes = all.filter(({ admitted, facts }) => admitted && facts.head > height).map(({ id }) => id);
   return [
-    { height, hash, why: 'the chain', nodes },
-    { height: height - 1, hash: parent, why: 'the chain', nodes },
+    { height, hash, nodes },
+    { height: height - 1, hash: parent, nodes },
   ];
 }
 
@@ -131,7 +139,7 @@ function groupHeads(nodes: readonly ProofNode[]): HeadGroup[] {
 
 /** I2 is broken: two blocks under one epoch. I4 is broken: two proofs at one height name different blocks. */
 function findConflicts(
-  claims: { height: Height; hash: Hash | null; why: string; nodes: string[] }[],
+  claims: { height: Height; hash: Hash | null; nodes: string[] }[],
   groups: HeadGroup[],
 ): Conflict[] {
   const conflicts: Conflict[] = [];
@@ -141,27 +149,49 @@ function findConflicts(
         conflicts.push({
           height: a.height,
           nodes: [...a.nodes, ...b.nodes],
-          why:
-            `I2: two blocks under epoch ${a.epoch}: ${a.hash.slice(0, 12)} on ${a.nodes.join(', ')} and ` +
-            `${b.hash.slice(0, 12)} on ${b.nodes.join(', ')}`,
+          why: `two blocks were written in epoch ${a.epoch} (${copyText(a)}; ${copyText(b)})`,
         });
       }
     }
   }
-  const known = new Map<Height, { hash: Hash; why: string; nodes: string[] }>();
-  for (const { height, hash, why, nodes } of claims) {
+  const known = new Map<Height, { hash: Hash; nodes: string[] }>();
+  for (const { height, hash, nodes } of claims) {
     if (hash === null) continue;
     const first = known.get(height);
-    if (first === undefined) known.set(height, { hash, why, nodes });
-    else if (first.hash !== hash) {
-      conflicts.push({
-        height,
-        nodes: [...first.nodes, ...nodes],
-        why:
-          `I4: two blocks are proven: ${first.hash.slice(0, 12)} by ${first.why} of ` +
-          `${first.nodes.join(', ')} and ${hash.slice(0, 12)} by ${why} of ${nodes.join(', ')}`,
-      });
-    }
+    if (first === undefined) known.set(height, { hash, nodes });
+    else if (first.hash !== hash)
+      conflicts.push({ height, nodes: [...first.nodes, ...nodes], why: bothCommitted(first, { hash, nodes }) });
   }
   return conflicts;
+}
+
+/**
+ * Adds the start of every fork that is longer than one block. On both sides a successor proves the first differing
+ * block (I5), so neither is an orphan. The lowest height comes first.
+ */
+export function withForks(conflicts: Conflict[], forks: readonly Fork[]): Conflict[] {
+  const starts = forks
+    .filter(({ length, isFirst }) => length > 1 || !isFirst)
+    .map(({ node, reference, height, hash, referenceHash, isFirst }) => ({
+      height,
+      nodes: [reference, node],
+      why:
+        bothCommitted({ hash: referenceHash, nodes: [reference] }, { hash, nodes: [node] }) +
+        (isFirst ? '' : '; the fork starts lower, where the blocks could not be read'),
+    }));
+  const others = conflicts.filter(({ height }) => !starts.some((start) => start.height === height));
+  return [...starts, ...others].sort((a, b) => a.height - b.height);
+}
+
+interface Copies {
+  hash: Hash;
+  nodes: readonly string[];
+}
+
+function bothCommitted(a: Copies, b: Copies): string {
+  return `two different blocks count as committed (${copyText(a)}; ${copyText(b)})`;
+}
+
+function copyText({ hash, nodes }: Copies): string {
+  return `${hash.slice(0, 12)} on ${nodes.join(', ')}`;
 }

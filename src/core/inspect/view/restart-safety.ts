@@ -2,6 +2,7 @@
 // only after the leader has admitted it again. So there must be a leader and a margin, and no other node may still be
 // on its way back. Pure. An unknown state means no.
 import type { ClusterView } from './cluster-view.js';
+import { count, verb } from './words.js';
 
 export interface RestartSafety {
   safe: boolean;
@@ -19,28 +20,36 @@ const RISKS: ReadonlySet<string> = new Set([
 ]);
 
 export function restartSafety(view: ClusterView): RestartSafety {
+  const risk = restartRisk(view);
+  return risk === '' ? { safe: true, why: 'it is safe to restart one node' } : unsafeRestart(risk);
+}
+
+export function unsafeRestart(risk: string): RestartSafety {
+  return { safe: false, why: `do not restart a node now (${risk})` };
+}
+
+/** Why no node should be restarted now. '' when it is safe. */
+export function restartRisk(view: ClusterView): string {
   // Where only locks are used, `seq lock` and `seq repair` admit a restarted node.
-  if (view.leader === null && !view.locksOnly)
-    return { safe: false, why: `not now: ${view.leaderKnown ? 'nobody leads' : 'who leads is not known'}` };
+  if (view.leader === null && !view.locksOnly) return view.leaderKnown ? 'there is no leader' : 'the leader is unknown';
   const lease = view.findings.find((finding) => RISKS.has(finding.code));
-  if (lease !== undefined) return { safe: false, why: `not now: ${lease.reason}` };
-  if (view.hold === null && view.heldOn.length > 0)
-    return { safe: false, why: `not now: a hold is left on ${view.heldOn.join(', ')}` };
+  if (lease !== undefined) return lease.reason;
+  if (view.hold === null && view.heldOn.length > 0) return `a hold is left on ${view.heldOn.join(', ')}`;
   const members = view.nodes.filter((node) => node.state !== 'STRANGER');
   const coming = members.filter((node) => !node.admitted && node.state !== 'DOWN' && node.state !== 'REFUSED');
-  if (coming.length > 0)
-    return { safe: false, why: `not now: ${coming.map((node) => `${node.id} does not count yet`).join(', ')}` };
+  if (coming.length > 0) return coming.map((node) => `${node.id} is not admitted yet`).join(', ');
   if (view.margin < 1) {
-    const lacking = members
-      .filter((node) => !node.admitted || (node.lag ?? 0) > 1 || node.state !== 'OK')
-      .map((node) => node.id);
-    return { safe: false, why: `not now: no node may be lost${lacking.length > 0 ? ` (${lacking.join(', ')})` : ''}` };
+    const unhealthy = members.filter((node) => node.state !== 'OK').map((node) => node.id);
+    if (unhealthy.length === 0) return 'the quorum needs every node';
+    return `${unhealthy.join(', ')} ${verb(unhealthy, 'is', 'are')} not healthy`;
   }
   const behind = members.filter((node) => node.admitted && (node.lag ?? 0) > 1);
-  if (behind.length > 0)
-    return {
-      safe: false,
-      why: `not now: ${behind.map((node) => `${node.id} is ${node.lag} blocks behind`).join(', ')}`,
-    };
-  return { safe: true, why: 'the next node may be restarted' };
+  return behind.map((node) => `${node.id} is ${node.lag} blocks behind`).join(', ');
+}
+
+/** How many more node failures the quorum tolerates. */
+export function marginText(margin: number, quorum: number): string {
+  if (margin > 0) return `${count(margin, 'more node')} can fail (quorum is ${quorum})`;
+  if (margin === 0) return `no more nodes can fail (quorum is ${quorum})`;
+  return `${count(-margin, 'more healthy node')} needed (quorum is ${quorum})`;
 }

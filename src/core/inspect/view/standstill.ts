@@ -1,5 +1,7 @@
-// Explains why nothing is committed, when that will not end by itself. Every command that gives a verdict reports this,
-// whatever it checks: a healthy stream, epoch or plan is misleading while no sequencer can lead. Pure.
+// Finds what keeps a lane from committing until an operator acts. Commands that examine only the streams or the epochs
+// add it to their verdict, because a healthy part is misleading while no sequencer can lead. Pure.
+import { distinct } from '../../base/steps.js';
+import { isWorse, type Judgement } from '../../base/verdicts.js';
 import type { ClusterView, Finding, ReasonCode } from './cluster-view.js';
 import { canLead } from './why-unable.js';
 import { canVote } from './write-refusal.js';
@@ -34,10 +36,19 @@ export function saidByAll(view: ClusterView): Finding | null {
   return standstill(view) ?? view.findings.find(({ code }) => BROKEN.includes(code)) ?? null;
 }
 
-/** A verdict on something else, followed by what all say. */
-export function andYet(what: string, { code, verdict, reason }: Finding): string {
-  const stands = verdict === 'CRIT' && !BROKEN.includes(code);
-  return `${what}, and ${stands ? 'nothing can be committed' : 'yet'}: ${reason}`;
+/**
+ * Combines a command's own result with the finding of `saidByAll`. The worse of the two sets the verdict, so fixing the
+ * command's own subject can never make the verdict worse. The command's own result stays at the front of the reason.
+ */
+export function withStandstill(own: Judgement, standing: Finding | null): Judgement {
+  if (standing === null) return own;
+  const { verdict, code, reason, next } = standing;
+  // `seq repair` works without a leader. Every other standstill has to end before the command's own steps can work.
+  const steps = code === 'NO_LEADER' ? [...own.next, ...next] : [...next, ...own.next];
+  const worst = isWorse(standing, own) ? { verdict, reasonCode: code } : own;
+  const link = own.verdict === 'OK' ? 'however,' : 'also,';
+  const both = `${own.reason}; ${link} ${reason}`;
+  return { verdict: worst.verdict, reasonCode: worst.reasonCode, reason: both, next: distinct(steps) };
 }
 
 /** Holds leave too few of the nodes that answer to elect anybody. One may be enough while another node is lost. */
@@ -46,7 +57,9 @@ export function isHeld({ nodes, heldOn, quorum }: Pick<ClusterView, 'nodes' | 'h
   return heldOn.length > 0 && free.length < quorum;
 }
 
-function somebodyMayLead(view: ClusterView): boolean {
+export function somebodyMayLead(
+  view: Pick<ClusterView, 'leader' | 'sequencers' | 'nodes' | 'heldOn' | 'quorum'>,
+): boolean {
   const { leader, sequencers } = view;
   return !isHeld(view) && sequencers.some((one) => one.id !== leader?.id && canLead(one));
 }

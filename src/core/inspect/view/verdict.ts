@@ -1,12 +1,12 @@
 // The state of a cluster: one word, one sentence, one stable code, and the next command. Pure. CRIT: the cluster does
 // not write, or an invariant is broken. WARN: it writes, but it needs an operator. UNKNOWN: too few nodes answered.
 // Findings are in the order in which they must be repaired. docs/PROTOCOL.md sections 8 and 9.
-import { distinct, isSeq, orExplain } from '../../base/steps.js';
+import { distinct, isSeq, orExplain, type NextStep } from '../../base/steps.js';
 import { judgeFindings } from '../../base/verdicts.js';
-import type { ClusterView, Finding, SummarizeOptions } from './cluster-view.js';
+import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
-import { nodeFindings } from './findings/nodes.js';
+import { epochDriftFindings, nodeFindings } from './findings/nodes.js';
 import { rosterFindings, withRecovery } from './findings/roster.js';
 import { softFindings } from './findings/warnings.js';
 
@@ -28,8 +28,9 @@ export function judge(
     ? whole
     : [
         ...whole,
-        ...leaderFirst(facts, whole, nodeFindings(facts, options)),
-        ...softFindings(facts, options),
+        ...nodeFindings(facts, whole[0], options),
+        ...epochDriftFindings(facts, whole[0]),
+        ...softFindings(facts, whole[0], options),
         ...rosterFindings(facts, options),
       ];
   const told = new Set(found.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
@@ -38,22 +39,23 @@ export function judge(
     ...one,
     next: orExplain(one.code, distinct(one.next)),
   }));
-  const { leader, committed, margin } = facts;
-  const leads =
-    `${leader?.id ?? 'nobody'} leads under epoch ${leader?.epoch ?? 0}, ` +
-    `height ${committed?.height ?? 0} is committed`;
-  const reason = [
-    `${facts.locksOnly ? LOCKS_ONLY : leads}, ${facts.configured} of ${facts.configured} nodes agree`,
-    ...(margin < 1 ? ['no node may be lost'] : []),
-    ...(facts.sequencers.length === 1 ? ['no other sequencer is known'] : []),
-  ];
-  return { ...judgeFindings(findings, reason.join('; ')), untoldFailures };
+  const judgement = judgeFindings(findings, healthyText(facts));
+  // Without a leader nothing heals the nodes, so their remedies are listed after the steps that start a sequencer.
+  const remedies = judgement.reasonCode === 'NO_LEADER' ? findings.flatMap(({ next }) => next.filter(isRemedy)) : [];
+  return { ...judgement, next: distinct([...judgement.next, ...remedies]), untoldFailures };
 }
 
-/** Only a leader admits. While nobody leads, what stands in the way of a leader comes first. */
-function leaderFirst({ leader }: Facts, [first]: readonly Finding[], found: Finding[]): Finding[] {
-  if (leader !== null || first === undefined) return found;
-  return found.map((one) =>
-    one.code === 'NODE_NOT_ADMITTED' && isSeq(one.next[0]) ? { ...one, next: [...first.next] } : one,
-  );
+function isRemedy(step: NextStep): boolean {
+  return isSeq(step, 'repair') || isSeq(step, 'repair plan') || isSeq(step, 'epoch heal');
+}
+
+function healthyText({ leader, committed, margin, locksOnly, configured, sequencers }: Facts): string {
+  const agree = `${configured} of ${configured} nodes agree`;
+  return [
+    locksOnly
+      ? `${LOCKS_ONLY}, ${agree}`
+      : `${leader?.id} leads in epoch ${leader?.epoch}, height ${committed?.height ?? 0} is committed, ${agree}`,
+    ...(margin < 1 ? ['any node failure would stop the cluster'] : []),
+    ...(sequencers.length === 1 ? ['there is no standby sequencer'] : []),
+  ].join('; ');
 }

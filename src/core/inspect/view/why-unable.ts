@@ -13,20 +13,20 @@ export function canLead({ alive, ready, role }: SequencerRow): boolean {
 
 export function whyUnable({ id, role, alive, seenMs, why, child }: SequencerRow): string {
   if (role === 'stopping') return `${id} is stopping`;
-  if (!alive) return `${id} announces nothing${seenMs === null ? '' : ` for ${inWords(seenMs)}`}`;
-  return `${id} is not ready (${withLastWords(why || 'it does not say why', lastingFailure(child))})`;
+  if (!alive) return `${id} has sent no heartbeat${seenMs === null ? '' : ` for ${inWords(seenMs)}`}`;
+  return `${id} is not ready (${withLastWords(why || 'no reason given', lastingFailure(child))})`;
 }
 
 export function lastSeen({ id, seenMs, lastWord, lanes }: AbsentSequencer): string {
   const ago = `${inWords(seenMs)} ago`;
   // A fleet's process goes on in its other lanes.
-  const ended = lanes === undefined ? 'ended' : 'left this lane';
+  const ended = lanes === undefined ? 'exited' : 'left this lane';
   return lastWord === undefined ? `${id} was last seen ${ago}` : `${id} ${ended} ${ago} with ${lastWord}`;
 }
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */
 export const IF_IT_RUNS: NextStep = advice(
-  'a sequencer that runs already is paused, cut off or locked out (password, certificates): its log says which',
+  'if the sequencer is already running, its log shows whether it is paused, partitioned or denied access',
 );
 
 /** It says that it cannot lead because nodes do not let it in. */
@@ -44,10 +44,9 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
   const lockedOut = unready.filter(isLockedOut);
   const ids = (lockedOut.length > 0 ? lockedOut : unready).map(({ id }) => id).join(', ');
   return lockedOut.length > 0
-    ? advice(`give ${ids} the user, password and certificates that this command uses: SIGHUP reads their files again`)
+    ? advice(`give ${ids} the user, password and certificates that this command uses; SIGHUP reloads those files`)
     : advice(
-        `remove what ${ids} ${unready.length === 1 ? 'names' : 'name'} as the obstacle: the log of ` +
-          `a sequencer says more`,
+        `fix the reason why ${ids} ${unready.length === 1 ? 'is' : 'are'} not ready; the sequencer's log has details`,
       );
 }
 
@@ -64,8 +63,8 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad, lacksSnapsho
 
 export function withoutSnapshot(ids: string): string[] {
   return [
-    `start a sequencer whose store has a snapshot, or give ${ids} a --backup that has one: it is fetched in seconds`,
-    `only if every snapshot is lost, restart ${ids} once with --trust-state: the state is then made anew from ` +
+    `start a sequencer whose store has a snapshot, or give ${ids} a --backup that has one`,
+    `only if every snapshot is lost, restart ${ids} once with --trust-state; the state is then rebuilt from ` +
       'block 1, and differs from the one that callers have seen',
   ];
 }
@@ -73,9 +72,9 @@ export function withoutSnapshot(ids: string): string[] {
 /** A child stays on a wrong snapshot only when it has found nothing else to begin from. */
 export function afterWrongSnapshot(ids: string): string[] {
   return [
-    `if the child loses or changes data as it loads a snapshot, restart ${ids} with the earlier build or a mended one`,
+    `if the child loses or changes data as it loads a snapshot, restart ${ids} with the earlier build or a fixed one`,
     `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a ` +
-      '--backup that has. A sound snapshot that a running replica takes (seq snapshot) serves, too',
+      '--backup that has one; a valid snapshot from a running sequencer (seq snapshot) also works',
   ];
 }
 

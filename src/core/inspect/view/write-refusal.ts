@@ -13,7 +13,7 @@ const CAUSES: Record<string, string> = {
 
 /** '' for a server that takes writes, and where that was not asked. */
 export function whyNoWrites({ info: { write_refusal: word } }: Shown): string {
-  return word === undefined ? '' : `it refuses every write (${word}): ${CAUSES[word] ?? 'see its log'}`;
+  return word === undefined ? '' : `rejects all writes (${word}); ${CAUSES[word] ?? 'see its log'}`;
 }
 
 export function canVote(row: NodeRow): boolean {
@@ -29,5 +29,8 @@ export function letWrite({ id, url, info }: NodeRow): NextStep[] {
     ];
   // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
   const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';
-  return [advice(`make room on the disk of ${id}, or repair it: its log names the error`), redis(url, command)];
+  return [
+    advice(`make room on the disk of ${id}, or repair the disk; the Redis log names the error`),
+    redis(url, command),
+  ];
 }

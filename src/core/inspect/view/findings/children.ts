@@ -29,11 +29,11 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
     ...each(
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
       (ids, why, { failure }) =>
-        warning('PRODUCER_FAILED', `the child of ${ids} failed: ${why}`, [], ...stepsAfter(lane, failure)),
+        warning('PRODUCER_FAILED', `the child process of ${ids} failed: ${why}`, [], ...stepsAfter(lane, failure)),
     ),
     ...each(
       ({ snapshots }) => snapshots,
-      (ids, why) => warning('SNAPSHOT_FAILED', `the snapshots of ${ids} do not serve: ${why}`, []),
+      (ids, why) => warning('SNAPSHOT_FAILED', `${ids} cannot use snapshots: ${why}`, []),
     ),
     ...each(
       ({ behind }) => behind,
@@ -46,22 +46,19 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
 function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   const { recorded, replayed, isOfLoad, lacksSnapshot } = rewrite ?? {};
   if (lacksSnapshot === true) return withoutSnapshot(ids);
-  const trust = `or, if the change is meant, restart ${ids} once with --trust-state: old keys get the new results then`;
+  const trust = `or, if the change is meant, restart ${ids} once with --trust-state; old keys then get the new results`;
   const earlier = `restart ${ids} with the earlier build of the child`;
   if (isOfLoad === true) return [...afterWrongSnapshot(ids), trust];
   if (recorded?.version !== replayed?.version)
-    return [
-      `restart ${ids} with the build that has made that history: the earlier build, or the one that leads`,
-      trust,
-    ];
+    return [`restart ${ids} with the build that recorded those results (the earlier build, or the leader's)`, trust];
   return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
 function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding {
   const outcome =
     rewrite?.replayed.version === undefined
-      ? `on ${ids}, blocks that changed have no results`
-      : `on ${ids}, that state neither leads nor answers`;
+      ? `on ${ids}, the blocks that changed return no results`
+      : `on ${ids}, leading and queries are disabled`;
   return warning(
     'STATE_DIVERGED',
     `${what}: ${outcome}`,

@@ -11,6 +11,7 @@ import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
+import { verb } from '../words.js';
 import { canVote, letWrite } from '../write-refusal.js';
 import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
 import { leaderFindings } from './leader.js';
@@ -31,16 +32,22 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Findin
 
 function sharedServers({ nodes }: Facts): Finding[] {
   return sameServer(nodes).map((ids) =>
-    crit('SAME_SERVER', `${list(ids)} are one server (the same run id): its vote would count twice`, ids, [
+    crit('SAME_SERVER', `${list(ids)} are the same Redis server (same run id), so its vote would count twice`, ids, [
       advice('give every --node a server of its own'),
     ]),
   );
 }
 
+/** A fork shows as a conflict at many heights. Only the lowest one is reported. */
 function conflictFindings({ conflicts }: Facts): Finding[] {
-  return conflicts.map(({ height, why, nodes }) =>
-    crit('CONFLICT', `height ${height}: ${why}`, nodes, [seq('stream inspect', { from: height, to: height })]),
-  );
+  return conflicts
+    .slice(0, 1)
+    .map(({ height, why, nodes }) =>
+      crit('CONFLICT', `the nodes conflict at height ${height}; ${why}`, nodes, [
+        seq('stream inspect', { from: height, to: height }),
+        seq('repair plan'),
+      ]),
+    );
 }
 
 /** A sequencer announces only what q nodes held. Asked after that, q nodes must show it. */
@@ -58,17 +65,20 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   return [
     crit(
       'NODES_SET_BACK',
-      `${id} has announced block ${height}, and no node has a block above ${head}: the nodes were set back in time; ` +
+      `the nodes were rolled back; ${id} has block ${height}, but no node has a block above ${head}; ` +
         (own?.alive === true && !own.ready
-          ? `${id} has to lead, and cannot: ${own.why || 'it does not say why'}`
-          : `${able ? '' : `start ${id} again with its store: `}when it leads, it writes back what its store has`),
+          ? `${id} must lead to restore them, but is not ready (${own.why || 'no reason given'})`
+          : `${able ? '' : `start ${id} again with its store; `}it restores the missing blocks when it leads`),
       idsOf(admitted),
       [
         ...(own?.alive === true ? [] : start),
         ...(facts.hold !== null || isHeld(facts) ? [advice(`a hold keeps ${id} from leading`), seq('resume')] : []),
         ...handOver,
         seq('wait', { for: `height=${height}`, timeout: '1m' }),
-        advice(`if the store of ${id} is lost: stop ${id}; the others go on then, without the blocks above ${head}`),
+        advice(
+          `if the store of ${id} is lost, stop ${id}; the other sequencers then continue without ` +
+            `the blocks above ${head}`,
+        ),
       ],
     ),
   ];
@@ -81,9 +91,9 @@ function secondLeader({ otherLeader }: Facts): Finding[] {
   return [
     crit(
       'TWO_LEADERS',
-      `${id} leads ${list(nodes)} of the same cluster as one of the nodes ${list(theirs)}: two chains are written`,
+      `two leaders are writing two chains; ${id} leads ${list(nodes)} with its own membership (${theirs.join(', ')})`,
       nodes,
-      [advice(`stop sequencer ${id}: its list of nodes is not the one of this cluster`), seq('node list')],
+      [advice(`stop sequencer ${id}, because its list of nodes does not match this cluster`), seq('node list')],
     ),
   ];
 }
@@ -91,7 +101,7 @@ function secondLeader({ otherLeader }: Facts): Finding[] {
 /** This release cannot read enough of the nodes to judge the lane. */
 function newerFormat({ newer, configured, quorum }: Facts): Finding | null {
   if (newer.length === 0 || configured - newer.length >= quorum) return null;
-  const reason = `a later release of seq has written ${list(newer)}: this one cannot read them`;
+  const reason = `this release of seq cannot read ${list(newer)}, which a later release has written`;
   return { verdict: 'UNKNOWN', code: 'NODE_FOREIGN', reason, nodes: newer, next: [USE_NEWER_RELEASE] };
 }
 
@@ -99,7 +109,7 @@ function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): F
   if (!wasRemoved) return null;
   return crit(
     'LANE_REMOVED',
-    'seq lane rm has closed the lane, so no recovery brings it back',
+    'the lane was removed with seq lane rm, so no recovery brings it back',
     [],
     [
       advice('name another lane (--lane), or repeat the removal to delete what the nodes still hold of it'),
@@ -112,7 +122,7 @@ function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): F
 function removedLane(facts: Facts): Finding | null {
   const { retired, configured, quorum } = facts;
   if (configured - retired.length >= quorum) return null;
-  return crit('LANE_REMOVED', `the lane was removed: ${list(retired)} have given it up for good`, retired, [
+  return crit('LANE_REMOVED', `the lane was permanently removed from ${list(retired)}`, retired, [
     advice('name another lane (--lane)'),
     seq('lane ls'),
   ]);
@@ -124,7 +134,7 @@ function otherCluster(facts: Facts): Finding | null {
   if (facts.answered > 0 && foreign.length === facts.answered)
     return crit(
       'WRONG_CLUSTER',
-      `every node that answered belongs to another cluster: ${list(foreign.map((n) => `${n.id}: ${n.note}`))}`,
+      `every node that responded belongs to another cluster; ${foreign.map((n) => `${n.id}: ${n.note}`).join('; ')}`,
       idsOf(foreign),
       [seq('status', { node: foreign.map((n) => `${n.id}=${n.url}`) })],
     );
@@ -136,7 +146,7 @@ function otherCluster(facts: Facts): Finding | null {
   if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;
   return crit(
     'CLUSTER_MIXED',
-    'the nodes belong to different clusters: ' +
+    'the nodes belong to different clusters; ' +
       `${list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))}`,
     [...names.values()].flat(),
     [advice('name the nodes of one cluster only'), seq('config show')],
@@ -149,7 +159,7 @@ function isMostlyLost(facts: Facts): boolean {
 }
 
 const ONE_OF_MANY: NextStep = advice(
-  'an emptied member of a larger cluster looks the same: then do not initialise it, name another node',
+  'if this is an emptied member of a larger cluster, do not initialise it; name another node instead',
 );
 
 /** Nodes that have all lost their data look exactly like new ones. */
@@ -177,10 +187,10 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
   return crit(
     'NOT_INITIALISED',
     bootstrap.length > 0
-      ? `the bootstrap of this cluster was broken off: ${list(idsOf(bootstrap))} show its nonce`
-      : `${answered === configured ? 'all' : answered} of ${configured} nodes ` +
+      ? `seq cluster init was interrupted; it did not finish on ${list(idsOf(bootstrap))}`
+      : `${answered === configured ? 'all' : `${answered} of`} ${configured} nodes ` +
           (lane === DEFAULT_LANE
-            ? 'are empty: this cluster was never initialised, or has lost its data'
+            ? 'are empty; this cluster was never initialised, or has lost its data'
             : laneUnknown(lane)),
     idsOf([...empty, ...bootstrap]),
     lane === DEFAULT_LANE || bootstrap.length > 0
@@ -195,14 +205,14 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
 /** A sequencer announces itself only in a lane that it has joined. So the lane had a chain, and its store has it. */
 function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): Finding {
   const ids = list(sequencers.map(({ id }) => id));
-  const reason = `${empty.length} of ${configured} nodes have lost their data; ${ids} can give the chain back`;
+  const reason = `${empty.length} of ${configured} nodes have lost their data; the chain can be recovered from ${ids}`;
   return crit('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
 }
 
 /** Sequencers with a chain have met these nodes since they became empty, and do not run now. */
 function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Finding {
   const ids = list(absent.map(({ id }) => id));
-  const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} came to them with a chain`;
+  const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} had a chain for them`;
   return crit('NOT_INITIALISED', reason, idsOf(empty), [
     ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
     // Only a store that is given can be read: no sequencer runs.
@@ -213,11 +223,11 @@ function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow
 
 /** Other lanes of the cluster may stand on the same servers. */
 function laneUnknown(lane: string): string {
-  return `hold nothing of lane ${lane}: its name is wrong, it was never added, or they have lost it`;
+  return `have no data for lane ${lane}; the name is wrong, the lane was never added, or the nodes have lost it`;
 }
 
 function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
-  const { configured, quorum } = facts;
+  const { quorum } = facts;
   const nodes = members(facts);
   const admitted = nodes.filter((n) => n.admitted);
   if (admitted.length >= quorum) return tooFewWrite(facts, options);
@@ -230,7 +240,10 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
     ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
       const some = silent.filter((n) => n.state === state);
       const words = [...new Set(some.map((n) => n.error?.code))].join(', ');
-      const did = state === 'DOWN' ? 'did not answer' : `refused to answer (${words})`;
+      const did =
+        state === 'DOWN'
+          ? `${verb(some, 'is', 'are')} unreachable`
+          : `${verb(some, 'rejects', 'reject')} requests (${words})`;
       return some.length === 0 ? [] : [`${list(idsOf(some))} ${did}`];
     }),
     ...(out.length > 0 ? [`${list(idsOf(out))} ${out.length === 1 ? 'is' : 'are'} not admitted`] : []),
@@ -248,19 +261,23 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   if (!enoughWithSilent && admitted.length + undone.length >= quorum)
     return crit(
       'NO_QUORUM',
-      `${admitted.length} of ${configured} nodes can vote, ${quorum} are needed: ${parts.join('; ')}; somebody wrote ` +
-        'into their records by hand, and the commands undo it',
+      `${noQuorumText(admitted.length, facts)}; ${parts.join('; ')}; ` +
+        'their admission records were edited by hand, and the next steps undo that',
       idsOf(out),
       undone,
     );
   return crit(
     'NO_QUORUM',
-    `${admitted.length} of ${configured} nodes can vote, ${quorum} are needed: ${parts.join('; ')}`,
+    `${noQuorumText(admitted.length, facts)}; ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
     enoughWithSilent
       ? [...bringBack, ...byLaterMembers(facts)]
       : [...sources, seq('cluster recover', { 'dry-run': true })],
   );
+}
+
+export function noQuorumText(voters: number, { configured, quorum }: Pick<Facts, 'configured' | 'quorum'>): string {
+  return `there is no quorum (${voters} of ${configured} nodes can vote, ${quorum} needed)`;
 }
 
 /** The operator lists a node that the dumps do not know. */
@@ -272,7 +289,7 @@ function byLaterMembers({ nodes }: Facts): NextStep[] {
 
 /** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
 function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
-  const { configured, quorum } = facts;
+  const { quorum } = facts;
   const nodes = members(facts);
   const voters = nodes.filter(canVote).length;
   if (voters >= quorum) return null;
@@ -280,7 +297,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
   if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
-  return crit('NO_QUORUM', `${voters} of ${configured} nodes can vote, ${quorum} are needed: ${notes}`, idsOf(others), [
+  return crit('NO_QUORUM', `${noQuorumText(voters, facts)}; ${notes}`, idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...others.filter(isSilent).map((n) => letIn(n, options)),
   ]);
@@ -298,7 +315,8 @@ function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Findin
   if (alive.length > 0 && alive.every(isLockedOut))
     return crit(
       'NO_QUORUM',
-      `neither this command nor a sequencer is let into ${list(idsOf(denied))}: ${alive.map(whyUnable).join('; ')}`,
+      `there is no quorum, because access to ${list(idsOf(denied))} is denied to this command and ` +
+        `to every sequencer; ${alive.map(whyUnable).join('; ')}`,
       idsOf(denied),
       deniedNext(denied),
     );
@@ -306,10 +324,8 @@ function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Findin
     verdict: 'UNKNOWN',
     code: 'NODE_DENIED',
     reason:
-      (denied.some((n) => n.state === 'DOWN')
-        ? `we cannot get into ${list(idsOf(denied))} `
-        : `${list(idsOf(denied))} ${denied.length === 1 ? 'refuses' : 'refuse'} us `) +
-      `(${[...new Set(denied.map((n) => n.note))].join('; ')}): whether a quorum can vote is not known`,
+      `the quorum is unknown, because this command cannot log in to ${list(idsOf(denied))}; ` +
+      [...new Set(denied.map((n) => n.note))].join('; '),
     nodes: idsOf(denied),
     next: deniedNext(denied),
   };

@@ -24,7 +24,7 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
   return [
     crit(
       'LEADER_STALLED',
-      `${own.id} leads and cannot produce: ${own.why || 'it says it is not ready'}`,
+      `the leader ${own.id} cannot produce blocks; ${own.why || 'it reports that it is not ready'}`,
       [],
       // Without a successor a stepdown is refused.
       sequencers.some(canLead)
@@ -41,7 +41,7 @@ function leaderUnknown(facts: Facts, options: SummarizeOptions): Finding {
     code: 'LEADER_UNKNOWN',
     nodes: idsOf(silent),
     next: silent.map((n) => letIn(n, options)),
-    reason: `too few nodes answered to say whether there is a leader: ${list(idsOf(silent))} may hold a lock`,
+    reason: `the leader is unknown, because too few nodes responded; ${list(idsOf(silent))} may hold its lock`,
   };
 }
 
@@ -52,8 +52,8 @@ function stuckLocks(facts: Facts): Finding | null {
   if (admitted.length - stuck.length >= facts.quorum) return null;
   return crit(
     'LOCK_STUCK',
-    `nobody can lead: ${list([...new Set(stuck.map((n) => n.lockStuck))])} (on ${list(idsOf(stuck))}), ` +
-      'so nobody renews it and nobody may take it',
+    `no sequencer can lead, because the lock is stuck on ${list(idsOf(stuck))}; ` +
+      list([...new Set(stuck.map((n) => n.lockStuck))]),
     idsOf(stuck),
     [seq('stepdown', { revoke: true }), ...(facts.heldOn.length > 0 ? [seq('resume')] : [])],
   );
@@ -62,15 +62,16 @@ function stuckLocks(facts: Facts): Finding | null {
 function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const { hold, quorum, sequencers } = facts;
   const noLeader = (why: string, next: readonly NextStep[]): Finding =>
-    crit('NO_LEADER', `nobody leads: ${why}`, [], next);
-  if (hold !== null) return noLeader(`${hold.by} holds promotion (${hold.reason})`, [seq('resume')]);
+    crit('NO_LEADER', `there is no leader; ${why}`, [], next);
+  if (hold !== null) return noLeader(`elections are on hold (set by ${hold.by}: ${hold.reason})`, [seq('resume')]);
   if (isHeld(facts))
-    return noLeader(`a hold is left on ${list(facts.heldOn)}, and the other nodes are too few`, [seq('resume')]);
+    return noLeader(`a hold is left on ${list(facts.heldOn)}, and the other nodes are not a quorum`, [seq('resume')]);
   const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
   if (holders.length > 0)
     return noLeader(
       `${list(holders)} ${holders.length === 1 ? 'holds' : 'hold'} fewer than ${quorum} ` +
-        `locks (${holders.some((id) => isAlive(facts, id)) ? 'a promotion under way, or ' : ''}a lease running out)`,
+        `locks ` +
+        `(${holders.some((id) => isAlive(facts, id)) ? 'an election is in progress, or ' : ''}a lease is expiring)`,
       othersAlive(facts, '')
         ? [seq('status', { watch: true })]
         : known(options.startSequencers?.(), ...restartSteps(facts, holders[0]!)),
@@ -83,7 +84,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   });
   const able = sequencers.filter(canLead).map(({ id }) => id);
   if (able.length > 0)
-    return withAbsent(`every lock is free, ${list(able)} ${able.length === 1 ? 'is' : 'are'} running${told}`, [
+    return withAbsent(`${list(able)} ${able.length === 1 ? 'is' : 'are'} ready and should take over soon${told}`, [
       seq('status', { watch: true }),
     ]);
   const trimmed = othersAlive(facts, '') ? fetchTrimmed(facts) : [];
@@ -91,7 +92,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const absent = facts.absent.filter((one) => trimmed.length === 0 || !holdsOtherChain(one));
   const steps = makeAble({ ...facts, absent }, '', options);
   if (othersAlive(facts, ''))
-    return withAbsent(`no sequencer can: ${unable.join('; ')}`, [
+    return withAbsent(`no sequencer is ready to lead; ${unable.join('; ')}`, [
       ...trimmed,
       ...steps,
       // It is short, because the obstacle may be the last word of a sequencer that a recovery has ended.
@@ -100,15 +101,15 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
   // One that has failed in this lane has said why.
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
-  if (opening.length === 0) return withAbsent(`no sequencer announces itself${told}`, start);
+  if (opening.length === 0) return withAbsent(`no sequencer is sending heartbeats${told}`, start);
   const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
   if (options.isHomeLost)
     return withAbsent(`${list(opening)} ${have} no list of lanes while the default lane has no quorum`, [
-      advice('recover the default lane too: seq status without --lane and --lanes says how'),
+      advice('recover the default lane too; seq status without --lane and --lanes shows the steps'),
     ]);
   return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
     seq('wait', { for: 'leader', timeout: '15s' }),
-    advice(`if nobody leads then, the log of ${opening[0]} says why`),
+    advice(`if there is still no leader, the log of ${opening[0]} says why`),
     ...start,
   ]);
 }
@@ -118,7 +119,9 @@ function fetchTrimmed(facts: Facts): NextStep[] {
   const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
   if (floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)) return [];
   return [
-    advice(`start a sequencer whose store has block ${floor}: no store that runs reaches what the nodes retain`),
+    advice(
+      `start a sequencer whose store has block ${floor}; the nodes have trimmed it, and no running sequencer has it`,
+    ),
     advice('if every such store is lost, only a backup has these blocks: start a sequencer with --backup TARGET'),
     ...fromAbandonedStore(facts, floor),
   ];
@@ -146,7 +149,7 @@ function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): 
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
     ...restartSteps(facts, blank('ID')),
-    advice('the lane was recovered without blocks: a new sequencer is right only if no store has any'),
+    advice('the lane was recovered without blocks; use a new sequencer only if no existing store has any'),
     runStep(facts, { id: blank('NEW') }),
     ...otherLanes,
   ];
@@ -179,7 +182,7 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const own = sequencers.find((one) => one.id === leader.id);
   const timing = leaseTiming(leader.id, sequencers);
   const late = leader.renewedMs !== null && isLate(leader.renewedMs, timing);
-  const left = `${inWords(leader.ttlMs)} are left`;
+  const left = `the lease expires in ${inWords(leader.ttlMs)}`;
   const canFollow = sequencers.some((one) => one.id !== leader.id && canLead(one));
   const next =
     canFollow || options.fitting?.includes(leader.id)
@@ -188,13 +191,13 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   if (own?.alive !== true) {
     const gone = absent.find((one) => one.id === leader.id);
     const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;
-    const silent = `${leader.id} holds the lease and announces nothing${since}`;
+    const silent = `the leader ${leader.id} has sent no heartbeat${since}`;
     if (leader.renewedMs !== null && !late)
       return [
         {
           verdict: 'WARN',
           code: 'LEADER_SILENT',
-          reason: `${silent}, but the lease was renewed ${inWords(leader.renewedMs)} ago`,
+          reason: `${silent}, but it renewed its lease ${inWords(leader.renewedMs)} ago`,
           nodes: [],
           next: [seq('doctor')],
         },
@@ -204,11 +207,9 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
         verdict: 'CRIT',
         code: 'LEADER_SILENT',
         reason:
-          `${silent}` +
-          (leader.renewedMs === null
-            ? ', and no sequencer says how long a lease is'
-            : `, and has not renewed the lease for ${inWords(leader.renewedMs)}`) +
-          `: nothing is committed until the lease ends (${left})`,
+          silent +
+          (leader.renewedMs === null ? '' : `; it last renewed its lease ${inWords(leader.renewedMs)} ago`) +
+          `; nothing is committed until ${left}`,
         nodes: [],
         next,
       },
@@ -220,8 +221,8 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
       verdict: 'WARN',
       code: 'LEASE_CLOSING',
       reason:
-        `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}, and a renewal is due every ` +
-        `${inWords(timing.renewMs)}: ${left}`,
+        `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}; a renewal is due every ` +
+        `${inWords(timing.renewMs)}, and ${left}`,
       nodes: [],
       next,
     },
@@ -252,7 +253,7 @@ export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[
     {
       verdict: 'WARN',
       code: 'NO_STANDBY',
-      reason: `nobody would take over if ${leader.id} fails: ${reasons.join('; ')}`,
+      reason: `no sequencer can take over if ${leader.id} fails; ${reasons.join('; ')}`,
       nodes: [],
       next: makeAble(facts, leader.id, options),
       toldAbsent: gone,
@@ -267,7 +268,8 @@ function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefine
   const facts = onlyServing(all);
   const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
   if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
-  const reason = `the default lane takes no items, because only the fleet holds it: ${reasons.join('; ')}`;
+  const reason =
+    `the default lane accepts no items, because only sequencers with --lanes are ` + `running; ${reasons.join('; ')}`;
   const next = makeAble(facts, '', options);
   return { verdict: 'WARN', code: 'NO_STANDBY', reason, nodes: [], next, toldAbsent: facts.absent };
 }

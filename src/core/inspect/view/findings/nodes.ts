@@ -2,119 +2,197 @@
 import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
+import { shortHash } from '../../../protocol/describe.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, forgetRecord, setStreamAside } from '../epochs.js';
-import type { Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { letWrite, whyNoWrites } from '../write-refusal.js';
-import { isMisnamed, isOfFamily, letIn, members, reach, warning, type Facts } from './facts.js';
+import { describeNodeProblem } from '../../../format/node-problems.js';
+import { activeLeader, leaderProblem } from '../leader-view.js';
+import { isInConflict } from '../node-row.js';
+import { count } from '../words.js';
+import { idsOf, isMisnamed, isOfFamily, letIn, list, members, reach, warning, type Facts } from './facts.js';
+import {
+  cutOffFromLeader,
+  needsManualRepair,
+  noReadmitRemedy,
+  remedyFor,
+  WAIT_UNTIL_HEALTHY,
+  type Remedy,
+} from './remedies.js';
 
-export function nodeFindings(facts: Facts, options: SummarizeOptions): Finding[] {
-  return facts.nodes.flatMap((n): Finding[] => {
-    const warn = (code: ReasonCode, reason: string, next: NextStep): Finding[] => [
-      { verdict: 'WARN', code, reason, nodes: [n.id], next: [next] },
-    ];
-    // No admission and no repair reaches it before that.
-    if (whyNoWrites(n) !== '' && n.state !== 'FOREIGN' && n.state !== 'STRANGER')
-      return [warning('NODE_REFUSED', `${n.id}: ${whyNoWrites(n)}`, [n.id], ...letWrite(n))];
-    switch (n.state) {
-      case 'OK':
-        return [];
-      case 'DOWN':
-        return warn('NODE_DOWN', `${n.id}: ${n.note}`, reach(n, options));
-      case 'REFUSED':
-        return warn('NODE_REFUSED', `${n.id} refuses: ${n.note}`, letIn(n, options));
-      case 'FOREIGN':
-        return [foreignFinding(facts, n)];
-      case 'STRANGER':
-        return [warning('NOT_MEMBER', `${n.id}: ${n.note}`, [n.id], seq('config show'), unlist(n))];
-      case 'EMPTY':
-        return warn('NODE_NOT_ADMITTED', `${n.id} is not admitted: ${n.note}`, admit(facts, n));
-      case 'OUT':
-        if (n.strayConfig)
-          return warn(
-            'NODE_NOT_ADMITTED',
-            `${n.id} is not admitted: ${n.note}`,
-            deleteConfiguration(n.url, facts.lane),
-          );
-        return warn(
-          'NODE_NOT_ADMITTED',
-          `${n.id} is not admitted: ${n.note}`,
-          n.admission === 'admitting' && !facts.locksOnly ? seq('status', { watch: true }) : admit(facts, n),
-        );
-      case 'WARN':
-        if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
-          return warn('NODE_FENCED', `${n.id}: ${n.note}`, deleteEpoch(n.url, facts.lane));
-        if (n.diverged !== null) return [divergedFinding(facts, n)];
-        if (n.lockStuck !== '')
-          return facts.leader === null
-            ? []
-            : warn('LOCK_STUCK', `${n.id}: ${n.note}`, seq('stepdown', { revoke: true }));
-        if ((n.lag ?? 0) > 0) return warn('NODE_LAGGING', `${n.id} is ${n.note}`, seq('stream diff', { on: n.id }));
-        if (facts.leader !== null && n.epoch !== null && n.epoch > facts.leader.epoch)
-          return warn('NODE_FENCED', `${n.id}: ${n.note}`, seq('epoch show'));
-        if (facts.conflicts.some((one) => one.height === n.head && one.nodes.includes(n.id))) return [];
-        if (n.head === facts.committed?.height && n.headHash !== facts.committed?.hash && facts.committed?.hash) {
-          return warn('NODE_ORPHAN', `${n.id} ${n.note}`, seq('stream diff', { on: n.id }));
-        }
-        if (facts.leader !== null && n.owner === facts.leader.owner && (n.epoch ?? 0) < facts.leader.epoch)
-          return warn('EPOCH_BEHIND', `${n.id}: ${n.note}`, seq('epoch heal'));
-        return warn('NODE_UNLEASED', `${n.id}: ${n.note}`, seq('status', { watch: true }));
-    }
-  });
+/** `blocker`: the worst finding about the cluster as a whole. */
+export function nodeFindings(facts: Facts, blocker: Finding | undefined, options: SummarizeOptions): Finding[] {
+  return facts.nodes.flatMap((n) => nodeFinding(facts, n, blocker, options) ?? []);
+}
+
+function nodeFinding(
+  facts: Facts,
+  n: NodeRow,
+  blocker: Finding | undefined,
+  options: SummarizeOptions,
+): Finding | null {
+  const { id, note } = n;
+  // No admission and no repair reaches the node before it accepts writes.
+  if (whyNoWrites(n) !== '' && n.state !== 'FOREIGN' && n.state !== 'STRANGER')
+    return warning('NODE_REFUSED', `${id} ${whyNoWrites(n)}`, [id], ...letWrite(n));
+  switch (n.state) {
+    case 'OK':
+      return null;
+    case 'DOWN':
+      return warning('NODE_DOWN', `${id} is unreachable (${note})`, [id], reach(n, options));
+    case 'REFUSED':
+      return warning('NODE_REFUSED', `${id} rejects requests (${note})`, [id], letIn(n, options));
+    case 'FOREIGN':
+      return foreignFinding(facts, n);
+    case 'STRANGER':
+      return warning('NOT_MEMBER', `${id} is ${note}`, [id], seq('config show'), unlist(n));
+    case 'EMPTY':
+    case 'OUT':
+      return withCause(facts, n, admissionFinding(facts, n, blocker));
+    case 'WARN':
+      if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
+        return warning('NODE_FENCED', `${id} rejects all blocks; ${note}`, [id], deleteEpoch(n.url, facts.lane));
+      return withCause(facts, n, admittedFinding(facts, n, blocker));
+  }
+}
+
+/** Names what keeps the leader from fixing the node. The code stays that of the node's fault, as alerts use it. */
+function withCause(facts: Facts, n: NodeRow, found: Finding | null): Finding | null {
+  if (found === null) return null;
+  if (n.info['role'] === 'slave') {
+    const primary = advice(
+      `use the address of the primary for ${n.id}, or make this server a primary (REPLICAOF NO ONE)`,
+    );
+    return { ...found, reason: `${n.id} is not usable; ${n.note}`, next: [primary] };
+  }
+  const cutOff = cutOffFromLeader(facts, n);
+  if (cutOff === undefined) return found;
+  return { ...found, reason: `${cutOff.reason}; ${n.id} ${faultOf(n)}`, next: cutOff.next };
+}
+
+function faultOf({ admitted, firstDivergentHeight, lag }: NodeRow): string {
+  if (!admitted) return 'is not admitted';
+  if (firstDivergentHeight !== null) return `diverged at height ${firstDivergentHeight}`;
+  return lag ? `is ${count(lag, 'block')} behind` : 'is not part of the lease';
+}
+
+function admissionFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined): Finding {
+  const { id } = n;
+  const what = n.state === 'EMPTY' ? `${id} is empty and has lost its data` : `${id} is not admitted; ${n.note}`;
+  const found = (progress: string, next: readonly NextStep[]): Finding =>
+    warning('NODE_NOT_ADMITTED', `${what}${progress}`, [id], ...next);
+  if (n.strayConfig) return found('', [deleteConfiguration(n.url, facts.lane)]);
+  const noReadmit = noReadmitRemedy(facts);
+  if (noReadmit !== undefined) return found(`; ${noReadmit.reason}`, noReadmit.next);
+  // Without a quorum there is nobody to promise a re-admission, and only a recovery may help.
+  if (blocker?.code === 'NO_QUORUM') return found('', blocker.next);
+  const later = 'will re-admit it';
+  const hasStarted = n.admission === 'admitting' || leaderProblem(facts, id)?.kind === 'readmitting';
+  const { progress, next } = remedyFor(facts, blocker, { now: hasStarted ? 'is re-admitting it' : later, later });
+  // `node admit` waits for the leader's re-admission, and says why if it does not come.
+  return found(progress, activeLeader(facts) === undefined ? next : [seq('node admit', { on: id })]);
+}
+
+function admittedFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined): Finding | null {
+  const { id, note } = n;
+  const { leader } = facts;
+  // A conflict is a finding about the cluster, because it does not show which of the nodes is wrong.
+  if (n.firstDivergentHeight !== null)
+    return isInConflict(n, facts.conflicts) ? null : divergedFinding(facts, n, blocker);
+  if (n.lockStuck !== '')
+    return leader === null
+      ? null
+      : warning('LOCK_STUCK', `${id} cannot vote; ${note}`, [id], seq('stepdown', { revoke: true }));
+  if ((n.lag ?? 0) > 0) {
+    const { progress, next } =
+      quarantineRemedy(facts, n) ?? remedyFor(facts, blocker, { now: 'is backfilling it', later: 'will backfill it' });
+    return warning('NODE_LAGGING', `${id} is ${count(n.lag!, 'block')} behind${progress}`, [id], ...next);
+  }
+  if (leader !== null && (n.epoch ?? 0) > leader.epoch) {
+    const reason = `${id} rejects the leader's writes; ${note}, so ${leader.id} has to start a new term`;
+    return warning('NODE_FENCED', reason, [id], seq('epoch show'));
+  }
+  if (facts.conflicts.some((one) => one.height === n.head && one.nodes.includes(id))) return null;
+  if (leader !== null && n.owner === leader.owner && (n.epoch ?? 0) < leader.epoch)
+    return warning(
+      'EPOCH_BEHIND',
+      `${id} is at epoch ${n.epoch}, below the leader's ${leader.epoch}`,
+      [id],
+      seq('epoch heal'),
+    );
+  return warning('NODE_UNLEASED', `${id} is not part of the lease; ${note}`, [id], WAIT_UNTIL_HEALTHY);
+}
+
+/** The leader ignores a quarantined node until a repair asks for it. */
+function quarantineRemedy(facts: Facts, { id }: NodeRow): Remedy | undefined {
+  const problem = leaderProblem(facts, id);
+  if (problem?.kind !== 'quarantined') return undefined;
+  return { progress: `; ${describeNodeProblem(facts.leader!.id, problem)}`, next: [seq('repair')] };
+}
+
+function divergedFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined): Finding {
+  const { id, diverged, headHash, firstDivergentHeight } = n;
+  const committed = diverged?.committed ?? facts.committed?.hash ?? '';
+  const what =
+    `${id} diverged at height ${firstDivergentHeight}; ` +
+    `it holds block ${shortHash(headHash ?? '')}, but ${shortHash(committed)} is committed`;
+  // A leader replaces an uncommitted block only if an earlier epoch wrote it.
+  const needsChoice = diverged !== null && (n.headEpoch ?? 0) >= diverged.epoch;
+  const { progress, next } = needsChoice
+    ? { progress: '', next: [seq('repair plan')] }
+    : (quarantineRemedy(facts, n) ??
+      remedyFor(facts, blocker, { now: 'is replacing the block', later: 'will replace the block' }));
+  return warning(diverged === null ? 'NODE_ORPHAN' : 'DIVERGED', `${what}${progress}`, [id], ...next);
+}
+
+/** Without a leader there is no epoch to compare a node with, so the healthy nodes are compared with each other. */
+export function epochDriftFindings(facts: Facts, blocker: Finding | undefined): Finding[] {
+  if (facts.locksOnly || !needsManualRepair(facts, blocker)) return [];
+  const healthy = members(facts).filter(({ state }) => state === 'OK');
+  const epochs = [...new Set(healthy.map(({ epoch }) => epoch ?? 0))].sort((a, b) => b - a);
+  if (epochs.length < 2 || epochs[0]! > epochs.at(-1)! + MAX_EPOCH_LEAP) return [];
+  const groups = epochs.map((epoch) => `${epoch} on ${list(idsOf(healthy.filter((n) => n.epoch === epoch)))}`);
+  const behind = idsOf(healthy.filter(({ epoch }) => epoch !== epochs[0]));
+  return [warning('EPOCH_BEHIND', `the nodes have different epochs (${groups.join(', ')})`, behind, seq('epoch heal'))];
 }
 
 function unlist({ id }: NodeRow): NextStep {
-  return advice(`take ${id} out of the nodes that the context, --node or SEQ_NODE names`);
+  return advice(`remove ${id} from the context, --node or SEQ_NODE`);
 }
 
-/** Only a leader answers `node admit`. A repair takes a term of its own. */
-function admit({ locksOnly }: Facts, { id }: NodeRow): NextStep {
-  return locksOnly ? seq('repair') : seq('node admit', { on: id });
-}
+const REFILL = 'the leader re-admits it once its admission record is deleted';
 
 /** A copy of another node is emptied by hand. Any other data is not ours to touch: the address may be wrong. */
 function foreignFinding(facts: Facts, n: NodeRow): Finding {
   const { id, url, note } = n;
-  if (facts.newer.includes(id)) return warning('NODE_FOREIGN', `${id}: ${note}`, [id], USE_NEWER_RELEASE);
+  if (facts.newer.includes(id))
+    return warning('NODE_FOREIGN', `${id} cannot be read; ${note}`, [id], USE_NEWER_RELEASE);
   const copy = facts.copied.find((one) => one.id === id);
   const others = members(facts).filter((one) => one.admitted).length;
   // Another generation of this cluster. What counts stands on the others: it has nothing that is missing there.
   if (copy === undefined && isOfFamily(facts.cluster, n) && n.cluster !== facts.cluster && others >= facts.quorum) {
     const isOlder = !isMisnamed(facts, n) && generationOf(n.cluster) < generationOf(facts.cluster);
     if (isOlder) {
-      const missed = `${id} has missed a recovery: ${note}; the others are ${facts.cluster}`;
+      const missed = `${id} missed a recovery; ${note}, and the other nodes are in ${facts.cluster}`;
       // One command hands it to the leaders of all lanes, and keeps its streams aside.
       return warning('NODE_FOREIGN', missed, [id], seq('cluster recover', { 'dry-run': true }));
     }
     const byHand = isMisnamed(facts, n) ? ', which no recovery can have written' : '';
     const reason =
-      `${id}: ${note}${byHand}; the others are ${facts.cluster}; ` +
-      'once it has forgotten that, the leader fills it anew';
+      `${id} is in another generation of this cluster; ${note}${byHand}, and the other nodes are in ` +
+      `${facts.cluster}; ` +
+      REFILL;
     return warning('NODE_FOREIGN', reason, [id], forgetRecord(url, facts.lane));
   }
   if (copy === undefined && replaces(facts.cluster, n.cluster) && others >= facts.quorum) {
-    const reason =
-      `${id} holds the chain in whose place the lane was made anew: ${note}; ` +
-      'once it has let go of that, the leader fills it';
+    const reason = `${id} still holds the chain from before the lane was re-created; ${note}; ${REFILL}`;
     const aside = (n.head ?? 0) > (n.floor ?? 0) ? [setStreamAside(url, facts.lane, n.cluster)] : [];
     return warning('NODE_FOREIGN', reason, [id], ...aside, forgetRecord(url, facts.lane));
   }
-  if (copy === undefined) return warning('NODE_FOREIGN', `${id}: ${note}`, [id], seq('config show'));
-  const reason =
-    `${id} holds a copy of ${copy.of}: ${note}; once it has forgotten that` +
-    `${copy.isReplica ? ', and is a master again,' : ''} the leader fills it anew`;
+  if (copy === undefined)
+    return warning('NODE_FOREIGN', `${id} is not this cluster's node; ${note}`, [id], seq('config show'));
+  const reason = `${id} holds a copy of the data of ${copy.of}; ${note}; ${REFILL}`;
   const next = [...(copy.isReplica ? [redis(url, 'replicaof', 'no', 'one')] : []), forgetRecord(url, facts.lane)];
   return warning('NODE_FOREIGN', reason, [id], ...next);
-}
-
-/** A leader replaces an uncommitted block of an earlier epoch by itself. It never replaces one of the same epoch. */
-function divergedFinding(facts: Facts, n: NodeRow): Finding {
-  const replaced = n.diverged !== null && (n.headEpoch ?? 0) < n.diverged.epoch && facts.leader !== null;
-  return {
-    verdict: 'WARN',
-    code: 'DIVERGED',
-    reason: `${n.id}: ${n.note}${replaced ? '; the leader replaces it' : ''}`,
-    nodes: [n.id],
-    next: [replaced ? seq('status', { watch: true }) : seq('repair plan')],
-  };
 }

@@ -7,8 +7,8 @@ import type { Finding } from '../cluster-view.js';
 import { crit, list, warning, type Facts } from './facts.js';
 
 const FINISH_DEPLOY =
-  'or, if the change is meant, restart each sequencer of the earlier build once with the new one and --trust-state: ' +
-  'old keys get the new results then';
+  'or, if the change is meant, restart each sequencer of the earlier build once with the new one and --trust-state; ' +
+  'old keys then get the new results';
 
 export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const disputes = sequencers.flatMap(({ id, dispute }) =>
@@ -23,7 +23,7 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
     disputes.flatMap((one) => (one.standing === standing ? one.id : []));
   const outvoted = those('outvoted');
   const undecided = those('undecided');
-  const differ = `the states first differ at height ${height} (${describeVotes([...votes.values()])})`;
+  const differ = `the application states first differ at height ${height} (${describeVotes([...votes.values()])})`;
   const explain = seq('explain', 'STATE_DIVERGED');
   const rebuild = (who: string) =>
     advice(`fix the child of ${who}, remove any state that the child keeps itself, and restart that sequencer`);
@@ -31,25 +31,25 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
   if (outvoted.length === disputes.length) {
     const outcome = outvoted.length === 1 ? 'is outvoted, and does not' : 'are outvoted, and do not';
-    const reason = `${differ}: ${list(outvoted)} ${outcome} lead or answer`;
+    const reason = `${differ}; ${list(outvoted)} ${outcome} lead or answer queries`;
     const copy = advice(
-      `if the same build differs again, run seq snapshot, and restart ${list(outvoted)} with a new, empty --store: ` +
-        'the child then begins from the state of the others',
+      `if the same build differs again, run seq snapshot, and restart ${list(outvoted)} with a new, empty --store; ` +
+        'its child process then loads the snapshot of another sequencer',
     );
     return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), ...ofDeploy, copy, explain)];
   }
   const outcomes = [
     'there is no majority',
-    ...(leader === null ? [] : [`${leader.id} goes on`]),
+    ...(leader === null ? [] : [`${leader.id} continues to lead`]),
     ...(undecided.length === 0 ? [] : [`${list(undecided)} will not take over`]),
   ];
   return [
     crit(
       'STATE_DIVERGED',
-      `${differ}: ${outcomes.join('; ')}`,
+      `${differ}; ${outcomes.join('; ')}`,
       [],
       [
-        advice('start one more sequencer with an empty store: its child applies that block, and votes'),
+        advice('start one more sequencer with an empty store; its child process applies that block and breaks the tie'),
         ...ofDeploy,
         advice('or, if you know which state is right, restart its sequencer once with --trust-state'),
         explain,

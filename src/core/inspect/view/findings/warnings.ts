@@ -4,18 +4,20 @@ import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import type { SequencerRow } from '../presence.js';
+import { count } from '../words.js';
 import { childFindings } from './children.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { list, members, warning, type Facts } from './facts.js';
 import { standbyFindings } from './leader.js';
+import { needsManualRepair } from './remedies.js';
 import { stateFindings } from './states.js';
 
-export function softFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+export function softFindings(facts: Facts, blocker: Finding | undefined, options: SummarizeOptions): Finding[] {
   return [
     ...childFindings(facts),
     ...stateFindings(facts),
     ...standbyFindings(facts, options),
-    ...pendingFindings(facts),
+    ...pendingFindings(facts, blocker),
     ...holdFindings(facts),
     ...facts.sequencers.flatMap((one) => (one.alive ? sequencerFindings(one, facts.leader) : [])),
     ...evictionFindings(facts),
@@ -26,41 +28,48 @@ export function softFindings(facts: Facts, options: SummarizeOptions): Finding[]
   ];
 }
 
-function pendingFindings({ pending, configured, quorum }: Facts): Finding[] {
+function pendingFindings(facts: Facts, blocker: Finding | undefined): Finding[] {
+  const { pending, configured, quorum } = facts;
   if (pending === null) return [];
   const { height, nodes, epoch, mayBeCommitted } = pending;
-  const reason =
-    `height ${height} ${mayBeCommitted && nodes.length < quorum ? 'may be' : 'is'} pending: ` +
-    `${nodes.length} of ${configured} hold it under epoch ${epoch}` +
-    (nodes.length >= quorum
-      ? ', from before the last recovery, re-admission or resize: the next leader writes it again under its own epoch'
-      : `, ${quorum} are needed${mayBeCommitted ? '; a node that did not answer may hold it too' : ''}`);
-  return [warning('PENDING_BLOCK', reason, nodes, seq('stream inspect', { from: height, to: height }))];
+  const inspect = seq('stream inspect', { from: height, to: height });
+  if (nodes.length >= quorum) {
+    const reason =
+      `block ${height} is not confirmed yet; it was written in epoch ${epoch}, before the last recovery, ` +
+      're-admission or resize, so the next leader writes it again';
+    return [warning('PENDING_BLOCK', reason, nodes, inspect)];
+  }
+  const copies = `only on ${list(nodes)} (quorum is ${quorum} of ${configured})`;
+  const reason = mayBeCommitted
+    ? `block ${height} may be uncommitted; it was seen ${copies}, but an unreachable node may hold it too`
+    : `block ${height} is uncommitted; it is ${copies}`;
+  return [warning('PENDING_BLOCK', reason, nodes, needsManualRepair(facts, blocker) ? seq('repair') : inspect)];
 }
 
 function holdFindings({ hold, heldOn, leader }: Facts): Finding[] {
   if (heldOn.length === 0 || leader === null) return [];
   if (hold === null) {
-    const left = `a hold is left on ${list(heldOn)}: a node with a hold votes for no successor if ${leader.id} fails`;
+    const left =
+      `a hold is left on ${list(heldOn)}; a node on hold will not vote for a successor ` + `if ${leader.id} fails`;
     return [warning('HELD', left, [], seq('resume'))];
   }
   const reason =
-    `${hold.by} holds promotion for ${Math.ceil(hold.ttlMs / 1000)} s more (${hold.reason}): nobody ` +
-    `takes over if ${leader.id} fails`;
+    `failover is on hold for another ${Math.ceil(hold.ttlMs / 1000)} s (set by ${hold.by}: ${hold.reason}); ` +
+    `no sequencer takes over if ${leader.id} fails`;
   return [warning('HELD', reason, [], seq('resume'))];
 }
 
 /** What a sequencer says of its retained range and of its store. */
 function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[] {
   const found: Finding[] = [];
-  const behind = `${s.id} is ${s.lag ?? '?'} blocks behind`;
+  const behind = `${s.id} is ${s.lag === null ? '? blocks' : count(s.lag, 'block')} behind`;
   const doctor = seq('doctor');
   const watch = seq('status', { watch: true });
   if (s.retentionWhy !== '' && s.id === leader?.id)
     found.push(warning('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], doctor));
   if (s.storeDamaged !== '') {
-    const damaged = `its store is damaged at height ${s.storeDamaged}; no node and no peer had the block yet`;
-    found.push(warning('STORE_DAMAGED', `${s.id}: ${damaged}`, [], doctor));
+    const damaged = `is damaged at height ${s.storeDamaged}; no node or other sequencer has supplied the block yet`;
+    found.push(warning('STORE_DAMAGED', `the store of ${s.id} ${damaged}`, [], doctor));
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined)
@@ -72,13 +81,14 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[]
       warning('STORE_OVER_BOUND', `the store of ${s.id} holds ${s.overBound}`, [], seq('explain', 'STORE_OVER_BOUND')),
     );
   if (s.margin === 'falling') {
-    found.push(warning('RETENTION_CLOSING', `${behind} and about to fall below what the nodes retain`, [], watch));
+    found.push(warning('RETENTION_CLOSING', `${behind}; the nodes will soon trim the blocks that it needs`, [], watch));
   } else if (s.stranded !== undefined) {
-    const stranded = `${behind}, and the nodes and its peers have trimmed the blocks that it needs: ${s.stranded}`;
+    const stranded =
+      `${behind}; the nodes and the other sequencers have trimmed the blocks that it ` + `needs; ${s.stranded}`;
     found.push(warning('RETENTION_LOST', stranded, [], seq('explain', 'RETENTION_LOST')));
   } else if (s.margin === 'outside') {
-    const lost = 'below what the nodes retain: it needs the feed of another sequencer';
-    found.push(warning('RETENTION_LOST', `${behind}, ${lost}`, [], watch));
+    const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
+    found.push(warning('RETENTION_LOST', `${behind}; ${lost}`, [], watch));
   }
   return found;
 }
@@ -90,7 +100,7 @@ function evictionFindings(facts: Facts): Finding[] {
       ? []
       : warning(
           'EVICTION',
-          `${id} has maxmemory-policy ${policy}: when it is full it may forget a promise`,
+          `${id} has maxmemory-policy ${policy}; when its memory is full, it may evict locks or blocks`,
           [id],
           redisAdmin(url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
           advice('where CONFIG is not available, set maxmemory-policy in the parameters of the managed service'),
@@ -135,7 +145,7 @@ function addressFindings({ sequencers }: Facts): Finding[] {
   const fix = advice('start each with --advertise http://HOST:PORT, an address that every sequencer reaches');
   return [...at]
     .filter(([, ids]) => ids.length > 1)
-    .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} announce one address, ${url}`, [], fix));
+    .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} advertise the same address, ${url}`, [], fix));
 }
 
 function reachFindings({ sequencers, leader }: Facts): Finding[] {
@@ -154,6 +164,7 @@ function reachFindings({ sequencers, leader }: Facts): Finding[] {
 function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly SequencerRow[]): Finding[] {
   const takers = sequencers.filter(({ alive, role, url }) => alive && role !== 'stopping' && url !== '');
   if (producer !== AGREED_PRODUCERS.batch || takers.length === 0) return [];
-  const reason = `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}: it has no --http`;
+  const reason =
+    `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}, because ` + `it runs without --http`;
   return [warning('LEADER_UNREACHED', reason, [], advice(`restart ${id} with --http`))];
 }

@@ -1,0 +1,25 @@
+// Finds the steps of a plan that the leader cannot carry out, so that `seq repair` fails at once instead of waiting for
+// its timeout. The leader publishes what it cannot do in its presence record. Pure.
+import type { NextStep } from '../../base/steps.js';
+import type { ClusterView } from '../../inspect/view/cluster-view.js';
+import { cutOffFromLeader, noReadmitRemedy } from '../../inspect/view/findings/remedies.js';
+
+export interface Obstacle {
+  node: string;
+  kind: 'cut-off' | 'no-readmit';
+  reason: string;
+  next: readonly NextStep[];
+}
+
+export function findObstacles(view: ClusterView, steps: readonly { node: string; kind: string }[]): Obstacle[] {
+  return steps.flatMap(({ node, kind }): Obstacle[] => {
+    const row = view.nodes.find(({ id }) => id === node);
+    const cutOff = row && cutOffFromLeader(view, row);
+    if (cutOff !== undefined) return [{ node, kind: 'cut-off', ...cutOff }];
+    const refusal = kind === 'readmit' || kind === 'replace' ? noReadmitRemedy(view) : undefined;
+    if (refusal === undefined) return [];
+    return [
+      { node, kind: 'no-readmit', reason: `${node} needs a re-admission; ${refusal.reason}`, next: refusal.next },
+    ];
+  });
+}

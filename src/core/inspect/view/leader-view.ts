@@ -1,0 +1,32 @@
+// The leader's own view of a node, from its presence record. A command may reach a node that the leader cannot. Pure.
+import type { NodeProblem } from '../../format/node-problems.js';
+import type { LeaderRow, NodeRow } from './cluster-view.js';
+import type { SequencerRow } from './presence.js';
+
+export interface Leadership {
+  leader: LeaderRow | null;
+  sequencers: readonly SequencerRow[];
+}
+
+/** The leader needs about this long to reconnect to a restarted server and to publish that. */
+const RECONNECT_MS = 3000;
+
+/** The record of the sequencer that holds the lease. A dead leader's record lingers, and is ignored. */
+export function activeLeader({ leader, sequencers }: Leadership): SequencerRow | undefined {
+  return sequencers.find(({ id, alive }) => alive && id === leader?.id);
+}
+
+export function leaderProblem(view: Leadership, node: string): NodeProblem | undefined {
+  return activeLeader(view)?.nodeProblems?.find((problem) => problem.node === node);
+}
+
+/** Set when the leader cannot write to a node that responds to this command. */
+export function connectionProblem(
+  view: Leadership,
+  { id, info }: Pick<NodeRow, 'id' | 'info'>,
+): NodeProblem | undefined {
+  const problem = leaderProblem(view, id);
+  if (problem?.kind !== 'unreachable' && problem?.kind !== 'refused') return undefined;
+  const hasJustStarted = Number(info['uptime_in_seconds']) * 1000 < RECONNECT_MS;
+  return hasJustStarted ? undefined : problem;
+}
