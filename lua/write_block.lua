@@ -3,7 +3,7 @@
 -- block. Superseded entries are copied to `orphans`, capped by count and bytes (record field orphans_bytes).
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 orphans · 6 request
 -- ARGV 1 cluster · 2 node · 3 owner · 4 writer_epoch_text · 5 ttl_ms · 6 mode · 7 height_text · 8 hash · 9 parent · 10 timestamp_text · 11 entry_epoch_text · 12 trim_to_text · 13 trim_hash · 14 data
--- accepted: incarnation · head · pairs of the pending request when it is meant for this epoch
+-- accepted: incarnation · head · the pair `orphan`, hash when a block was superseded · pairs of the pending request when it is meant for this epoch
 -- refused: FENCING_ERROR (check: lock, holder; or check: epoch, epoch) · HEIGHT_EXISTS (epoch, hash) · GAP (head) · PARENT_MISMATCH (head, epoch, hash) · TRIMMED (floor) · CONFLICT (epoch, hash) · WRONG_CLUSTER (why: cluster, node; actual) · NOT_ADMITTED (why: wiped, restarted, damaged, bootstrap, admitting) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- Keeps I2, I3, I6, I8. docs/PROTOCOL.md sections 4, 6. Each condition for an append also stands in `wouldAppend` of
 -- src/core/adapters/redis/fast-append/watched-state.ts.
@@ -134,9 +134,10 @@ if writer_epoch > epoch then
 end
 
 local reply = { 'accepted', incarnation, appends and height_text or record[6] }
+if orphan then reply[4], reply[5] = 'orphan', head_hash end
 if not request.err and #request > 0 then
   local meant = false
   for i = 1, #request, 2 do meant = meant or (request[i] == 'epoch' and request[i + 1] == writer_epoch_text) end
-  if meant then for i = 1, #request do reply[3 + i] = request[i] end end
+  if meant then for i = 1, #request do reply[#reply + 1] = request[i] end end
 end
 return reply

@@ -9,13 +9,13 @@ import { readHistory } from '../core/inspect/report/history.js';
 import { cleaner } from '../core/base/redact.js';
 
 export default class HistoryCommand extends SeqCommand {
-  static override summary =
-    'Show who led when: epoch, heights, duration, gap before it, why it ended; and what operators changed';
+  static override summary = 'Show past leaders, why each term ended, and the changes that operators made';
   static override description =
-    "Terms come from the blocks that the nodes retain, and older ones from the sequencers' stores, over HTTP. " +
-    "Changes come from the nodes' audit records. Values that were not recorded are marked: ? means unknown, " +
-    'and ≤ and ≥ are bounds. Blocks that every node got by a re-admission are copies, and do not say who led. ' +
-    '--lanes shows the newest terms and changes of many lanes together.';
+    'Each row is a term, the time in which one sequencer led under one epoch. HEIGHTS are the blocks that it ' +
+    'produced, and GAP is the time between the previous block and its first one. Leaders record their terms on the ' +
+    'nodes and in their stores. The default lane keeps 256 terms, and a named lane 48. Terms without a record, such ' +
+    'as those of releases before 0.4.0, are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
+    'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the newest terms and changes of many lanes.';
   static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
   static override deadline = false;
   static override flags = {
@@ -31,7 +31,7 @@ export default class HistoryCommand extends SeqCommand {
     const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
     const cluster = fleet?.cluster ?? (await this.cluster());
     const list = await fleet?.list();
-    this.step('reading the retained blocks and the audit records');
+    this.step('reading the term log, the retained blocks and the audit records');
     const progress = this.longReading('read', fleet === null ? undefined : 'lanes');
     let access: Promise<CallerAccess> | undefined;
     const history = await readHistory({

@@ -154,6 +154,7 @@ describe('contract: memory against redis-server', () => {
       'clear_request accepted',
       'announce accepted',
       'audit accepted',
+      'term_log accepted',
       'note_lanes accepted',
       'read_lanes accepted',
       'extend_lock accepted',

@@ -357,7 +357,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
       [write(A, 6, twoB, 'append'), `HEIGHT_EXISTS {"epoch":5,"hash":"${two.hash}"}`],
       [write(A, 6, twoB, 'repair', 4), `HEIGHT_EXISTS {"epoch":5,"hash":"${two.hash}"}`],
       [write(A, 6, block(other, 'not mine'), 'repair'), `CONFLICT {"epoch":5,"hash":"${two.hash}"}`],
-      [write(A, 6, twoB, 'repair'), wrote(2)],
+      [write(A, 6, twoB, 'repair'), `accepted {"head":2,"orphan":"${two.hash}"}`],
       [write(A, 6, three), `PARENT_MISMATCH {"head":2,"epoch":6,"hash":"${twoB.hash}"}`],
     ]);
     expect(await heights()).toBe('1-1:one 2-6:two-b');

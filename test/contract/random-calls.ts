@@ -273,6 +273,10 @@ export function randomActs(seed: number, length: number): Act[] {
         },
       }),
     ],
+    [
+      1,
+      () => ({ call: { script: 'term_log', add: pick([[], [`t${height}`, 't0']]), maxRecords: 3, read: height % 3 } }),
+    ],
     [1, () => ({ call: { script: 'audit', record: { what: 'x' }, maxRecords: 3 } })],
     [
       1,

@@ -109,7 +109,7 @@ describe('write_block', () => {
   test('3: another block, lower epoch, repair → superseded, the old one kept as evidence', async () => {
     await lead(node, blocks.slice(0, 3));
     const call = write(rival(3), { epoch: 2, mode: 'repair' });
-    expect((await must(node, call)).value).toEqual({ head: 3 });
+    expect((await must(node, call)).value).toEqual({ head: 3, orphan: at(3).hash });
     expect((await must(node, { script: 'inspect' })).value).toMatchObject({
       head: 3,
       headEpoch: 2,

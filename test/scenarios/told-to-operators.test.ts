@@ -2,11 +2,10 @@
 import { expect, test } from 'vitest';
 import { stepTexts } from '../../src/core/base/step-lines.js';
 import { statusResult } from '../../src/cli/present/cluster/cluster-view.js';
-import { historyResult } from '../../src/cli/present/cluster/history.js';
 import { readHistory } from '../../src/core/inspect/report/history.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
-import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
+import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 import { lineOf } from '../../src/core/adapters/log/lines.js';
 
@@ -42,36 +41,6 @@ async function running(...others: string[]) {
 
 const cut = ({ nodes }: VirtualSequencer) => nodes.forEach((node) => node.setCut(true));
 
-async function refill(cluster: VirtualCluster, server: MemoryServer): Promise<void> {
-  server.restart('none');
-  await cluster.until(() => server.state.record?.pending === '', 5000);
-  await cluster.clock.advance(500);
-}
-
-test.each([
-  ['knows the epochs of old blocks', true, ['2 seq-b', '≤ 2 ?', '≤ 1 ?']],
-  ['got old blocks without their epochs', false, ['2 seq-b', '≤ 2 ?']],
-])(
-  'history: each node is refilled by a leader that %s → the terms while one original is left, then bounds',
-  async (_what, knows, bounds) => {
-    const { cluster, leader, follower, done, history } = await running('seq-b');
-    await done(leader.sequencer.stop('SIGTERM', 'test'));
-    await cluster.clock.advance(1000);
-    const get = follower.store.get.bind(follower.store);
-    if (!knows) follower.store.get = (height) => get(height) && { ...get(height)!, epoch: 0 };
-    const told = async () =>
-      historyResult(await history()).tables![0]!.rows.map((row) => `${row['epoch']} ${row['leader']}`);
-    const first = (await history()).terms[1];
-    for (const server of cluster.servers) {
-      expect(await told()).toEqual(['2 seq-b', '1 seq-a']);
-      expect((await history()).terms[1]).toEqual(first);
-      await refill(cluster, server);
-    }
-    expect(await told()).toEqual(bounds);
-    expect((await history()).terms[0]).toMatchObject({ current: true, trimmed: true, gapBeforeMs: null });
-  },
-);
-
 test('history: the next leader proposes a block again, 40 s after it was made → GAP is the outage', async () => {
   const { cluster, leader, history } = await running();
   const pending = leader.store.head().height + 1;
@@ -83,7 +52,7 @@ test('history: the next leader proposes a block again, 40 s after it was made �
   const next = cluster.start('seq-b');
   await cluster.until(() => next.store.head().height > pending + 2, 5000);
   const [term] = (await history()).terms;
-  expect([next.store.get(pending)?.hash, term?.heightFrom]).toEqual([hash, pending]);
+  expect([next.store.get(pending)?.hash, term?.heightFrom]).toEqual([hash, pending + 1]);
   expect(Math.floor(term!.gapBeforeMs! / 1000)).toBe(40);
 });
 
@@ -105,8 +74,10 @@ test('status: a sequencer runs and reaches no node → nobody says that it does 
   await cluster.clock.advance(5000);
   const { reason, next } = await status();
   expect({ reason, next: stepTexts(next) }).toEqual({
-    reason: expect.stringMatching(/^nobody leads: no sequencer announces itself \(seq-a was last seen 5\.\d s ago\)$/),
-    next: [...RESTART, expect.stringContaining('cut off or locked out'), 'seq explain NO_LEADER'],
+    reason: expect.stringMatching(
+      /^there is no leader; no sequencer is sending heartbeats \(seq-a was last seen 5\.\d s ago\)$/,
+    ),
+    next: [...RESTART, expect.stringContaining('paused, partitioned or denied access'), 'seq explain NO_LEADER'],
   });
 });
 
@@ -126,7 +97,9 @@ test.each([
     const view = await status();
     expect([view.reasonCode, view.sequencers.map(({ id }) => id)]).toEqual([code, others]);
     const said = [view.reason, ...statusResult(view).warnings!];
-    expect(said.filter((text) => /seq-a ended 10\.\d s ago with STORE_FAILED: .*disk full/.test(text))).toHaveLength(1);
+    expect(said.filter((text) => /seq-a exited 10\.\d s ago with STORE_FAILED: .*disk full/.test(text))).toHaveLength(
+      1,
+    );
     if (code !== 'OK') expect(stepTexts(view.next)).toEqual(['seq explain STORE_FAILED', ...RESTART]);
     cluster.start('seq-a');
     await cluster.clock.advance(2000);

@@ -27,6 +27,7 @@ import {
   type ReplyTo,
 } from '../../src/core/protocol/types.js';
 import { isRetired } from '../../src/core/format/generation.js';
+import { termLogDigest } from '../../src/core/format/term-record.js';
 import { whyNewer } from '../../src/core/format/node-record.js';
 import { compareVersions, whyStray, type Version } from '../../src/core/protocol/configuration.js';
 import {
@@ -112,6 +113,7 @@ function run(
   }
   if (call.script === 'recover_node') return recoverNode(s, call, identity, nodeId);
   if (call.script === 'post_roster') return postRoster(s, call, now);
+  if (call.script === 'term_log' && call.add.length === 0) return termLog(s, call);
   if (call.script === 'forget_lane') return forgetLane(s, identity, nodeId);
   const foreign = wrongCluster(s, call.script === 'announce' ? orEarlier(s, identity) : identity, nodeId);
   if (foreign !== null) return foreign;
@@ -134,6 +136,8 @@ function run(
       return admit(s, call, now, mutant);
     case 'announce':
       return announce(s, call, now);
+    case 'term_log':
+      return termLog(s, call);
     case 'audit':
       return audit(s, call);
     default:
@@ -514,6 +518,7 @@ function writeBlock(
   const fenced = fencing(s, record, call.owner, call.epoch, mutant);
   if (fenced !== null) return fenced;
 
+  let orphan: Hash | undefined;
   if (height <= record.floor) return refused('TRIMMED', { floor: record.floor });
   if (height > record.head + 1) return refused('GAP', { head: record.head });
   if (height === record.head + 1) {
@@ -538,16 +543,17 @@ function writeBlock(
     if (there.parent !== block.parent) return refused('CONFLICT', { epoch: there.epoch, hash: there.hash });
     const orphans = s.orphans.length < ORPHANS_KEPT ? s.orphans : s.orphans.slice(1);
     s.orphans = [...orphans, { entry: there, supersededBy: block.hash, atMs: now }];
+    orphan = there.hash;
     replaceHead(s, record, block, entryEpoch, call.owner);
   }
   promise(s, record, call.owner, call.epoch);
   if (!mutant.noOwnerCheck || s.lock?.owner === call.owner) lockUntil(s, call.owner, call.ttlMs, now);
   // A term does not get a request that is meant for another term.
   const request = s.request?.request;
-  return accepted(
-    s,
-    request === undefined || request.epoch !== call.epoch ? { head: record.head } : { head: record.head, request },
-  );
+  const value: CallResult['write_block'] = { head: record.head };
+  if (orphan !== undefined) value.orphan = orphan;
+  if (request?.epoch === call.epoch) value.request = request;
+  return accepted(s, value);
 }
 
 function replaceHead(s: MemoryNodeState, record: MemoryRecord, block: Block, entryEpoch: Epoch, owner: Owner): void {
@@ -895,6 +901,14 @@ function announce(s: MemoryNodeState, call: Call<'announce'>, now: number): Repl
   if (call.history) s.history = call.history;
   s.seen = [...s.seen.filter((one) => one.id !== call.presence.id), { id: call.presence.id, atMs: Math.floor(now) }];
   return accepted(s, { usedMemory: 0, maxMemory: 0, timeMs: Math.floor(now) });
+}
+
+function termLog(s: MemoryNodeState, { add, maxRecords, read }: Call<'term_log'>): Reply<'term_log'> {
+  if (add.length > 0) s.terms = [...new Set([...s.terms, ...add])].sort().slice(-maxRecords);
+  return accepted(
+    s,
+    read === 0 ? { digest: '', records: [] } : { digest: termLogDigest(s.terms), records: s.terms.slice(-read) },
+  );
 }
 
 function audit(s: MemoryNodeState, call: Call<'audit'>): Reply<'audit'> {

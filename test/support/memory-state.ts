@@ -81,6 +81,7 @@ export interface MemoryNodeState {
   /** When each sequencer was last announced. */
   seen: readonly { readonly id: string; readonly atMs: number }[];
   history: string | undefined;
+  terms: readonly string[];
   audit: readonly Record<string, string>[];
   /** The lane registry: lane → entry. */
   lanes: ReadonlyMap<string, string>;
@@ -111,6 +112,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     sequencers: [],
     seen: [],
     history: undefined,
+    terms: [],
     audit: [],
     lanes: new Map(),
     lanesMark: '',
@@ -200,6 +202,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     sequencers: s.sequencers,
     seen: s.seen,
     history: s.history,
+    terms: s.terms,
     audit: s.audit,
     lanes: s.lanes,
     lanesMark: s.lanesMark,

@@ -21,6 +21,7 @@ export interface MemoryStoreOptions {
 
 export class MemoryStore implements ChainStore {
   readonly history = memoryHistory();
+  private savedTermLog = '';
   private blocks: CommittedBlock[] = [];
   private firstHeight = 1;
   private keyed: number[] = [];
@@ -40,6 +41,14 @@ export class MemoryStore implements ChainStore {
 
   constructor(private readonly options: MemoryStoreOptions) {
     this.genesis = genesisHash(options.cluster, options.lane);
+  }
+
+  termLog(): string {
+    return this.savedTermLog;
+  }
+
+  saveTermLog(text: string): void {
+    this.savedTermLog = text;
   }
 
   head(): ReturnType<ChainStore['head']> {

@@ -192,6 +192,7 @@ export class VirtualCluster {
       agreedProducer: { own: string; adopts: boolean };
       chosen: ChosenSettings;
       adoptNodes: boolean;
+      readmit: boolean;
       trustsState: boolean;
       url: string;
       snapshots: SnapshotPorts;
@@ -222,6 +223,7 @@ export class VirtualCluster {
         priority,
         chosen,
         adoptNodes,
+        readmit: overrides.readmit ?? true,
         retention: limits,
         eager: overrides.eager ?? this.options.eager ?? false,
         rests: this.options.rests ?? false,

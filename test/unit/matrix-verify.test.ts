@@ -2,8 +2,6 @@
 // where (I3, I5, I6).
 import { describe, expect, test } from 'vitest';
 import { NodeProof } from '../../src/core/inspect/stream/verify-node.js';
-import { addBlock, type Term } from '../../src/core/inspect/report/history.js';
-import type { MatrixRow } from '../../src/core/inspect/stream/matrix.js';
 import type { DamagedEntry, Entry, NodeView } from '../../src/core/protocol/types.js';
 
 const hash = (height: number, letter = 'x') => `${letter}${height}`.padEnd(64, '0');
@@ -107,45 +105,4 @@ describe('verify', () => {
   ])('verify: %s → %j', (_, is, expected) => {
     expect(is).toEqual(expected);
   });
-});
-
-describe('history', () => {
-  test(
-    'history: blocks of three terms, one backfilled under an older epoch → terms in order, gaps ' + 'between them',
-    () => {
-      const terms: Term[] = [];
-      const row = (height: number, epoch: number, writer: string, timestamp: number): MatrixRow => ({
-        height,
-        class: 'committed',
-        copies: 3,
-        n: 3,
-        hash: hash(height),
-        epoch,
-        writer,
-        timestamp,
-        bytes: 0,
-        cells: [],
-        note: '',
-        same: true,
-      });
-      for (const one of [
-        row(1, 1, 'a', 0),
-        row(2, 1, 'a', 100),
-        row(3, 4, 'b', 350),
-        row(4, 1, 'a', 400),
-        row(5, 5, 'a', 500),
-        { ...row(6, 5, 'a', 600), class: 'pending' as const },
-      ])
-        addBlock(terms, one);
-      expect(terms.map((t) => [t.epoch, t.heightFrom, t.heightTo, t.blocks, t.gapBeforeMs])).toEqual([
-        [1, 1, 2, 2, null],
-        [4, 3, 4, 2, 250],
-        // One block may be its own, or the last one of the term before, proposed again: the outage is not known yet.
-        [5, 5, 5, 1, null],
-      ]);
-      // Block 6 was proposed again by epoch 6 and kept its old time. Its own first block says when it took over.
-      for (const one of [row(6, 6, 'b', 600), row(7, 6, 'b', 6200), row(8, 6, 'b', 6300)]) addBlock(terms, one);
-      expect(terms.at(-1)).toMatchObject({ epoch: 6, blocks: 3, gapBeforeMs: 5600 });
-    },
-  );
 });

@@ -4,6 +4,9 @@
 import { expect, test } from 'vitest';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
 import type { Term } from '../../src/core/inspect/report/history.js';
+import { recordedTerms } from '../../src/core/format/recorded-terms.js';
+import { readTermRecords, writeTermRecord, type Stamp, type TermRecord } from '../../src/core/format/term-record.js';
+import { addStoredTerms, TermTimeline, type Span } from '../../src/core/inspect/report/term-timeline.js';
 import { TermOwners } from '../../src/core/inspect/report/terms.js';
 import type { Entry } from '../../src/core/protocol/types.js';
 import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
@@ -66,6 +69,9 @@ test.each([
       firstAt: at,
       lastAt: at + 4000,
       gapBeforeMs: null,
+      recorded: false,
+      truncated: false,
+      endCause: null,
       current: true,
       ended: '',
     };
@@ -79,3 +85,78 @@ test.each([
     ]);
   },
 );
+
+const rangesOf = (spans: readonly Pick<Span, 'leader' | 'heightFrom' | 'heightTo'>[]) =>
+  spans.map(({ leader, heightFrom, heightTo }) => `${leader} ${heightFrom}-${heightTo}`).join(', ');
+
+test('history: blocks without records, one backfilled under an older epoch → terms in order, with their gaps', () => {
+  const timeline = new TermTimeline([], 'c.1', 8);
+  // Block 6 was proposed again under epoch 6, and kept its timestamp.
+  const blocks = [[1, 0], [1, 100], [4, 350], [1, 400], [5, 500], [6, 600], [6, 6200], [6, 6300]]; // prettier-ignore
+  blocks.forEach(([epoch, timestamp], i) =>
+    timeline.add({ height: i + 1, epoch: epoch!, timestamp: timestamp!, copied: false }),
+  );
+  expect(timeline.spans(() => '?').map((t) => [t.epoch, t.heightFrom, t.heightTo, t.gapBeforeMs])).toEqual([
+    [1, 1, 2, null],
+    [4, 3, 4, 250],
+    [5, 5, 5, null],
+    [6, 6, 8, 5600],
+  ]);
+});
+
+const start = (leader: string, epoch: number, height: number, stamps: Stamp[] = [], cluster = 'c.1'): TermRecord => ({
+  kind: 'start',
+  cluster,
+  epoch,
+  leader,
+  height,
+  timestamp: height,
+  parentTimestamp: height - 1,
+  stamps,
+});
+const end = (leader: string, epoch: number, height: number): TermRecord => ({
+  kind: 'end',
+  cluster: 'c.1',
+  epoch,
+  leader,
+  height,
+  timestamp: height,
+  code: 'SIGTERM',
+  reason: '',
+});
+
+test.each([
+  ['the next epoch follows', [start('a', 1, 1), start('b', 2, 50)], 'a 1-49, b 50-50'],
+  ['an unrecorded term may lie between', [start('a', 1, 1), start('b', 3, 50, [[2, 49, 49]])], 'a 1-1, b 50-50'],
+  ['a stamp shows its last block', [start('a', 1, 1), start('b', 5, 50, [[1, 49, 49]])], 'a 1-49, b 50-50'],
+  ['it recorded its end', [start('a', 1, 1), end('a', 1, 20), start('b', 5, 50)], 'a 1-20, b 50-50'],
+  [
+    'a recovery discarded blocks and reused an epoch',
+    [start('a', 1, 1), start('b', 2, 50), end('b', 2, 90), start('c', 2, 30, [], 'c.2')],
+    'a 1-29, c 30-30',
+  ],
+  ['another cluster left a record', [start('a', 1, 1), start('x', 2, 5, [], 'other.1')], 'a 1-1'],
+])('term log: %s → %#', (_what, records, expected) => {
+  const texts = ['junk', '0000000001.000000000000009.0 {"kind":"start"}', ...records.map(writeTermRecord).reverse()];
+  expect(rangesOf(recordedTerms(readTermRecords(texts, 'c.2')))).toBe(expected);
+});
+
+test('history: the stores know heights between two recorded terms → they fill only those heights', () => {
+  const records = recordedTerms([start('a', 1, 1), start('c', 9, 50)]);
+  const spans = new TermTimeline(records, 'c.1', 50).spans(() => '?');
+  const stored = [['c', 9, 45, 50], ['b', 4, 21, 44], ['a', 1, 1, 20]] as const; // prettier-ignore
+  addStoredTerms(
+    spans,
+    stored.map(([leader, epoch, heightFrom, heightTo]) => ({
+      leader,
+      epoch,
+      heightFrom,
+      heightTo,
+      firstAt: 0,
+      lastAt: 0,
+      trimmed: false,
+      gapBeforeMs: null,
+    })),
+  );
+  expect(rangesOf(spans)).toBe('a 1-20, b 21-44, c 50-50');
+});

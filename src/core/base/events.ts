@@ -20,12 +20,33 @@ export type AlarmCode =
 /** Why a process stopped. */
 export type StopCode = StepdownCode | ErrorCode;
 
+export interface LeaderChange {
+  /** '' when there was no previous leader, or when it is not known. */
+  from: string;
+  to: string;
+  epoch: Epoch;
+  /**
+   * Why the previous term ended. `lost`: its leader crashed or was cut off. `first`: there was no previous term. A
+   * release before 0.4.0 records no cause, which gives `released` if its lease cannot have expired, or else `unknown`.
+   */
+  cause: 'handover' | 'shutdown' | 'failure' | 'lost' | 'first' | 'released' | 'unknown';
+  reason: string;
+  unplanned: boolean;
+  /** The first block of the new leader. */
+  height: Height;
+  /** The time between that block and the previous one. Null when it is not known. */
+  gapMs: number | null;
+}
+
 export type SeqEvent =
   | { type: 'started'; id: string; cluster: string; lane: string; height: Height }
   | { type: 'role'; from: string; to: 'follower' | 'promoting' | 'leader' | 'stopping'; epoch: Epoch; reason: string }
   | { type: 'promotion-failed'; reason: string; code: TermEndCode }
   | { type: 'leadership-ended'; epoch: Epoch; code: TermEndCode; reason: string; heldMs: number }
   | { type: 'term-renewed'; from: Epoch; to: Epoch; reason: string }
+  | ({ type: 'leader-changed' } & LeaderChange)
+  /** The leader has replaced an uncommitted block (`orphan`) on a node with its own block (`hash`). */
+  | { type: 'orphan-replaced'; node: string; height: Height; orphan: Hash; hash: Hash }
   | { type: 'proposed'; height: Height; hash: Hash; epoch: Epoch; items: number }
   | {
       type: 'committed';

@@ -21,6 +21,7 @@ import type { SequencerOptions } from './options.js';
 import type { OwnPresence } from './own-presence.js';
 import type { Presences } from './presence.js';
 import type { Role } from './role.js';
+import type { TermRecorder } from './terms/term-recorder.js';
 import { otherProducer, otherSettings } from './fatal-error.js';
 
 export interface LeaderParts {
@@ -40,6 +41,7 @@ export interface LeaderParts {
   presences: Presences;
   retention: Retention;
   role: Role;
+  terms: TermRecorder;
 }
 
 export class Leader {
@@ -86,9 +88,10 @@ export class Leader {
 
   /** Its own term has committed or adopted this block. */
   committed(block: Block, epoch: Epoch, commitMs: number): void {
-    const { commits, own, laneSettings, leadership } = this.parts;
+    const { commits, own, laneSettings, leadership, terms } = this.parts;
     own.committed(commitMs);
     commits.take(block, epoch, 'leader', commitMs);
+    terms.committed(block, epoch);
     if (leadership.driver) laneSettings.note(leadership.driver);
   }
 

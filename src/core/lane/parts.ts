@@ -38,6 +38,7 @@ import { Role } from './role.js';
 import { LaneChild } from './state/lane-child.js';
 import { newsOf, presenceOf, statusOf } from './status.js';
 import { StoreRepairs } from './store-repairs.js';
+import { TermRecorder } from './terms/term-recorder.js';
 import type { SequencerStatus } from '../base/public-types.js';
 
 const KEYS_IN_DOUBT = 'its store is rebuilding its key index';
@@ -57,6 +58,7 @@ export class Parts {
   readonly damage: DamageReports;
   readonly addresses: NodeAddresses;
   readonly presences: Presences;
+  readonly terms: TermRecorder;
   readonly window: AgreedWindow;
   readonly commits: Commits;
   readonly disk: DiskWatch;
@@ -91,6 +93,7 @@ export class Parts {
     this.damage = new DamageReports({ ...options, leader: () => this.clusterState.leader });
     this.addresses = makeAddresses(options, this);
     this.presences = makePresences(options, this);
+    this.terms = new TermRecorder(options, () => this.membership.nodes);
 
     this.window = new AgreedWindow(store, chosen);
     this.commits = new Commits(options, this);
@@ -288,7 +291,8 @@ function makeRequests(options: SequencerOptions, membership: Membership, parts: 
     ...options,
     membership,
     driver: () => parts.leadership.driver,
-    stepdown: (driver, { to, by, reason }) => parts.leadership.handOver(driver, to, `${by} asked for it: ${reason}`),
+    stepdown: (driver, { to, by, reason }) =>
+      parts.leadership.handOver(driver, to, `stepdown by ${by}${reason && `: ${reason}`}`),
   });
 }
 
@@ -326,6 +330,7 @@ function makeLeadership(
   return new Leadership(options, {
     ...made,
     renewals: new Renewals(options),
+    terms: parts.terms,
     chain: () =>
       localChain(
         store,
@@ -339,7 +344,10 @@ function makeLeadership(
     leads: (first) => parts.leader.leads(first),
     take: (block, epoch, commitMs) => parts.leader.committed(block, epoch, commitMs),
     request: (request) => void parts.requests.take(request),
-    node: (...standing) => parts.clusterState.stands(...standing),
+    node: (id, standing, why, routine) => {
+      parts.clusterState.stands(id, standing, why, routine);
+      if (standing === 'claimed' && why === '') parts.terms.nodeClaimed();
+    },
     over: (reason) => {
       parts.role.become('follower', reason);
       parts.eligibility.ended(reason);

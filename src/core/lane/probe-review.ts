@@ -26,6 +26,7 @@ import type { SequencerOptions } from './options.js';
 import type { Presences } from './presence.js';
 import type { Role } from './role.js';
 import type { LaneChild } from './state/lane-child.js';
+import type { TermRecorder } from './terms/term-recorder.js';
 
 export interface ProbeReviewParts {
   child: LaneChild;
@@ -41,6 +42,7 @@ export interface ProbeReviewParts {
   membership: Membership;
   presences: Presences;
   role: Role;
+  terms: TermRecorder;
   duplicates: DuplicateIdWatch;
 }
 
@@ -82,9 +84,10 @@ export class ProbeReview {
 
   /** Takes in the nodes' clocks and states, and who leads. */
   learn(seen: ProbeResult): void {
-    const { clocks, clusterState, role } = this.parts;
+    const { clocks, clusterState, role, terms } = this.parts;
     clocks.hear(timesOf(seen, this.options.nodes));
     if (clusterState.learn(seen)) role.tellWaiters();
+    terms.observed(clusterState.leader);
   }
 
   /** Judges whether this sequencer could lead, and returns the nodes that would let it. */

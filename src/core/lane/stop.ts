@@ -26,6 +26,7 @@ export async function stop(options: SequencerOptions, parts: Parts, code: StopCo
   inbox.stop(reason);
   parts.addresses.stop();
   parts.child.stop();
+  parts.terms.stop();
   const led = election.held !== null;
   await election.held;
   const over = new AbortController();

@@ -222,6 +222,8 @@ export type NodeCall =
   | { script: 'request_leader'; request: LeaderRequest; ttlMs: number; expect?: Expectation }
   | { script: 'clear_request'; id: string }
   | { script: 'announce'; presence: Omit<Presence, 'pttlMs'>; ttlMs: number; history?: string | undefined }
+  /** Adds records to the term log (format/term-record.ts), and reads the newest `read` records. */
+  | { script: 'term_log'; add: readonly string[]; maxRecords: number; read: number }
   | { script: 'audit'; record: Record<string, string>; maxRecords: number }
   /**
    * At most 128 entries of the lane registry, as texts. `version`: that of the configuration that the caller counts by.
@@ -302,7 +304,8 @@ export interface Expectation {
 export interface CallResult {
   promote_leader: { epoch: Epoch };
   claim: HeadFacts;
-  write_block: { head: Height; request?: LeaderRequest };
+  /** `orphan`: the hash of the uncommitted block that this write has replaced. */
+  write_block: { head: Height; request?: LeaderRequest; orphan?: Hash };
   rebase: HeadFacts;
   extend_lock: { head: Height; request?: LeaderRequest };
   release_lock: Record<string, never>;
@@ -325,6 +328,8 @@ export interface CallResult {
   clear_request: Record<string, never>;
   /** The server's memory in bytes. maxMemory 0: no limit, or not known. */
   announce: { usedMemory: number; maxMemory: number; timeMs: number };
+  /** `digest` covers the whole log. It is '' when nothing was read. */
+  term_log: { digest: string; records: string[] };
   audit: Record<string, never>;
   /** How many of the entries the node did not have yet. */
   note_lanes: { changed: number };

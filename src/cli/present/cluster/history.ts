@@ -7,7 +7,7 @@ import { rangeData } from '../range.js';
 
 export function historyResult({ view, range, terms, changes, lacksOlder }: History, { byLane = false } = {}): Result {
   const laneColumn = byLane ? [{ key: 'lane' }] : [];
-  const rows = terms.map(({ openMs: _, ...term }) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
+  const rows = terms.map((term) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
   const shown = changes.map((record) => ({
     ...(byLane ? { lane: record['lane'] ?? '' } : {}),
     at: Number(record['at'] ?? 0),
@@ -31,7 +31,9 @@ export function historyResult({ view, range, terms, changes, lacksOlder }: Histo
     // The verdict of `seq status`, so that nobody takes an old row for the present state.
     verdict: { verdict: view.verdict, reason: view.reason, reasonCode: view.reasonCode },
     next: view.next,
-    warnings: lacksOlder ? ['older terms are in the stores, and no sequencer with --http gave them'] : [],
+    warnings: lacksOlder
+      ? ['some older terms are not shown; they are only in the stores, and no sequencer responded over HTTP']
+      : [],
     items: rows,
     tables: [
       {
@@ -51,12 +53,11 @@ export function historyResult({ view, range, terms, changes, lacksOlder }: Histo
           epoch: t.copied ? `≤ ${t.epoch}` : t.epoch,
           leader: t.leader,
           heights: `${t.heightFrom}-${t.heightTo}`,
-          // What is trimmed cannot be counted any more.
-          blocks: t.trimmed ? `≥ ${t.blocks}` : t.blocks,
+          blocks: t.trimmed || t.truncated ? `≥ ${t.blocks}` : t.blocks,
           began: t.trimmed ? `≤ ${isoTime(t.firstAt)}` : isoTime(t.firstAt),
-          lasted: t.trimmed ? `≥ ${seconds(t.durationMs)}` : seconds(t.durationMs),
+          lasted: t.trimmed || t.truncated ? `≥ ${seconds(t.durationMs)}` : seconds(t.durationMs),
           gap: t.gapBeforeMs === null ? '?' : seconds(t.gapBeforeMs),
-          ended: t.current ? 'leads now' : t.copied ? 'only copies are left' : t.ended || 'not recorded',
+          ended: t.current ? 'leads now' : t.ended || 'not recorded',
         })),
       },
       {

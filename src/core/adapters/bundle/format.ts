@@ -67,6 +67,8 @@ export interface BundleFacts {
       /** Two probes, one right after the other. Every command probes so. */
       probes: BundleProbe[];
       audit: NodeReply<Record<string, string>[]> | null;
+      /** Absent in a bundle of a release before 0.4.0. */
+      termLog?: NodeReply<{ digest: string; records: string[] }> | null;
       orphans: NodeReply<OrphansRead> | null;
       checkup: NodeReply<NodeCheckup> | null;
     }[];
@@ -257,6 +259,7 @@ const factsForm = z.object({
           z.object({
             probes: z.array(z.object({ reply: replyOf(view), rttMs: ms.nullable() })).length(2),
             audit: replyOf(z.array(words).max(100_000)).nullable(),
+            termLog: replyOf(z.object({ digest: short, records: z.array(z.string()).max(1024) })).nullish(),
             orphans: replyOf(orphans).nullable(),
             checkup: replyOf(checkup).nullable(),
           }),

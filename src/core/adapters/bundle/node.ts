@@ -43,6 +43,8 @@ export class BundleNode implements NodePort {
   }
 
   call<C extends NodeCall>(call: C): Promise<ReplyTo<C>> {
+    if (call.script === 'term_log' && call.add.length === 0)
+      return Promise.resolve((this.own.termLog ?? unknown('the bundle does not have it')) as ReplyTo<C>);
     if (call.script !== 'inspect')
       return Promise.resolve({
         outcome: 'refused',

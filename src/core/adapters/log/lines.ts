@@ -1,7 +1,8 @@
 // Turns one SeqEvent into one log line: level, sentence, fields. State changes are info. What needs a person is warn or
 // error. What happens for every block is debug.
-import type { SeqEvent } from '../../base/events.js';
+import type { LeaderChange, SeqEvent } from '../../base/events.js';
 import { sameness } from './collapse.js';
+import { shortHash } from '../../protocol/describe.js';
 import type { Level } from '../../base/log.js';
 
 export interface LogLine {
@@ -57,6 +58,16 @@ export function lineOf(event: SeqEvent): LogLine {
       };
     case 'term-renewed':
       return { level: 'info', message: `term renewed, epoch ${event.from} → ${event.to}: ${event.reason}`, fields };
+    case 'leader-changed':
+      return { level: event.unplanned ? 'warn' : 'info', message: describeLeaderChange(event), fields };
+    case 'orphan-replaced':
+      return {
+        level: 'warn',
+        message:
+          `replaced orphan block ${shortHash(event.orphan)} at height ${event.height} on node ${event.node} with ` +
+          `block ${shortHash(event.hash)}; the orphan was never committed`,
+        fields,
+      };
     case 'proposed':
       return { level: 'debug', message: `proposed ${event.height} with ${event.items} items`, fields };
     case 'committed':
@@ -129,4 +140,13 @@ export function lineOf(event: SeqEvent): LogLine {
         fields,
       };
   }
+}
+
+function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {
+  const gap = gapMs === null ? '' : `, gap ${gapMs < 1000 ? `${gapMs} ms` : `${(gapMs / 1000).toFixed(1)} s`}`;
+  const position = `at height ${height} (epoch ${epoch}${gap})`;
+  if (cause === 'first') return `${to} is the first leader, ${position}`;
+  if (from === '') return `${to} became leader ${position}; the previous leader is unknown`;
+  const change = from === to ? `${to} became leader again` : `leader changed from ${from} to ${to}`;
+  return `${change} ${position}; cause: ${cause === 'lost' || cause === 'released' ? `${from} ` : ''}${reason || 'unknown'}`;
 }

@@ -20,6 +20,8 @@ export interface NodeKeys {
   audit: string;
   /** The newest records of the child's history, from the last leader. */
   history: string;
+  /** The term log, for `seq history`. */
+  terms: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
   /** The posts of the stores. They belong to no lane either. */
@@ -63,6 +65,7 @@ export function keysOf(lane: string): NodeKeys {
     sequencer: `${prefix}sequencer:`,
     audit: `${prefix}ops:audit`,
     history: `${prefix}child:history`,
+    terms: `${prefix}leader:terms`,
     lanes: 'seq:lanes',
     roster: 'seq:roster',
     locks: 'seq:locks',

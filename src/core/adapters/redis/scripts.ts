@@ -53,6 +53,11 @@ function blockFields(block: Block, entryEpoch: number): Argument[] {
   return [String(block.height), block.hash, block.parent, String(block.timestamp), String(entryEpoch)];
 }
 
+function writeExtras(pairs: unknown[]): Omit<CallResult['write_block'], 'head'> {
+  if (text(pairs[0]) !== 'orphan') return waitingRequest(pairs);
+  return { orphan: text(pairs[1]), ...(pairs.length > 2 && waitingRequest(pairs.slice(2))) };
+}
+
 /** The parent of block 1 depends on the cluster, not on its generation: a recovered cluster continues the chain. */
 function genesisOf(identity: ClusterIdentity): string {
   return genesisHash(familyOf(identity.cluster), identity.lane);
@@ -97,7 +102,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       bytes(call.block.data),
     ],
     parse: ([head, ...pairs]) =>
-      pairs.length === 0 ? { head: whole(head) } : { head: whole(head), ...waitingRequest(pairs) },
+      pairs.length === 0 ? { head: whole(head) } : { head: whole(head), ...writeExtras(pairs) },
   },
   rebase: {
     keys: [...BASE, 'orphans'],
@@ -318,6 +323,12 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     build: (call) => [String(call.ttlMs), call.presence.id, call.history ?? '', ...presencePairs(call.presence)],
     parse: ([used, most, time]) => ({ usedMemory: whole(used), maxMemory: whole(most), timeMs: whole(time) }),
   },
+  term_log: {
+    keys: ['admission', 'terms'],
+    args: ['max_records', 'read_count', '…records'],
+    build: (call) => [String(call.maxRecords), String(call.read), ...call.add],
+    parse: ([digest, ...records]) => ({ digest: text(digest), records: records.map((one) => text(one)) }),
+  },
   audit: {
     keys: ['admission', 'audit'],
     args: ['max_records', '…pairs'],
@@ -379,7 +390,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   forget_lane: {
-    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit', 'history'],
+    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit', 'history', 'terms'],
     args: [],
     build: () => [],
     parse: nothing,

@@ -1,4 +1,4 @@
-// What a chain notes beside its blocks: its agreed settings, and who led each epoch. Nobody waits for these writes. A
+// What a chain notes beside its blocks: its agreed settings, who led each epoch, and the term log. Nobody waits for these writes. A
 // disk that fails is reported by the next append.
 import { parseObject } from '../../base/http-answer.js';
 import type { EarlierWindow } from '../../base/store-folder.js';
@@ -13,6 +13,7 @@ export interface NotedLeader {
   height: Height;
 }
 
+const TERM_LOG_KEY = Buffer.from('term log');
 const leaderKey = (epoch: Epoch): Buffer => Buffer.from(`leader ${epoch}`);
 
 /** False: the settings that the chain has already are as good. */
@@ -44,4 +45,12 @@ export function noteLeader({ meta }: ChainFile, epoch: Epoch, { id, height }: No
 export function readLeader({ meta }: ChainFile, epoch: Epoch): NotedLeader | undefined {
   const [, height, id] = /^(\d+) ([\w.-]+)$/.exec(meta.get(leaderKey(epoch))?.toString() ?? '') ?? [];
   return id === undefined ? undefined : { id, height: Number(height) };
+}
+
+export function saveTermLog({ meta }: ChainFile, text: string): void {
+  meta.put(TERM_LOG_KEY, Buffer.from(text)).catch(commitReason);
+}
+
+export function readTermLog({ meta }: ChainFile): string {
+  return meta.get(TERM_LOG_KEY)?.toString() ?? '';
 }

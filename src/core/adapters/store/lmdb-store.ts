@@ -9,7 +9,7 @@ import type { Configuration } from '../../protocol/configuration.js';
 import type { GenerationProof } from '../../protocol/provenance.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { META, putBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
-import { noteLeader, noteSettings, readLeader, type NotedLeader } from './chain-notes.js';
+import { noteLeader, noteSettings, readLeader, readTermLog, saveTermLog, type NotedLeader } from './chain-notes.js';
 import { ChainTail, mustFollow } from './chain-tail.js';
 import type { Commits } from './commits.js';
 import { FirstBlock } from './first-block.js';
@@ -259,6 +259,14 @@ export class LmdbStore implements ChainStore {
   leaderOf(epoch: Epoch): NotedLeader | undefined {
     this.mustBeOpen();
     return readLeader(this.file, epoch);
+  }
+
+  saveTermLog(text: string): void {
+    if (!this.isClosed) saveTermLog(this.file, text);
+  }
+
+  termLog(): string {
+    return this.isClosed ? '' : readTermLog(this.file);
   }
 
   keepKeys({ dedupMs, dedupItems }: KeyLimits): void {

@@ -1,7 +1,5 @@
-// Lists the terms of a lane and the operators' changes. The terms come from the retained blocks, and the operators'
-// changes from the nodes' records (docs/PROTOCOL.md section 2). A block that a later leader had to propose again counts
-// for the term that committed it. Who led is read from what only a leader writes (terms.ts). What nobody recorded is
-// not guessed.
+// Reads what `seq history` shows: the terms of a lane (term-timeline.ts), and the operators' changes from the audit
+// records (docs/PROTOCOL.md section 2).
 import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
@@ -12,37 +10,26 @@ import { heldRange, readChunks } from '../stream/chunks.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { olderTerms } from './older-terms.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
-import { rowsOf, type MatrixRow } from '../stream/matrix.js';
+import { addStoredTerms, highestHole, TermTimeline, type Span } from './term-timeline.js';
+import { describeTermEnd, recordedTerms, type TermEndCause } from '../../format/recorded-terms.js';
+import { READ_TERM_LOG, readTermRecords } from '../../format/term-record.js';
+import { rowsOf } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
 
-export interface Term {
+export interface Term extends Omit<Span, 'record'> {
   /** Only in the history of many lanes. */
   lane?: string;
-  epoch: Epoch;
-  /** `?` where the nodes do not agree who led. */
-  leader: string;
-  /** Only copies of its blocks are left: they were made under this epoch or earlier ones, by one leader or several. */
-  copied: boolean;
-  /** Its first blocks may be trimmed, or among the copies before it: then it began earlier, and made more blocks. */
-  trimmed: boolean;
-  heightFrom: Height;
-  heightTo: Height;
   blocks: number;
-  /** By the timestamps of its blocks, ms. */
-  firstAt: number;
-  lastAt: number;
-  /**
-   * For how long nothing was committed when this term began. null: not known, because the blocks do not say it. The
-   * first block of a term may be the last one of the term before, proposed again, and then it keeps its old time. So
-   * the gap lies before or behind that block, and the longer of the two is reported.
-   */
-  gapBeforeMs: number | null;
-  /** The time between the last block before this term and its first one. Absent for the first term that is retained. */
-  openMs?: number;
+  /** Its leader recorded the term. Otherwise it is inferred from blocks. */
+  recorded: boolean;
+  /** The term may have continued above `heightTo`. */
+  truncated: boolean;
   /** This term holds the lease now. */
   current: boolean;
-  /** Why it ended. '' when nothing says so. */
+  /** Why it ended, in words. '' when that is not known. */
   ended: string;
+  /** Null for the current term, and when its leader recorded nothing. */
+  endCause: TermEndCause | null;
 }
 
 type AuditRecord = Record<string, string>;
@@ -96,66 +83,72 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
 
 async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<History> {
   const { nodes, view, probes } = lane;
+  const { limit } = options;
   const range = heldRange(probes);
-  const terms: Term[] = [];
+  const records = options.clean(readTermRecords(await readTermLogs(lane, options), view.cluster));
+  const timeline = new TermTimeline(recordedTerms(records), view.cluster, range?.to ?? Infinity);
   const owners = new TermOwners(probes, view.configured);
   if (range !== null) {
     for await (const chunk of readChunks({ ...options, nodes, probes, ...range, newestFirst: false })) {
       owners.take(chunk.entries);
       const held = byHash(chunk.entries);
-      for (const row of rowsOf(chunk, nodes, view.configured))
-        addBlock(terms, { ...row, ...epochOfBlock(held.get(row.hash ?? '') ?? [], view.quorum) });
+      for (const { class: kind, height, hash, timestamp } of rowsOf(chunk, nodes, view.configured))
+        if (kind === 'committed' && timestamp !== null)
+          timeline.add({ height, timestamp, ...epochOfBlock(held.get(hash ?? '') ?? [], view.quorum) });
       options.progress(chunk.to - range.from + 1, range.to - range.from + 1);
     }
     options.signal?.throwIfAborted();
   }
   const changes = await readChanges(lane, options);
-  const current = view.leader?.epoch;
-  for (const term of terms) if (!term.copied) term.leader = owners.leader(term.epoch);
-  const [oldest] = terms;
-  if (oldest !== undefined) oldest.trimmed = oldest.heightFrom > 1;
-  const lacksOlder = !(await addOlder(terms, view, options));
-  for (const [at, term] of terms.entries()) {
-    if (term.copied) continue;
-    term.current = term.epoch === current && term.heightTo >= (range?.from ?? 0);
-    term.ended = term.current ? '' : whyEnded(term, terms[at + 1], changes);
-  }
-  const { limit } = options;
+  const spans = timeline.spans((epoch) => owners.leader(epoch));
+  const lacksOlder = !(await fillFromStores(spans, view, options));
+  const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
   return { view, range, terms: terms.reverse().slice(0, limit), changes: changes.slice(0, limit), lacksOlder };
 }
 
-/** Puts the stores' terms before those of the nodes, which are in ascending order. False when no store has answered. */
-async function addOlder(terms: Term[], view: ClusterView, { access, limit, signal }: HistoryOptions): Promise<boolean> {
-  const [oldest] = terms;
-  if (access === undefined || !oldest?.trimmed || terms.length > limit) return true;
+/** The records of all nodes. A node that has just lost its data may lack some. */
+async function readTermLogs({ nodes, probes }: ReadLane, options: HistoryOptions): Promise<string[]> {
+  const answering = nodes.filter((node) =>
+    probes.some(({ id, reply }) => id === node.id && reply.outcome === 'accepted'),
+  );
+  const replies = await askAll(answering, (node) => node.call(READ_TERM_LOG, options.limitMs), options);
+  return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.records : []));
+}
+
+/** Asks the sequencers about heights that no listed term covers. False when that was needed and none has answered. */
+async function fillFromStores(spans: Span[], view: ClusterView, options: HistoryOptions): Promise<boolean> {
+  const { access, limit, signal } = options;
+  const hole = highestHole(spans);
+  const newer = spans.length - hole;
+  if (access === undefined || hole < 0 || newer > limit) return true;
   const urls = view.sequencers.flatMap(({ url }) => url || []);
-  // The newest of them is the oldest term of the nodes, from its start.
-  const wanted = { below: oldest.heightFrom + 1, limit: limit - terms.length + 1, access: await access(), signal };
+  // The newest stored term is the one above the hole, which may begin inside it.
+  const wanted = { below: spans[hole]!.heightFrom + 1, limit: limit - newer + 1, access: await access(), signal };
   const stored = await olderTerms(urls, wanted);
-  for (const { epoch, leader, heightFrom, heightTo, firstAt, lastAt, trimmed, gapBeforeMs } of stored ?? []) {
-    const start = {
-      heightFrom,
-      firstAt,
-      trimmed: trimmed === true,
-      gapBeforeMs: Number.isFinite(gapBeforeMs) ? gapBeforeMs : null,
-    };
-    const to = Math.min(heightTo, terms[0]!.heightFrom - 1);
-    if (terms[0] === oldest && epoch === oldest.epoch && !oldest.copied)
-      Object.assign(oldest, start, { blocks: oldest.heightTo - heightFrom + 1 });
-    else if (heightFrom <= to) {
-      const rest = {
-        epoch,
-        heightTo: to,
-        lastAt,
-        blocks: to - heightFrom + 1,
-        copied: false,
-        current: false,
-        ended: '',
-      };
-      terms.unshift({ ...start, ...rest, leader: leader || UNKNOWN_LEADER });
-    }
-  }
+  addStoredTerms(spans, stored ?? []);
   return stored !== null;
+}
+
+function termOf({ record, ...span }: Span, next: Span | undefined, view: ClusterView, changes: AuditRecord[]): Term {
+  const { leader } = view;
+  const isOfThisGeneration = (record?.cluster ?? view.cluster) === view.cluster;
+  const current = !span.copied && isOfThisGeneration && next === undefined && span.epoch === leader?.epoch;
+  // A missing end record proves a crash only once another term has begun. The end of a renewed term is recorded
+  // together with the start of the next one.
+  const successor = next?.leader ?? (current ? undefined : leader?.id);
+  const isOver = record?.end !== undefined || next?.record !== undefined || (successor ?? span.leader) !== span.leader;
+  const end = record && isOver && !current ? describeTermEnd(record.end) : undefined;
+  const endsAtNext = next === undefined || (next.heightFrom === span.heightTo + 1 && !next.copied);
+  const audited = current || span.copied || !isOfThisGeneration ? '' : auditedEnd(span.epoch, changes);
+  return {
+    ...span,
+    blocks: span.heightTo - span.heightFrom + 1,
+    recorded: record !== undefined,
+    truncated: !span.copied && !endsAtNext && record?.end === undefined,
+    current,
+    ended: audited || (end?.text ?? inferredEnd(span, next)),
+    endCause: end?.cause ?? null,
+  };
 }
 
 function byHash(entries: ReadonlyMap<string, readonly Entry[]>): Map<Hash, Entry[]> {
@@ -165,43 +158,11 @@ function byHash(entries: ReadonlyMap<string, readonly Entry[]>): Map<Hash, Entry
   return found;
 }
 
-/** Rows come in ascending order. Only committed rows belong to a term. Pure, except that it extends the list. */
-export function addBlock(terms: Term[], { copied = false, ...row }: MatrixRow & { copied?: boolean }): void {
-  if (row.class !== 'committed' || row.timestamp === null || row.epoch === 0) return;
-  const last = terms.at(-1);
-  // Epochs never fall, so this block's epoch bounds the copies before it, too.
-  if (last?.copied) last.epoch = Math.min(last.epoch, row.epoch);
-  const goesOn = last !== undefined && row.epoch <= last.epoch;
-  if (goesOn && (copied || !last.copied)) {
-    // A backfilled copy may have another epoch than the one it was committed under. Terms never go back.
-    // The second block is certainly this term's own, and was made when it was committed.
-    if (last.blocks === 1 && last.openMs !== undefined)
-      last.gapBeforeMs = Math.max(last.openMs, row.timestamp - last.lastAt);
-    // A height in between belongs to this term, also when its entries name no epoch.
-    Object.assign(last, { heightTo: row.height, blocks: row.height - last.heightFrom + 1, lastAt: row.timestamp });
-    return;
-  }
-  terms.push({
-    epoch: row.epoch,
-    leader: UNKNOWN_LEADER,
-    copied,
-    trimmed: goesOn,
-    heightFrom: row.height,
-    heightTo: row.height,
-    blocks: 1,
-    firstAt: row.timestamp,
-    lastAt: row.timestamp,
-    gapBeforeMs: null,
-    ...(last === undefined || goesOn ? {} : { openMs: Math.max(0, row.timestamp - last.lastAt) }),
-    current: false,
-    ended: '',
-  });
-}
-
-function whyEnded(term: Term, next: Term | undefined, changes: readonly AuditRecord[]): string {
+/** An operator's command or a fatal error says more than the code with which the term ended. */
+function auditedEnd(epoch: Epoch, changes: readonly AuditRecord[]): string {
   const asked = changes.find(
     (record) =>
-      record['epoch'] === String(term.epoch) &&
+      record['epoch'] === String(epoch) &&
       ((record['what'] === 'request' &&
         record['kind'] === 'stepdown' &&
         readAnswer(record['outcome'] ?? '').is === 'done') ||
@@ -215,9 +176,11 @@ function whyEnded(term: Term, next: Term | undefined, changes: readonly AuditRec
       `${asked['what'] === 'request' ? 'stepdown' : asked['what']} by ` +
       `${asked['by'] ?? '?'}${asked['reason'] ? `: ${asked['reason']}` : ''}`
     );
-  if (next !== undefined && next.leader === term.leader && term.leader !== UNKNOWN_LEADER)
-    return `${next.leader} went on under epoch ${next.epoch}`;
   return '';
+}
+
+function inferredEnd({ leader }: Span, next: Span | undefined): string {
+  return next?.leader === leader && leader !== UNKNOWN_LEADER ? `${leader} continued in epoch ${next.epoch}` : '';
 }
 
 /** The records of all nodes, newest first. Each record appears once. */

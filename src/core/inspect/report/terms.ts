@@ -13,16 +13,17 @@ export const UNKNOWN_LEADER = '?';
 const isCopy = (owner: Owner): boolean => owner.endsWith('+copy');
 
 /**
- * Under which epoch was this block committed, by the entries that the nodes hold of it? `copied`: only copies are left.
- * A copy bears that epoch or a later one, so `epoch` is an upper bound then. 0: no entry says anything.
+ * The epoch of a block, by the entries that the nodes hold of it. A leader writes its own blocks to a quorum, but
+ * backfills only a minority, and a backfilled entry may have a later epoch than the block. So only a quorum of identical
+ * original entries proves the term. Otherwise `copied` is true and `epoch` is an upper bound, or 0 if there is none.
  */
 export function epochOfBlock(entries: readonly Entry[], quorum: number): { epoch: Epoch; copied: boolean } {
   const stamped = entries.filter(({ epoch }) => epoch > 0);
-  const originals = stamped.filter(({ owner }) => !isCopy(owner));
-  const copied = originals.length === 0;
-  const epochs = (copied ? stamped : originals).map(({ epoch }) => epoch).sort((a, b) => a - b);
-  const onQuorum = copied ? undefined : epochs.find((epoch, at) => epochs[at + quorum - 1] === epoch);
-  return { epoch: onQuorum ?? epochs[0] ?? 0, copied };
+  if (stamped.length === 0) return { epoch: 0, copied: true };
+  const epoch = Math.min(...stamped.map((entry) => entry.epoch));
+  const originals = stamped.filter((entry) => entry.epoch === epoch && !isCopy(entry.owner));
+  const isProven = originals.some(({ owner }) => originals.filter((entry) => entry.owner === owner).length >= quorum);
+  return { epoch, copied: !isProven };
 }
 
 interface Seen {

@@ -9,7 +9,7 @@ import type { Standing } from '../../protocol/node-progress.js';
 import { notedChange, votesUnder } from '../../protocol/reconfigure.js';
 import type { TermEnd } from '../../protocol/term-codes.js';
 import type { LocalChain, TermSettings } from '../../protocol/term-state.js';
-import type { Block, Epoch, LeaderRequest } from '../../protocol/types.js';
+import type { Block, Epoch, HeadFacts, LeaderRequest } from '../../protocol/types.js';
 import type { Schedule } from '../../base/schedule.js';
 import { TIMES } from '../../base/times.js';
 import type { DamageReports } from './damage-reports.js';
@@ -47,6 +47,10 @@ export interface LeadershipParts {
   renewals: Renewals;
   membership: Membership;
   retention: Retention;
+  terms: {
+    began(epoch: Epoch, claimedHeads: readonly HeadFacts[], renewedBecause: string | undefined): void;
+    ended(end: TermEnd): Promise<void>;
+  };
   chain(): LocalChain;
   stopping(): boolean;
   promoting(): void;
@@ -139,11 +143,12 @@ export class Leadership {
           const { led, renewed } = course;
           if (led && renewed)
             emit({ type: 'term-renewed', from: renewed.epoch, to: driver.state.epoch, reason: renewed.reason });
+          parts.terms.began(driver.state.epoch, driver.claimedHeads, led ? renewed?.reason : undefined);
           course.led = true;
           parts.leads(!led);
         },
-        ({ code }) => {
-          if (code !== 'RENEW') course.released = this.release(driver);
+        (end) => {
+          if (end.code !== 'RENEW') course.released = this.release(driver, end);
         },
       ),
     });
@@ -209,7 +214,7 @@ export class Leadership {
     const { clock, emit, inbox, producer } = this.options;
     const { parts } = this;
     parts.blockBuilder.stop();
-    course.released ??= this.release(driver);
+    course.released ??= this.release(driver, end);
     if (end.code === 'STORE_STALLED') inbox.abandonUnsynced(end.reason);
     else inbox.abandon(`the term ended: ${end.reason}`);
     if (course.led) producer.revoked(end.reason);
@@ -222,8 +227,8 @@ export class Leadership {
     await course.released;
   }
 
-  private release(driver: TermDriver): Promise<void> {
-    return driver.release(this.handover);
+  private async release(driver: TermDriver, end: TermEnd): Promise<void> {
+    await Promise.all([driver.release(this.handover), this.parts.terms.ended(end)]);
   }
 
   private hooks(onLeading: () => void, onEnded: (end: TermEnd) => void): TermHooks {
@@ -247,6 +252,7 @@ export class Leadership {
         if (code === 'OOM' && node !== undefined) parts.retention.refused(node);
         emit({ type: 'alarm', code, reason, ...(node ? { node } : {}), ...(height ? { height } : {}) });
       },
+      orphanReplaced: (node, { height, hash }, orphan) => emit({ type: 'orphan-replaced', node, height, orphan, hash }),
       backfilled: (node, from, to) => {
         const head = this.current?.state.committed.height ?? 0;
         emit({ type: 'backfill', node, from, to, head });

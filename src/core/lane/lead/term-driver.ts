@@ -21,11 +21,24 @@ import {
   type TermState,
 } from '../../protocol/term-state.js';
 import type { StepdownCode, TermAlarmCode, TermEnd } from '../../protocol/term-codes.js';
-import type { Block, Epoch, Hash, Height, LeaderRequest, NodeReply, NodeView } from '../../protocol/types.js';
+import type {
+  Block,
+  CallResult,
+  Epoch,
+  Hash,
+  Header,
+  HeadFacts,
+  Height,
+  LeaderRequest,
+  NodeReply,
+  NodeView,
+} from '../../protocol/types.js';
 import { TIMES } from '../../base/times.js';
 
 /** A backfill batch stays below these limits, but has at least one block. */
 const BATCH = { bytes: 1024 * 1024, blocks: 128 };
+
+type WriteReply = NodeReply<CallResult['write_block']>;
 
 /** What the rest of the engine does for a term. All hooks are synchronous and called in protocol order. */
 export interface TermHooks {
@@ -41,6 +54,7 @@ export interface TermHooks {
   node(id: string, state: Standing, why: string, routine?: boolean): void;
   alarm(code: TermAlarmCode, reason: string, node?: string, height?: Height): void;
   backfilled(node: string, from: Height, head: Height): void;
+  orphanReplaced?(node: string, block: Header, orphan: Hash): void;
   /** A node has begun a re-admission. */
   readmits?(): void;
   /** The term has ended at this very moment. It writes nothing more. */
@@ -64,6 +78,8 @@ export interface TermDriverOptions {
 
 export class TermDriver {
   readonly state: TermState;
+  /** What the nodes held when the promotion claimed them. */
+  readonly claimedHeads: HeadFacts[] = [];
   private readonly queue: TermEvent[] = [];
   private readonly health = new NodeHealth();
   private draining = false;
@@ -307,11 +323,24 @@ export class TermDriver {
     void node.call(effect.call, limitMs).then((reply) => {
       const now = this.clock.now();
       this.rates.learn(node, effect.bytes, reply, now - sentAt);
-      if (effect.call.script === 'inspect') this.health.probed(effect.node, reply as NodeReply<NodeView>);
-      else this.health.replied(effect.node, reply);
+      this.observe(effect, reply);
       if (readmits && reply.outcome === 'accepted') this.hooks.readmits?.();
       this.feed({ type: 'reply', now, node: effect.node, id: effect.id, reply });
     });
+  }
+
+  /** Collects what is reported to operators. The protocol needs none of it. */
+  private observe({ node, call }: Extract<Effect, { type: 'call' }>, reply: NodeReply<unknown>): void {
+    if (call.script === 'inspect') return this.health.probed(node, reply as NodeReply<NodeView>);
+    this.health.replied(node, reply);
+    if (call.script === 'write_block') this.reportOrphan(node, call.block, reply as WriteReply);
+    if (call.script === 'claim' && reply.outcome === 'accepted' && this.state.phase === 'claiming')
+      this.claimedHeads.push(reply.value as HeadFacts);
+  }
+
+  private reportOrphan(node: number, block: Header, reply: WriteReply): void {
+    if (reply.outcome === 'accepted' && reply.value.orphan !== undefined)
+      this.hooks.orphanReplaced?.(this.nodes[node]!.id, block, reply.value.orphan);
   }
 
   private backfill(effect: Extract<Effect, { type: 'backfill' }>): void {
@@ -349,6 +378,7 @@ export class TermDriver {
     const sentAt = this.clock.now();
     const answered = blocks.length === 0 ? Promise.resolve([]) : node.backfill(batch, limitMs);
     void answered.then((replies) => {
+      replies.forEach((reply, i) => this.reportOrphan(effect.node, sent[i]!, reply));
       const last = replies.at(-1);
       if (last !== undefined) {
         this.rates.learn(node, bytes, last, this.clock.now() - sentAt);

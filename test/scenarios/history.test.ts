@@ -1,0 +1,229 @@
+// `seq history` and the log line of a leader change, compared with who really produced each block. In virtual time.
+import { expect, test } from 'vitest';
+import { lineOf } from '../../src/core/adapters/log/lines.js';
+import { readHistory, type Term } from '../../src/core/inspect/report/history.js';
+import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
+import { IDENTITY, seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
+
+const cut = ({ nodes }: VirtualSequencer, isCut = true) => nodes.forEach((node) => node.setCut(isCut));
+
+class World {
+  readonly cluster: VirtualCluster;
+
+  constructor(retainBlocks = 1000) {
+    this.cluster = new VirtualCluster({ limits: { retainBlocks } });
+  }
+
+  /** `isOld`: like a release before 0.4.0, it has no term log. */
+  start(id: string, isOld = false): VirtualSequencer {
+    const one = this.cluster.start(id);
+    if (isOld)
+      for (const node of one.nodes) {
+        const { call } = node;
+        node.call = (sent, limitMs) =>
+          sent.script === 'term_log'
+            ? Promise.resolve({ outcome: 'refused', reason: 'NOPERM', detail: {} })
+            : call(sent, limitMs);
+      }
+    return one;
+  }
+
+  async lead(id: string, isOld = false): Promise<VirtualSequencer> {
+    const one = this.start(id, isOld);
+    await this.cluster.until(() => this.cluster.leader() === one, 5000);
+    await this.cluster.clock.advance(1000);
+    return one;
+  }
+
+  async done<T>(work: Promise<T>): Promise<T> {
+    let isOver = false;
+    void Promise.allSettled([work]).then(() => (isOver = true));
+    await this.cluster.until(() => isOver, 10_000);
+    return work;
+  }
+
+  stop(one: VirtualSequencer): Promise<void> {
+    return this.done(one.sequencer.stop('SIGTERM', 'test'));
+  }
+
+  async restartEmpty(server: MemoryServer): Promise<void> {
+    server.restart('none');
+    await this.cluster.until(() => server.state.record?.pending === '', 10_000);
+    await this.cluster.clock.advance(200);
+  }
+
+  async rollingRestart(): Promise<void> {
+    for (const server of this.cluster.servers) await this.restartEmpty(server);
+  }
+
+  /** Oldest first. Fails if a row credits a block to the wrong leader or epoch, or has a wrong time. */
+  async terms(): Promise<Term[]> {
+    const { servers, clock, sequencers } = this.cluster;
+    const nodes = servers.map((server) => new MemoryNode(server, IDENTITY, clock));
+    const options = { nodes, clock, limitMs: 100, strangers: [], limit: 1000, progress: () => {} };
+    const { terms } = await this.done(readHistory({ ...options, clean: (value) => value }));
+    const producers = new Map<string, string>();
+    for (const { id, events } of sequencers)
+      for (const event of events) if (event.type === 'proposed') producers.set(event.hash, `${id} ${event.epoch}`);
+    const blockAt = (height: number) => sequencers.map(({ store }) => store.header(height)).find(Boolean);
+    for (const { leader, epoch, heightFrom, heightTo, firstAt, lastAt, recorded } of terms) {
+      if (leader === '?') continue;
+      // An inferred term may begin with the block that it proposed again.
+      for (let height = heightFrom + (recorded ? 0 : 1); height <= heightTo; height++)
+        expect([height, producers.get(blockAt(height)!.hash)]).toEqual([height, `${leader} ${epoch}`]);
+      expect([firstAt, lastAt]).toEqual([blockAt(heightFrom)!.timestamp, blockAt(heightTo)!.timestamp]);
+    }
+    return terms.reverse();
+  }
+
+  async summary(): Promise<string[]> {
+    return (await this.terms()).map((term) => `${term.leader} ${term.current ? 'current' : term.endCause}`);
+  }
+}
+
+const changesOf = ({ events }: VirtualSequencer) =>
+  events.flatMap((event) =>
+    event.type === 'leader-changed' ? `${lineOf(event).level} ${event.from}>${event.to} ${event.cause}` : [],
+  );
+
+const isGapless = (terms: Term[]) => terms.every((term, i) => term.heightFrom === (terms[i - 1]?.heightTo ?? 0) + 1);
+
+/** a shuts down, b is cut off for good, c leads. d follows all the time. */
+async function threeLeaders(world: World, oldOnes = '') {
+  const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((id) => world.start(id, oldOnes.includes(id)));
+  await world.cluster.clock.advance(2000);
+  await world.stop(a!);
+  await world.cluster.clock.advance(3000);
+  cut(b!);
+  await world.cluster.clock.advance(4000);
+  return { a: a!, b: b!, c: c!, d: d! };
+}
+
+test.each([1000, 5])('history: %i blocks are retained, and Redis restarts twice → every term', async (retained) => {
+  const world = new World(retained);
+  await threeLeaders(world);
+  expect(await world.summary()).toEqual(['a shutdown', 'b lost', 'c current']);
+  const before = (await world.terms()).slice(0, 2);
+  await world.rollingRestart();
+  await world.rollingRestart();
+  const after = await world.terms();
+  expect([after.slice(0, 2), after.length, isGapless(after)]).toEqual([before, 3, true]);
+  expect(after[2]!.gapBeforeMs).toBeGreaterThanOrEqual(world.cluster.timing.ttlMs);
+});
+
+test('history: a leader that was cut off comes back → the cause that it recorded', async () => {
+  const world = new World();
+  const { b } = await threeLeaders(world);
+  cut(b, false);
+  await world.cluster.clock.advance(2000);
+  expect((await world.terms())[1]).toMatchObject({ leader: 'b', endCause: 'failure', ended: 'failure LEASE_EXPIRED' });
+});
+
+test('history: all nodes lose the log → the next leader restores it from its store', async () => {
+  const world = new World();
+  const { c } = await threeLeaders(world);
+  for (const { state } of world.cluster.servers) state.terms = [];
+  await world.stop(c);
+  await world.cluster.clock.advance(1000);
+  expect(await world.summary()).toEqual(['a shutdown', 'b lost', 'c shutdown', 'd current']);
+});
+
+test.each([
+  [false, ['a lost', 'b current']],
+  [true, ['? null', 'b current']],
+])('history: b backfills r1, then r2 and r3 restart (a is an older release: %s) → %j', async (isOld, expected) => {
+  const world = new World();
+  const a = await world.lead('a', isOld);
+  a.nodes[0]!.setCut(true);
+  await world.cluster.clock.advance(1000);
+  cut(a);
+  const b = world.start('b');
+  // A store that has learnt its blocks without their epochs backfills them under its own epoch.
+  const get = b.store.get.bind(b.store);
+  b.store.get = (height) => get(height) && { ...get(height)!, epoch: 0 };
+  await world.cluster.clock.advance(3000);
+  for (const server of world.cluster.servers.slice(1)) await world.restartEmpty(server);
+  expect(await world.summary()).toEqual(expected);
+});
+
+test.each([
+  [1000, ['a shutdown', 'b null', 'c current']],
+  [5, ['a shutdown', 'c current']],
+])('history: an older release leads in between, %i blocks are retained → %j', async (retained, expected) => {
+  const world = new World(retained);
+  await threeLeaders(world, 'b');
+  expect(await world.summary()).toEqual(expected);
+});
+
+test.each([1, 2, 3, 4])('history: random faults with seed %i → no wrong row', async (seed) => {
+  const world = new World();
+  const { cluster } = world;
+  const random = seededRandom(seed * 7919);
+  const pick = <T>(list: readonly T[]): T => list[Math.floor(random.unit() * list.length)]!;
+  const all = ['a', 'b', 'c'].map((id) => world.start(id, id === 'c' && seed % 2 === 0));
+  for (let step = 0; step < 12; step++) {
+    await cluster.until(() => cluster.leader() !== undefined, 10_000);
+    const leader = cluster.leader()!;
+    for (let i = 0; i < 2; i++) pick(leader.nodes).setCut(true);
+    await cluster.clock.advance(random.unit() * 1200);
+    for (const one of all) cut(one, false);
+    await cluster.clock.advance(1000);
+    if (random.unit() < 0.4) await world.restartEmpty(pick(cluster.servers));
+    await world.terms();
+  }
+  const terms = await world.terms();
+  expect(terms.length).toBeGreaterThan(2);
+  if (seed % 2 === 1) expect([isGapless(terms), terms.every(({ recorded }) => recorded)]).toEqual([true, true]);
+});
+
+test('history: more terms than the log keeps → the nodes and the store keep the newest', async () => {
+  const world = new World();
+  const old = Array.from({ length: 600 }, (_, i) => `0000000000.${String(i).padStart(15, '0')}.0 {}`);
+  world.cluster.servers[0]!.state.terms = old;
+  const a = await world.lead('a');
+  const logs = [a.store.termLog().split('\n'), ...world.cluster.servers.map(({ state }) => state.terms)];
+  for (const log of logs) expect([log.length, log[0]]).toEqual([512, old[89]]);
+  expect(await world.summary()).toEqual(['a current']);
+});
+
+test.each([
+  ['', ['info >a first', 'info a>b shutdown', 'warn b>c lost']],
+  ['ab', ['info >a first', 'info a>b released', 'warn b>c unknown']],
+])('log: a shutdown and a crash, with the older releases %j → one line per change', async (oldOnes, expected) => {
+  const world = new World();
+  const { c, d } = await threeLeaders(world, oldOnes);
+  expect([changesOf(c), changesOf(d)]).toEqual([expected, expected]);
+  const { heightFrom: height, gapBeforeMs: gapMs } = (await world.terms()).at(-1)!;
+  expect(d.events.findLast(({ type }) => type === 'leader-changed')).toMatchObject({ height, gapMs });
+});
+
+test('log: a sequencer starts under a leader → no line; it starts after a crash → it names its predecessor', async () => {
+  const world = new World();
+  const a = await world.lead('a');
+  const b = world.start('b');
+  await world.cluster.clock.advance(3000);
+  expect(changesOf(b)).toEqual([]);
+  await world.stop(b);
+  cut(a);
+  await world.cluster.clock.advance(3000);
+  expect(changesOf(await world.lead('c'))).toEqual(['warn a>c lost']);
+});
+
+test('log: a node holds a block that the next leader has not seen → one line when that orphan is replaced', async () => {
+  const world = new World();
+  const { cluster } = world;
+  const a = await world.lead('a');
+  const height = a.store.head().height + 1;
+  for (const node of a.nodes.slice(1)) node.setCut(true);
+  await cluster.until(() => cluster.chainOf(cluster.servers[0]!).has(height), 1000);
+  const orphan = cluster.chainOf(cluster.servers[0]!).get(height);
+  cut(a);
+  const b = world.start('b');
+  b.nodes[0]!.setCut(true);
+  await cluster.clock.advance(2000);
+  cut(b, false);
+  await cluster.clock.advance(2000);
+  expect(b.events.filter(({ type }) => type === 'orphan-replaced')).toEqual([
+    { type: 'orphan-replaced', node: 'r1', height, orphan, hash: b.store.header(height)!.hash },
+  ]);
+});
