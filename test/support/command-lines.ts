@@ -191,5 +191,13 @@ const PROSE = new Set([
   'of',
   'by',
   'knows',
+  'created',
+  'data',
+  'detects',
+  'did',
+  'finds',
+  'supports',
+  'use',
+  'waits',
 ]);
 const FOLLOWING = new Set(['and', 'shows', 'or', 'that', 'when', 'again', 'in', 'knows']);

@@ -1,9 +1,9 @@
 // `seq explain TERM` finds the glossary under every spelling that output uses, and the generated pages are current.
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { codePages } from '../../scripts/code-reference.mjs';
-import { allCodes, explain, GLOSSARY, GROUPS } from '../../src/cli/codes/codes.js';
+import { allCodes, explain, GLOSSARY, GROUPS, lookUp } from '../../src/cli/codes/codes.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const terms = Object.values(GLOSSARY).flat();
@@ -46,6 +46,42 @@ test('glossary: every name and alias → its own term, and no other term', () =>
         text,
       ).toEqual([meaning]);
     }
+});
+
+/** Headings that mean what the English word means. */
+const PLAIN_HEADINGS = new Set(
+  `after also answered at before by bytes checker count current damage event fault file from how injected meaning n name
+  password port skipped summary tls to username value where`.split(/\s+/),
+);
+
+test('glossary: every column heading is defined, or is a plain English word', () => {
+  const headings = ['src/commands', 'src/cli/present', 'src/tui'].flatMap((folder) =>
+    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+      .filter((file) => /\.tsx?$/.test(file))
+      .flatMap((file) => [
+        ...readFileSync(join(root, folder, file), 'utf8').matchAll(/\b(?:key|head): '([^']+)'(?:, label: '([^']+)')?/g),
+      ])
+      .map(([, key, label]) => (label ?? key)!.toLowerCase()),
+  );
+  expect(headings).toEqual(expect.arrayContaining(['floor', 'retention full', 'persist']));
+  const isPlain = (heading: string) =>
+    ['waited ms', 'last skipped because'].includes(heading) || PLAIN_HEADINGS.has(heading);
+  const missing = headings.filter((heading) => !isPlain(heading) && lookUp(heading).length === 0);
+  expect([...new Set(missing)], 'headings without a term in src/cli/codes/words.ts').toEqual([]);
+});
+
+test.each([
+  ['src/core/inspect/stream/verify-node.ts', 'ViolationCode'],
+  ['src/core/change/repair/plan.ts', 'StepKind'],
+  ['src/core/change/repair/plan.ts', 'StepClass'],
+  ['src/core/protocol/types.ts', 'AdmissionState'],
+])('glossary: %s → every value of %s is explained', (file, type) => {
+  const source = readFileSync(join(root, file), 'utf8').replace(/\/\*\*[\s\S]*?\*\//g, '');
+  const values = [...new RegExp(`type ${type} =([^;]*);`).exec(source)![1]!.matchAll(/'([\w-]+)'/g)].map(
+    ([, value]) => value!,
+  );
+  expect(values.length).toBeGreaterThan(3);
+  expect(values.filter((value) => lookUp(value).length === 0)).toEqual([]);
 });
 
 test('catalogue: every page that an entry names exists', () => {

@@ -7,6 +7,16 @@ const OTHERS = 'Other items of the same request or input may be in the chain.';
 const CHANGE_ITEM = 'correct the item and send it again, leaving out the items that are already in the chain';
 
 export const CALLERS = {
+  SEQUENCED: {
+    meaning: 'The submission succeeded. All items are committed, and at least one of them was new.',
+    causes: [],
+    todo: ['no action is needed'],
+  },
+  KNOWN: {
+    meaning: 'The submission added nothing, because all of its items were already in the chain under the same keys.',
+    causes: ['the same input was submitted before'],
+    todo: ['no action is needed', 'to add the same input a second time on purpose, use a new --key-prefix'],
+  },
   FEED_BROKEN: {
     meaning: 'A feed of committed blocks ended unexpectedly.',
     causes: ['the sequencer stopped, or rejected the feed'],

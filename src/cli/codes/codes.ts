@@ -24,6 +24,7 @@ import { TERMS } from './terms.js';
 import { CONNECTION } from './connection.js';
 import { WORDS } from './words.js';
 import { VERDICTS } from './verdicts.js';
+import { VIOLATIONS } from './violations.js';
 
 export type CodeKind = 'refusal' | 'verdict' | 'term' | 'command line' | 'data' | 'lab' | 'operator' | 'fuel' | 'word';
 
@@ -33,6 +34,7 @@ const GLOSSARY_TERMS: Term[] = Object.values(GLOSSARY).flat();
 export const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['refusal', REFUSALS],
   ['verdict', VERDICTS],
+  ['verdict', VIOLATIONS],
   ['term', TERMS],
   ['command line', SHELL],
   ['data', DATA],

@@ -94,6 +94,17 @@ export const CONCEPTS: Record<string, Term[]> = {
       'A disposable cluster of real Redis servers and sequencers on this machine, for trying things out.',
       'seq lab --help',
     ),
+    term(
+      'audit record, audit, audit log, outcome, command',
+      'A record on the nodes of one change by an operator: when it was made, by whom, with which command and ' +
+        '--reason, and its outcome.',
+      'seq history',
+    ),
+    term(
+      'bootstrap, init, initialise, initialize',
+      'The first set-up of a cluster or a lane on empty nodes, as done by `seq cluster init`.',
+      'seq cluster init --help',
+    ),
   ],
   Data: [
     term(
@@ -102,7 +113,7 @@ export const CONCEPTS: Record<string, Term[]> = {
         'height of its block and its index in that block.',
     ),
     term(
-      'block',
+      'block, timestamp, block time',
       'A batch of items with a height, a timestamp and the hash of the previous block (its parent). It is the ' +
         'unit that the leader commits.',
     ),
@@ -125,7 +136,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     term(
       'head, head hash, tip',
       'The newest block on a node or in a store. The HEAD column shows its height. The head of a node may still ' +
-        'be uncommitted.',
+        'be uncommitted. In `seq stream verify`, the violation HEAD means that this block is not the one that the ' +
+        'node recorded.',
     ),
     term(
       'floor',
@@ -133,7 +145,7 @@ export const CONCEPTS: Record<string, Term[]> = {
         'its head. Older blocks are read from a store or a backup.',
     ),
     term(
-      'hash, parent, genesis',
+      'hash, parent, genesis, genesis block',
       'The SHA-256 value that identifies a block. It covers the hash of the previous block (the parent), or for ' +
         'block 1 a genesis value derived from the cluster id and the lane. Hashes detect corruption, not forgery.',
     ),
@@ -281,6 +293,13 @@ export const CONCEPTS: Record<string, Term[]> = {
       'docs/GUARANTEES.md',
       'seq explain TWO_LEADERS',
     ),
+    term(
+      'cut off, network partition, isolated',
+      'Running, but unable to reach other machines. A leader that is cut off from a quorum of nodes loses its ' +
+        'lease. A node that is cut off from the leader falls behind, although it may still respond to your ' +
+        'commands.',
+      'seq status',
+    ),
   ],
   'Repair and recovery': [
     term(
@@ -291,7 +310,7 @@ export const CONCEPTS: Record<string, Term[]> = {
       'seq repair plan',
     ),
     term(
-      'orphan block, supersede, superseded, superseded by',
+      'orphan block, orphaned, supersede, superseded, superseded by',
       'An uncommitted block that an earlier leader left on a node, at a height where another block was ' +
         'committed. No receipt was issued for it. The leader supersedes (replaces) it and keeps a copy as ' +
         'evidence.',

@@ -150,13 +150,15 @@ export const WORDS: Record<string, Term[]> = {
     term('copies', 'The number of admitted nodes that hold this block, out of all member nodes.', 'seq stream inspect'),
     term(
       'class',
-      'The status of one height across all nodes: committed, pending, undetermined, orphan, conflict, damaged, ' +
-        'missing, trimmed or empty.',
+      'In `seq stream inspect`, the status of one height across all nodes: committed, pending, undetermined, ' +
+        'orphan, conflict, damaged, missing, trimmed or empty. In a repair plan, the kind of problem that a node ' +
+        'has.',
       'seq stream inspect',
+      'seq repair plan',
     ),
     term('age', 'The time since the block was created.', 'seq stream inspect'),
     term(
-      'A@7, notation, legend, marks, agreement, hole, @, ?, !, _, ., -',
+      'A@7, notation, legend, marks, agreement, @, ?, !, _, ., -',
       'In a table of blocks by node, each letter stands for one block, so different letters in a row are ' +
         'different blocks. A@7 is block A as written in epoch 7, where that differs from the epoch of the row. A ' +
         'lower-case letter is on a node that has no vote. The other marks are `.` (no block), `-` (trimmed), `_` ' +
@@ -188,6 +190,53 @@ export const WORDS: Record<string, Term[]> = {
         'over. RATE is the number of blocks that a lane commits per second.',
       'seq lane ls',
     ),
+    term(
+      'has, wanted, lacks, kind',
+      'In `seq stream diff`, HAS is the block that the node holds, and WANTED is the block that it is compared ' +
+        'with. KIND is the type of difference, such as lacks (the node has no block there) or other (it has a ' +
+        'different block).',
+      'seq stream diff',
+    ),
+    term(
+      'entries, verified, indexed',
+      'ENTRIES is the number of stream entries on a node, and VERIFIED says whether the node could be checked. ' +
+        'With --dialect fuel, INDEXED is the number of heights in the height index.',
+      'seq stream verify',
+    ),
+    term(
+      'kept for',
+      'In `seq backup prune`, the reason why the oldest remaining block of a lane cannot be deleted.',
+      'docs/BACKUP.md',
+    ),
+    term(
+      'run id, run',
+      'The random id that a Redis server gets at each start. A changed run id shows that the node has restarted.',
+      'seq explain NOT_ADMITTED',
+    ),
+    term(
+      'origin',
+      'In `seq config show`, where a value comes from: a flag, an environment variable, the context, the config ' +
+        'file or the default.',
+      'seq config show --origin',
+    ),
+    term(
+      'note, why, what, detail, reason, fix',
+      'NOTE, WHY, WHAT, DETAIL and REASON describe the row in words. FIX is the step that resolves a finding. ' +
+        'Some of these columns appear only with -o wide.',
+      'seq status -o wide',
+    ),
+    term(
+      'version, url, pid, host, id',
+      'The release that a node or sequencer runs, its address, its process id, its host name and its id.',
+      'seq status -o wide',
+    ),
+    term(
+      'next, advice, changed',
+      'A `next` line is a suggested step. In JSON, `next` holds commands that run as printed, and `advice` ' +
+        'holds steps that need your judgement or a value from you. In an error, `changed` says whether the ' +
+        'command changed nothing, some things, or an unknown amount.',
+      'docs/OPERATING.md',
+    ),
   ],
   'Repair steps': [
     term(
@@ -212,5 +261,30 @@ export const WORDS: Record<string, Term[]> = {
       'seq repair plan',
     ),
     term('fill', 'To copy committed blocks to a node that lacks them, in a repair or a recovery.', 'seq repair plan'),
+    term(
+      'writes, removes, removed',
+      'In a repair plan, WRITES says which blocks a step copies to the node. REMOVES says what it takes out of ' +
+        'the stream, and where that is kept.',
+      'seq repair plan -o wide',
+    ),
+    term('forgotten', 'The node has lost its data, or may have, so it must be re-admitted.', 'seq repair plan'),
+    term(
+      'outnumbered',
+      "The node's stream is damaged, but the repair cannot replace it, because fewer than a quorum of the other " +
+        'nodes are trustworthy.',
+      'seq stream verify',
+    ),
+    term(
+      'by-hand',
+      'The node has an epoch or a membership that no leader can have written, so the repair skips it. `seq ' +
+        'status` prints the command that deletes the value.',
+      'seq status',
+    ),
+    term(
+      'action, keep, left-out',
+      'In a recovery plan, what happens to a node: keep (it has the whole chain), fill (it gets the blocks that ' +
+        'it lacks), refill (its stream is set aside and rebuilt) or left-out (it is not part of this recovery).',
+      'seq cluster recover --dry-run',
+    ),
   ],
 };
