@@ -215,10 +215,12 @@ def _fault_in(value):
         return None if math.isfinite(value) else f" is {value}"
     if type(value) not in (dict, list):
         return None if value is None or type(value) in (str, int, bool) else f" is of class {type(value).__name__}"
-    for key, part in value.items() if type(value) is dict else enumerate(value):
-        if type(value) is dict and type(key) is not str:
+    is_dict = type(value) is dict
+    for key, part in value.items() if is_dict else enumerate(value):
+        if is_dict and type(key) is not str:
             return f" has the key {key!r}"
-        if fault := _fault_in(part):
+        # Most parts are texts and integers, and a call for each would cost more than writing the snapshot.
+        if type(part) is not str and type(part) is not int and (fault := _fault_in(part)):
             return f"[{json.dumps(key)}]{fault}"
 
 

@@ -92,8 +92,9 @@ export class Lanes {
    */
   private async snapshot(lane: string, { state }: Lane, { height, path }: Snapshot): Promise<string> {
     const { app } = this;
-    const digest = this.digestNow(state);
-    await writeSnapshot(app, state, path);
+    const hashed = app.digest ? undefined : new Digests().hash(state);
+    const digest = app.digest ? app.digest(state) : hashed?.digest;
+    await writeSnapshot(app, state, path, hashed);
     if (app.save && !app.digest && digest !== undefined) {
       const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
       if (loaded === undefined || this.digestNow(loaded) !== digest) throw new Error(LOSSY);

@@ -10,16 +10,20 @@ export interface Order {
 }
 
 /** Compares two states of one digest. Undefined: no order was lost. Throws if a part has another type. */
-export function lostOrder(given: unknown, loaded: unknown, name = 'state'): Order | undefined {
+export function lostOrder(given: unknown, loaded: unknown, path: string[] = []): Order | undefined {
   if (Object.is(given, loaded)) return undefined;
-  if (kindOf(given) !== kindOf(loaded))
+  if (kindOf(given) !== kindOf(loaded)) {
+    const name = `state${path.map((key) => `[${JSON.stringify(key)}]`).join('')}`;
     throw new Error(`${LOSSY}: ${name} was ${kindOf(given)}, and comes back as ${kindOf(loaded)}`);
+  }
   const before = partsOf(given);
   const after = partsOf(loaded);
   const keys = Object.keys(before).filter((key) => Object.hasOwn(after, key));
   const parts: Order['parts'] = [];
   for (const key of keys) {
-    const order = lostOrder(before[key], after[key], `${name}[${JSON.stringify(key)}]`);
+    path.push(key);
+    const order = lostOrder(before[key], after[key], path);
+    path.pop();
     if (order) parts.push([key, order]);
   }
   const loadedKeys = Object.keys(after).filter((key) => Object.hasOwn(before, key));

@@ -1,8 +1,8 @@
 // Snapshots and digests of an application's state. A snapshot is written only if it would load as the same state: JSON
 // turns a Map into {} and NaN into null without a word.
-import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { hashCanonical, type CanonicalHash } from './canonical.js';
 import { type Order, restoreOrder } from './round-trip.js';
 import { tell } from './stderr.js';
 import type { Application } from './types.js';
@@ -18,14 +18,17 @@ const ORDER_FILE = 'order.json';
 /** On average, a block pays for hashing at most this much of the state. */
 const HASHED_PER_BLOCK = 32 * 1024;
 
-export async function writeSnapshot(app: App, state: object, folder: string): Promise<void> {
+/** `hashed`: what the digest of this state has found out, which saves two passes over a large one. */
+export async function writeSnapshot(app: App, state: object, folder: string, hashed?: CanonicalHash): Promise<void> {
   const saved = app.save ? await app.save(state) : state;
   if (app.save && saved instanceof Uint8Array) return writeFileSync(join(folder, 'saved.bin'), saved);
-  requireJson(saved, app.save ? 'save(state)' : 'state');
+  const known = !app.save && hashed?.isPlainJson === true ? hashed : undefined;
+  if (known === undefined) requireJson(saved, app.save ? 'save(state)' : 'state');
   writeFileSync(join(folder, app.save ? 'saved.json' : STATE_FILE), JSON.stringify(saved));
   const tables: number[] = [];
   visitObjects(saved, (object, place) => {
     if (Object.getPrototypeOf(object) === null) tables.push(place);
+    return tables.length !== known?.tables;
   });
   if (tables.length > 0) writeFileSync(join(folder, TABLES_FILE), JSON.stringify(tables));
 }
@@ -63,16 +66,20 @@ export async function readSnapshot(
 function restoreTables(saved: unknown, file: string): void {
   const tables = new Set(JSON.parse(readFileSync(file, 'utf8')) as number[]);
   visitObjects(saved, (object, place) => {
-    if (tables.has(place)) Object.setPrototypeOf(object, null);
+    if (tables.delete(place)) Object.setPrototypeOf(object, null);
+    return tables.size > 0;
   });
 }
 
-/** Numbers objects and lists in the order of their JSON text, and returns the next free place. */
-function visitObjects(value: unknown, visit: (object: object, place: number) => void, place = 0): number {
-  if (!isObject(value)) return place;
-  visit(value, place);
-  const parts: unknown[] = Array.isArray(value) ? value : Object.values(value);
-  return parts.reduce<number>((next, part) => visitObjects(part, visit, next), place + 1);
+/** Numbers objects and lists in the order of their JSON text, until `visit` returns false. */
+function visitObjects(root: unknown, visit: (object: object, place: number) => boolean): void {
+  let place = 0;
+  const walk = (value: unknown): boolean => {
+    if (!isObject(value)) return true;
+    if (!visit(value, place++)) return false;
+    return Array.isArray(value) ? value.every(walk) : Object.keys(value).every((key) => walk(value[key]));
+  };
+  walk(root);
 }
 
 /** For a snapshot that does not list its tables, such as one of the Python kit. */
@@ -95,9 +102,10 @@ function faultIn(value: unknown): string | undefined {
   if (typeof value === 'number') return Number.isFinite(value) ? undefined : ` is ${value}`;
   if (!isObject(value)) return ` is of type ${typeof value}`;
   if (!Array.isArray(value) && !isPlain(value)) return ` is of class ${value.constructor?.name}`;
-  const parts = Array.isArray(value) ? value.entries() : Object.entries(value).filter(([, part]) => part !== undefined);
-  for (const [key, part] of parts) {
-    const fault = faultIn(part);
+  const isList = Array.isArray(value);
+  for (const key of isList ? value.keys() : Object.keys(value)) {
+    const part: unknown = value[key];
+    const fault = part === undefined && !isList ? undefined : faultIn(part);
     if (fault !== undefined) return `[${JSON.stringify(key)}]${fault}`;
   }
   return undefined;
@@ -115,25 +123,21 @@ export class Digests {
   }
 
   now(state: object): string | undefined {
+    return this.hash(state)?.digest;
+  }
+
+  hash(state: object): CanonicalHash | undefined {
     if (this.everyBlocks === Infinity) return undefined;
     try {
-      const text = JSON.stringify(state, canonical);
-      this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(text.length / HASHED_PER_BLOCK)));
-      return createHash('sha256').update(text).digest('hex').slice(0, 32);
+      const hashed = hashCanonical(state);
+      this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(hashed.length / HASHED_PER_BLOCK)));
+      return hashed;
     } catch (error) {
       tell(`warning: this state needs a function "digest", and goes without digests: ${String(error)}`);
       this.everyBlocks = Infinity;
       return undefined;
     }
   }
-}
-
-/** History keeps these digests, so this form can never change. The order of an object's keys does not count. */
-function canonical(_key: string, value: unknown): unknown {
-  if (typeof value === 'bigint') return String(value);
-  if (!isObject(value) || Array.isArray(value)) return value;
-  if (value instanceof Map || value instanceof Set) return [...value];
-  return Object.fromEntries(Object.entries(value).sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

@@ -1,0 +1,174 @@
+// The digest of a state: a hash of its JSON text with the keys of each object sorted. History keeps these digests, so
+// that text can never change. Release 0.3.0 made it with JSON.stringify and a replacer that copied every object, which
+// took five times as long as plain JSON. This file writes the same bytes straight into the hash.
+import { createHash } from 'node:crypto';
+
+const BUFFER_BYTES = 64 * 1024;
+/** Longer strings are escaped by JSON.stringify, which is faster for them than a loop. */
+const SHORT_STRING = 128;
+/** Objects with up to this many keys are records: most of them share their keys with many others. */
+const RECORD_KEYS = 32;
+const MAX_SHAPES = 1000;
+const MAX_ARRAY_INDEX = 2 ** 32 - 2;
+const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
+
+export interface CanonicalHash {
+  digest: string;
+  /** The length of the text, in UTF-16 code units. */
+  length: number;
+  /** JSON would give the value back unchanged, apart from prototypes. False may also mean that it was not checked. */
+  isPlainJson: boolean;
+  /** How many of its objects have no prototype. */
+  tables: number;
+}
+
+/** Throws for a value with a cycle. */
+export function hashCanonical(value: object): CanonicalHash {
+  return new CanonicalWriter().hash(value);
+}
+
+/** One buffer serves all digests, because a small state gets one with every block. No two are computed at once. */
+const buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+
+class CanonicalWriter {
+  private readonly hasher = createHash('sha256');
+  /** By the first key: the keys of a record as they are, and sorted. */
+  private readonly shapes = new Map<string, { keys: string[]; sorted: string[] }>();
+  private used = 0;
+  private length = 0;
+  private isPlainJson = true;
+  private tables = 0;
+
+  hash(state: object): CanonicalHash {
+    const value = this.convert(state, '');
+    if (value === undefined) throw new TypeError('the state has no JSON text');
+    this.value(value);
+    this.flush();
+    const { length, isPlainJson, tables } = this;
+    return { digest: this.hasher.digest('hex').slice(0, 32), length, isPlainJson, tables };
+  }
+
+  /** Calls `toJSON`, as JSON.stringify does. Undefined for a value that JSON leaves out. */
+  private convert(given: unknown, key: string | number): unknown {
+    if (typeof given === 'string' || typeof given === 'number' || given === null || given === undefined) return given;
+    const { toJSON } = given as { toJSON?: unknown };
+    const converts = typeof toJSON === 'function' && typeof given !== 'boolean' && typeof given !== 'symbol';
+    const value: unknown = converts ? toJSON.call(given, String(key)) : given;
+    const isLeftOut = typeof value === 'function' || typeof value === 'symbol';
+    if (converts || isLeftOut) this.isPlainJson = false;
+    return isLeftOut ? undefined : value;
+  }
+
+  private value(value: unknown): void {
+    if (typeof value === 'string') this.string(value);
+    else if (typeof value === 'object' && value !== null) {
+      if (Array.isArray(value)) this.list(value);
+      else this.object(value as Record<string, unknown>);
+    } else if (value === null || typeof value === 'boolean' || Number.isFinite(value)) this.ascii(String(value));
+    else {
+      this.isPlainJson = false;
+      this.ascii(typeof value === 'bigint' ? `"${value}"` : 'null');
+    }
+  }
+
+  private list(list: unknown[]): void {
+    this.byte(0x5b);
+    for (let at = 0; at < list.length; at++) {
+      if (at > 0) this.byte(COMMA);
+      this.value(this.convert(list[at], at));
+    }
+    this.byte(0x5d);
+  }
+
+  private object(object: Record<string, unknown>): void {
+    const prototype: unknown = Object.getPrototypeOf(object);
+    if (prototype === null) this.tables++;
+    else if (prototype !== Object.prototype) {
+      this.isPlainJson = false;
+      if (object instanceof Map || object instanceof Set) return this.list([...object]);
+    }
+    let isFirst = true;
+    this.byte(0x7b);
+    for (const key of this.sortedKeys(object)) {
+      const value = this.convert(object[key], key);
+      if (value === undefined) continue;
+      if (!isFirst) this.byte(COMMA);
+      isFirst = false;
+      this.string(key);
+      this.byte(COLON);
+      this.value(value);
+    }
+    this.byte(0x7d);
+  }
+
+  private sortedKeys(object: object): string[] {
+    const keys = Object.keys(object);
+    if (keys.length < 2) return keys;
+    if (keys.length > RECORD_KEYS) return sortKeys(keys);
+    const known = this.shapes.get(keys[0]!);
+    if (known !== undefined && isSameList(known.keys, keys)) return known.sorted;
+    const sorted = sortKeys(keys);
+    if (known !== undefined || this.shapes.size < MAX_SHAPES) this.shapes.set(keys[0]!, { keys, sorted });
+    return sorted;
+  }
+
+  private string(text: string): void {
+    if (text.length > SHORT_STRING) return this.text(JSON.stringify(text));
+    if (this.used + text.length + 2 > BUFFER_BYTES) this.flush();
+    let end = this.used;
+    buffer[end++] = QUOTE;
+    for (let at = 0; at < text.length; at++) {
+      const code = text.charCodeAt(at);
+      if (code < 0x20 || code > 0x7f || code === QUOTE || code === BACKSLASH) return this.text(JSON.stringify(text));
+      buffer[end++] = code;
+    }
+    buffer[end++] = QUOTE;
+    this.used = end;
+  }
+
+  /** A code unit takes at most three bytes of UTF-8. */
+  private text(text: string): void {
+    if (this.used + 3 * text.length > BUFFER_BYTES) this.flush();
+    this.length += text.length;
+    if (3 * text.length > BUFFER_BYTES) return void this.hasher.update(text);
+    const bytes = buffer.write(text, this.used);
+    this.used += bytes;
+    this.length -= bytes;
+  }
+
+  private ascii(text: string): void {
+    if (text.length > SHORT_STRING) return this.text(text);
+    if (this.used + text.length > BUFFER_BYTES) this.flush();
+    for (let at = 0; at < text.length; at++) buffer[this.used++] = text.charCodeAt(at);
+  }
+
+  private byte(code: number): void {
+    if (this.used === BUFFER_BYTES) this.flush();
+    buffer[this.used++] = code;
+  }
+
+  private flush(): void {
+    this.hasher.update(buffer.subarray(0, this.used));
+    this.length += this.used;
+    this.used = 0;
+  }
+}
+
+/** The order of an object that got its keys sorted: JavaScript puts the array indexes first, by their value. */
+function sortKeys(keys: readonly string[]): string[] {
+  const indexes: string[] = [];
+  const names: string[] = [];
+  for (const key of keys) (isArrayIndex(key) ? indexes : names).push(key);
+  names.sort();
+  return indexes.length === 0 ? names : indexes.sort((one, other) => Number(one) - Number(other)).concat(names);
+}
+
+function isArrayIndex(key: string): boolean {
+  return key.charCodeAt(0) <= 0x39 && /^(?:0|[1-9]\d*)$/.test(key) && Number(key) <= MAX_ARRAY_INDEX;
+}
+
+function isSameList(one: readonly string[], other: readonly string[]): boolean {
+  if (one.length !== other.length) return false;
+  for (let at = 1; at < one.length; at++) if (one[at] !== other[at]) return false;
+  return true;
+}
