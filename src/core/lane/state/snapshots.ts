@@ -19,11 +19,11 @@ import type { Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { hashAt, SnapshotChoice, type ChoiceParts } from './snapshot-choice.js';
 import type { SnapshotFetch } from './snapshot-fetch.js';
+import { dueHeight, dueTimeMs } from './snapshot-schedule.js';
 
 const KEPT = 3;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
-/** Snapshots by time come up to this share early, so that lanes and replicas do not all write at once. */
-const SPREAD = 0.1;
+const TIMER_SLACK_MS = 5;
 /** This many failures in a row are a finding. */
 const FAILURES_TOLD = 2;
 /** For this long after a new version has started, `--keep` spares the blocks that the versions before it would need. */
@@ -145,17 +145,20 @@ export class Snapshots implements SnapshotApi {
     const { toldHeight, takesSnapshots } = this.child;
     if (this.choice.isStranded && this.options.producer.ready().ready) this.choice.caughtUp();
     if (!takesSnapshots || toldHeight === null || this.taking !== null || this.parts.role.stopping.aborted) return;
-    const { clock, random, store } = this.options;
+    const { clock, identity, store } = this.options;
     const { blocks, ms } = this.ports.every;
     const height = this.heights[0] ?? 0;
     if (toldHeight <= (this.last?.height ?? height) || !this.mayTake) return;
     // A new snapshot takes the place of a wrong one, also for the peers and the backup.
     if (this.choice.endDetour()) return this.takeUnasked();
     this.last ??= { height, atMs: Math.min(clock.wall(), store.header(height + 1)?.timestamp ?? Infinity) };
-    if (toldHeight - this.last.height >= blocks) return this.takeUnasked();
+    const { rank } = this.parts.states;
+    if (toldHeight >= dueHeight(this.last.height, blocks, rank)) return this.takeUnasked();
     if (this.cancelTimer !== null || ms === Infinity) return;
-    const dueInMs = Math.min(ms, this.last.atMs + ms - clock.wall()) - ms * SPREAD * random.unit();
-    this.cancelTimer = clock.after(Math.min(LONGEST_TIMER_MS, Math.max(0, dueInMs)), () => this.takeUnasked());
+    const nowMs = clock.wall();
+    const dueMs = dueTimeMs({ lastMs: this.last.atMs, nowMs, everyMs: ms }, identity.lane, rank);
+    // A timer may fire a moment early, and the next snapshot must not be planned for the same slot.
+    this.cancelTimer = clock.after(Math.min(LONGEST_TIMER_MS, dueMs - nowMs + TIMER_SLACK_MS), () => this.takeUnasked());
   }
 
   /** One that is under way may be of an older state than the caller has seen, so the caller gets the next one. */

@@ -17,6 +17,7 @@ import { Comparison } from './comparison.js';
 import { DigestTrail } from './digest-trail.js';
 import { HistoryWatch } from './history-watch.js';
 import { contradiction, newcomers, rivals, vouchedUpTo, type Builds } from './peer-history.js';
+import type { ReplicaRank } from './snapshot-schedule.js';
 
 /** A print stays in the record for this many polls: one until it is written, one until it is read, and one to spare. */
 const SHOWN_POLLS = 3;
@@ -34,6 +35,8 @@ export interface StateWatchParts {
 export class StateWatch {
   /** Undefined where the store keeps no history. */
   readonly history: HistoryWatch | undefined;
+  /** As of the last reading of the presence records. */
+  rank: ReplicaRank = { index: 0, count: 1 };
   private current: Dispute | null = null;
   private comparison: Comparison;
   private ledLast: boolean;
@@ -177,6 +180,8 @@ export class StateWatch {
     if (views.length < membership.quorum) return;
     const { comparison, history } = this;
     const others = othersOf(seen, id);
+    const replicas = [...others.children.keys()];
+    this.rank = { index: replicas.filter((other) => other < id).length, count: replicas.length + 1 };
     this.disputedElsewhere = [...others.records.values()].flatMap(({ dispute }) => dispute?.height ?? []);
     const rewrites = [...others.children.values()].flatMap(({ rewrite }) => rewrite ?? []);
     const head = Math.max(...views.map((view) => view.head));
