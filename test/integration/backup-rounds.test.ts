@@ -12,6 +12,7 @@ import type { SourceChain } from '../../src/core/backup/source.js';
 import { targetFailed, type BackupTarget } from '../../src/core/backup/target.js';
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
+import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../support/backups.js';
 import { openStore } from '../support/open-store.js';
 
@@ -452,3 +453,27 @@ test.each([
     expect(silent).toEqual(new Set(unnoticed));
   },
 );
+
+test('snapshots: three writers, each with its own → one for each interval, also after that writer has stopped', async () => {
+  const lanes = new Lanes(['t-1']);
+  const target = memoryTarget();
+  let replicas = ['a', 'b', 'c'].map((by) => ({
+    by,
+    writer: newWriter({ repeats: true, takesTurns: true }),
+    snapshots: snapshotFolder(join(dir, by), { cluster: 'c1', lane: 't-1' }),
+  }));
+  const interval = async (): Promise<string[]> => {
+    const added: string[] = [];
+    for (const taker of replicas) {
+      const [chain] = lanes.grow(5).source().chains;
+      const [{ height, hash }] = [...chain!.read(chain!.head, chain!.head)] as [CommittedBlock];
+      await (await taker.snapshots.draft()).publish({ height, hash, by: taker.by });
+      for (const { by, writer, snapshots } of replicas)
+        added.push(...(await writer.save(target, lanes.source({ snapshots }), watcher)).snapshots.map(() => by));
+    }
+    return added;
+  };
+  expect([await interval(), await interval(), await interval()]).toEqual([['a'], ['a'], ['a']]);
+  replicas = replicas.slice(1);
+  expect([await interval(), await interval()]).toEqual([['b'], ['b']]);
+});

@@ -31,11 +31,11 @@ export async function putBackKeptSnapshot(
 
 /**
  * After the blocks: a snapshot is saved only when the backup has its block. `isSurveyed`: the chain's listing is of
- * this round. Progress is counted in bytes.
+ * this round. `isShared`: other writers are active. Progress is counted in bytes.
  */
 export async function copySnapshot(
   { source, chain }: Pair,
-  { draft, onlyGaps, isSurveyed }: Pick<Copying, 'draft' | 'onlyGaps'> & { isSurveyed: boolean },
+  { draft, isShared, isSurveyed }: Pick<Copying, 'draft'> & { isShared: boolean; isSurveyed: boolean },
   progress: Watcher['progress'],
 ): Promise<AddedSnapshot | undefined> {
   const to = Math.min(source.head, headOf(chain));
@@ -44,8 +44,10 @@ export async function copySnapshot(
   const height = heightOfSnapshot(id);
   const recorded = chain.snapshot;
   const isLost = isSurveyed && missingSnapshots(chain).includes(recorded?.id ?? '');
-  // Each replica takes snapshots at heights of its own. One that is not the writer adds its own only if no others come.
-  const enough = onlyGaps ? heightOfSnapshot(earlier ?? '0') : height;
+  // Each replica takes snapshots at heights of its own. The one that added the last snapshot adds the next one too.
+  // Another one takes over when it has taken two of its own since then.
+  const isOwnTurn = !isShared || (earlier !== undefined && recorded?.id === earlier);
+  const enough = isOwnTurn ? height : heightOfSnapshot(earlier ?? '0');
   if (recorded && !isLost && heightOfSnapshot(recorded.id) >= enough) return undefined;
   const backed = new BackedSnapshots(draft.catalog.target, chain.folder);
   let newest = await backed.newestIn({ from: enough, to: headOf(chain) });

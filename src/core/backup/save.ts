@@ -51,6 +51,8 @@ const OF_ONE_CHAIN = ['BACKUP_FOREIGN', 'BLOCK_TRIMMED', 'STORE_DAMAGED', 'STORE
 const FEW_LANES = 8;
 /** Each holds a part in memory. */
 const SNAPSHOTS_AT_ONCE = 4;
+/** The rounds of two writers are not in step, so one round without the other's shows nothing. */
+const ROUNDS_UNTIL_ALONE = 3;
 
 /** How a round left a chain. */
 interface Left {
@@ -68,6 +70,9 @@ export class BackupWriter {
   private left = new Map<string, Left>();
   private lookedAtMs = 0;
   private published: string | undefined;
+  /** The newest round of any writer at the end of this one's last round, and for how many rounds no other has come. */
+  private newestRound: string | undefined;
+  private roundsAlone = 0;
 
   constructor(
     private readonly clock: Pick<Clock, 'wall'>,
@@ -90,17 +95,20 @@ export class BackupWriter {
       const { draft, isSurveyed, warnings } = await this.lookout.look(target, source);
       const round = new Round(draft, source, watcher);
       const onlyGaps = this.isFresh(draft, round.sound());
+      this.roundsAlone = draft.catalog.log?.newest === this.newestRound ? this.roundsAlone + 1 : 0;
+      const isShared = onlyGaps || (this.options.takesTurns === true && this.roundsAlone < ROUNDS_UNTIL_ALONE);
       await round.compare(this.left);
       await round.copy(
         { onlyGaps, nowMs: Math.floor(this.clock.wall()), mayUseOwnFiles: this.options.repeats !== true },
         this.left,
       );
-      await round.copySnapshots({ onlyGaps, isSurveyed });
+      await round.copySnapshots({ isShared, isSurveyed });
       const saved = round.result(onlyGaps ? this.lookedAtMs : sourceAtMs);
       const left = round.sound().map((pair) => [pair.chain.folder, leftOf(pair)] as const);
       this.left = new Map(left);
       this.lookedAtMs = sourceAtMs;
       this.published = draft.published;
+      this.newestRound = draft.catalog.log?.newest;
       return { ...saved, warnings: [...warnings, ...saved.warnings] };
     } catch (error) {
       this.lookout.forget();
@@ -197,7 +205,7 @@ class Round {
     this.mustSaveOne();
   }
 
-  async copySnapshots(how: { onlyGaps: boolean; isSurveyed: boolean }): Promise<void> {
+  async copySnapshots(how: { isShared: boolean; isSurveyed: boolean }): Promise<void> {
     const { draft, watcher } = this;
     const progress: Watcher['progress'] = (done, total) => {
       watcher.signal.throwIfAborted();
