@@ -27,6 +27,7 @@ export interface LaneDirectory {
   wanted(fits?: (lane: string) => boolean): number;
   /** How many of those have failed, and wait for their next attempt. */
   failed(): number;
+  failedLanes?(): string[];
   /** False until the process has read which lanes there are, and while it has none and cannot read the list. */
   isListed(): boolean;
   /** Whether `seq lane rm` has closed or removed the lane. */

@@ -78,8 +78,12 @@ export class LaneSet<L extends RunningLane> {
 
   /** How many of those have failed, and wait for their next attempt. */
   get failed(): number {
+    return this.failedLanes.length;
+  }
+
+  get failedLanes(): string[] {
     const waiting = [...this.slots].filter(([, { running, failures }]) => running === null && failures > 0);
-    return waiting.filter(([name]) => name !== DEFAULT_LANE && this.wanted.has(name)).length;
+    return waiting.map(([name]) => name).filter((name) => name !== DEFAULT_LANE && this.wanted.has(name));
   }
 
   /**

@@ -57,8 +57,8 @@ export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions):
 }
 
 /**
- * It has caught up with its lanes once, and could lead one now. A lane that is new, on hold or damaged is so in every
- * process: if it counted, a balancer would take the whole fleet out for it.
+ * It has caught up with its lanes once, and could lead one now. A lane that is new, on hold, damaged or poisoned is so
+ * in every process: if it counted, a balancer would take the whole fleet out for it.
  */
 function lanesReadyOf(
   lanes: LaneDirectory,
@@ -68,7 +68,7 @@ function lanesReadyOf(
   return (request, reply) => {
     const { wanted, running, ready, why } = countLanes(lanes);
     const started = running + lanes.failed() >= wanted;
-    caughtUp ||= ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()));
+    caughtUp ||= ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()) || isPoisoned(api));
     const draining = lanes.draining?.aborted === true;
     const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
     const counts = { wanted, running, ready };
@@ -98,6 +98,11 @@ function explained(
 function hasDoneItsPart({ ready, role, nodes }: SequencerStatus): boolean {
   const mayVote = nodes.filter(({ state }) => state === 'admitted' || state === 'unknown');
   return ready || (role === 'follower' && nodes.length > 0 && mayVote.length < quorumOf(nodes.length));
+}
+
+/** The child fails at a block that no replica has applied. A build that fails where another one got through is worse. */
+function isPoisoned(api: SequencerApi): boolean {
+  return lastingFailure(api.machine?.replica?.report())?.isPoison === true && api.status().leader === null;
 }
 
 /** It leads one lane at least. */

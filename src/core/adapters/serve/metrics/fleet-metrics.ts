@@ -1,13 +1,19 @@
-// The metrics of a process that runs many lanes: how many lanes are in which state. Only the busiest lanes are a label,
-// because a thousand lanes would be a thousand series of everything.
+// The metrics of a process that runs many lanes: how many lanes are in which state. Only a few busy or unhealthy lanes
+// are a label, because a thousand lanes would be a thousand series of everything.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { SeqEvent } from '../../../base/events.js';
+import type { SequencerApi } from '../../../base/ports.js';
+import { lastingFailure } from '../../../format/child-report.js';
 import type { LaneDirectory } from '../../../host/directory.js';
 import { countLanes } from '../lanes.js';
 import { ProcessMetrics, type MetricsOptions } from './process-metrics.js';
 
 const BUSIEST = 10;
 const WINDOW_MS = 10_000;
+const MAX_UNHEALTHY_NAMED = 20;
+/** The most specific first: a lane has the first one that applies, and lanes are named in this order. */
+const REASONS = ['lane_failed', 'child_failed', 'state_diverged', 'child_behind', 'no_leader', 'not_ready'] as const;
+type Reason = (typeof REASONS)[number];
 
 export class FleetMetrics extends ProcessMetrics {
   readonly #failures = this.counter('lane_failures_total', 'Lanes that ended with an error and were tried again');
@@ -16,6 +22,8 @@ export class FleetMetrics extends ProcessMetrics {
   readonly #ready = this.gauge('lanes_ready', 'Lanes that this sequencer leads or could lead');
   readonly #leaderless = this.gauge('lanes_leaderless', 'Lanes of this process in which it sees no leader');
   readonly #rates = this.gauge('lane_items_per_second', 'Items committed lately, for the busiest lanes', ['lane']);
+  readonly #unhealthy = this.gauge('lanes_unhealthy', 'Unhealthy lanes of this process, by reason', ['reason']);
+  readonly #named = this.gauge('lane_unhealthy', 'Constant 1, for up to 20 unhealthy lanes', ['lane', 'reason']);
   /** Items by lane since `#countedSince`. */
   readonly #items = new Map<string, number>();
   #countedSince = performance.now();
@@ -48,8 +56,25 @@ export class FleetMetrics extends ProcessMetrics {
     this.#wanted.set(counts.wanted);
     this.#ready.set(counts.ready);
     this.#leaderless.set(this.directory.list().filter(({ api }) => api.status().leader === null).length);
+    this.#showUnhealthy();
     this.#showBusiest(performance.now());
     return { items: counts.inboxItems, bytes: counts.inboxBytes };
+  }
+
+  #showUnhealthy(): void {
+    const { directory } = this;
+    const lanes = [
+      ...(directory.failedLanes?.() ?? []).map((lane) => ({ lane, reason: 'lane_failed' })),
+      ...directory.list().map(({ name, api }) => ({ lane: name, reason: reasonOf(api) })),
+    ];
+    let room = MAX_UNHEALTHY_NAMED;
+    this.#named.reset();
+    for (const reason of REASONS) {
+      const names = lanes.flatMap((one) => (one.reason === reason ? one.lane : [])).sort();
+      this.#unhealthy.set({ reason }, names.length);
+      for (const lane of names.slice(0, Math.max(0, room))) this.#named.set({ lane, reason }, 1);
+      room -= names.length;
+    }
   }
 
   /** Scrapes that follow each other closely see the same rates. */
@@ -62,4 +87,15 @@ export class FleetMetrics extends ProcessMetrics {
     this.#countedSince = now;
     this.#ratesDueAt = now + WINDOW_MS;
   }
+}
+
+function reasonOf(api: SequencerApi): Reason | undefined {
+  const report = api.machine?.replica?.report();
+  const failure = lastingFailure(report);
+  if (failure !== undefined && failure.otherLane === undefined) return 'child_failed';
+  if (api.machine?.doubted) return 'state_diverged';
+  if (report?.behind !== undefined) return 'child_behind';
+  const { leader, ready } = api.status();
+  if (leader === null) return 'no_leader';
+  return ready ? undefined : 'not_ready';
 }
