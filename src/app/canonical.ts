@@ -10,7 +10,10 @@ const SHORT_STRING = 128;
 const RECORD_KEYS = 32;
 const MAX_SHAPES = 1000;
 const MAX_ARRAY_INDEX = 2 ** 32 - 2;
-const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COMMA = 0x2c;
+const COLON = 0x3a;
 
 export interface CanonicalHash {
   digest: string;

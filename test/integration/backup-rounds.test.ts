@@ -466,7 +466,7 @@ test('snapshots: three writers, each with its own → one for each interval, als
     const added: string[] = [];
     for (const taker of replicas) {
       const [chain] = lanes.grow(5).source().chains;
-      const [{ height, hash }] = [...chain!.read(chain!.head, chain!.head)] as [CommittedBlock];
+      const [{ height, hash }] = chain!.read(chain!.head, chain!.head) as [CommittedBlock];
       await (await taker.snapshots.draft()).publish({ height, hash, by: taker.by });
       for (const { by, writer, snapshots } of replicas)
         added.push(...(await writer.save(target, lanes.source({ snapshots }), watcher)).snapshots.map(() => by));

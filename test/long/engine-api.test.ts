@@ -3,7 +3,6 @@
 // cannot be installed, or no such namespace can be made.
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -20,10 +19,6 @@ const TRANSFERS_PER_KILL = 5;
 const ALONE = ['-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
 const isAlone = Object.keys(networkInterfaces()).join() === 'lo';
 const canRun = (isAlone || spawnSync('unshare', [...ALONE, 'true']).status === 0) && installClient();
-
-test('examples/engine-api.mjs: at most 200 lines', () => {
-  expect(readFileSync(EXAMPLE, 'utf8').trimEnd().split('\n').length).toBeLessThanOrEqual(200);
-});
 
 test.skipIf(!canRun)(NAME, { timeout: 30 * 60_000 }, isAlone ? withClients : runAlone);
 

@@ -25,9 +25,15 @@ const APPLICATIONS = {
 function converse(program: string, application: string, messages: object[]): unknown[] {
   const source = `import { serve } from '${join(program, 'dist/app.js')}'; serve({ ${application} });`;
   const input = messages.map((message) => `${JSON.stringify({ lane: '', ...message })}\n`).join('');
-  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', source], { input, encoding: 'utf8' });
+  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', source], {
+    input,
+    encoding: 'utf8',
+  });
   expect(stderr).toBe('');
-  return stdout.trim().split('\n').map((line) => JSON.parse(line));
+  return stdout
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line));
 }
 
 const block = (height: number) => ({ type: 'committed', height, timestamp: 1, items: [{ data: btoa(`k${height}`) }] });
@@ -37,7 +43,11 @@ test.each(Object.entries(APPLICATIONS))('the kit of a1badc78: %s', (_, applicati
   const [old, today] = programs.map((program) => {
     const path = newHome();
     const blocks = Array.from({ length: 16 }, (_, at) => block(at + 1));
-    const replies = converse(program, application, [{ type: 'open' }, ...blocks, { type: 'snapshot', height: 16, path }]);
+    const replies = converse(program, application, [
+      { type: 'open' },
+      ...blocks,
+      { type: 'snapshot', height: 16, path },
+    ]);
     return { path, replies, files: readdirSync(path).map((name) => [name, readFileSync(join(path, name), 'utf8')]) };
   });
   expect(old!.replies.at(-1)).toMatchObject({ type: 'snapshotted', state: expect.any(String) });

@@ -36,7 +36,10 @@ test.each([
     [200, 503, 503, 503, 200],
   ],
   [['ready held damaged failed poisoned'], [200]],
-  [['ready fails-alone', 'ready fails-at-history', 'poisoned'], [503, 503, 503]],
+  [
+    ['ready fails-alone', 'ready fails-at-history', 'poisoned'],
+    [503, 503, 503],
+  ],
   [
     ['ready', 'ready starting', 'ready behind', 'behind behind'],
     [200, 200, 200, 503],

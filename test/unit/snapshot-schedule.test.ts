@@ -7,7 +7,8 @@ const THREE = [0, 1, 2].map((index) => ({ index, count: 3 }));
 
 test.each([0, 17, 999, 123_456])('three replicas that all took one at %i → a third of the interval apart', (start) => {
   const ends = THREE.map((rank) => {
-    let [height, timeMs] = [start, start * 1000];
+    let height = start;
+    let timeMs = start * 1000;
     for (let step = 0; step < 3; step++) {
       const next = dueHeight(height, 900, rank);
       const nextMs = dueTimeMs({ lastMs: timeMs, nowMs: timeMs, everyMs: HOUR }, 'a', rank);
@@ -15,7 +16,8 @@ test.each([0, 17, 999, 123_456])('three replicas that all took one at %i → a t
         expect(share).toBeGreaterThanOrEqual(step === 2 ? 1 : 0.5);
         expect(share).toBeLessThanOrEqual(1);
       }
-      [height, timeMs] = [next, nextMs];
+      height = next;
+      timeMs = nextMs;
     }
     return { height, timeMs };
   });

@@ -68,7 +68,8 @@ function lanesReadyOf(
   return (request, reply) => {
     const { wanted, running, ready, why } = countLanes(lanes);
     const started = running + lanes.failed() >= wanted;
-    caughtUp ||= ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()) || isPoisoned(api));
+    caughtUp ||=
+      ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()) || isPoisoned(api));
     const draining = lanes.draining?.aborted === true;
     const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
     const counts = { wanted, running, ready };

@@ -158,7 +158,9 @@ export class Snapshots implements SnapshotApi {
     const nowMs = clock.wall();
     const dueMs = dueTimeMs({ lastMs: this.last.atMs, nowMs, everyMs: ms }, identity.lane, rank);
     // A timer may fire a moment early, and the next snapshot must not be planned for the same slot.
-    this.cancelTimer = clock.after(Math.min(LONGEST_TIMER_MS, dueMs - nowMs + TIMER_SLACK_MS), () => this.takeUnasked());
+    this.cancelTimer = clock.after(Math.min(LONGEST_TIMER_MS, dueMs - nowMs + TIMER_SLACK_MS), () =>
+      this.takeUnasked(),
+    );
   }
 
   /** One that is under way may be of an older state than the caller has seen, so the caller gets the next one. */
