@@ -184,9 +184,10 @@ async function manifest() {
       if (flag.exclusive) flag.exclusive = flag.exclusive.filter((name) => Object.hasOwn(flags, name));
   // The commands share the flag --timeout, but not its default.
   for (const { flags, deadline, ownTimeoutMs } of Object.values(commands)) {
-    if (ownTimeoutMs !== undefined) flags.timeout.description = `how long the command waits (${ownTimeoutMs / 1000}s)`;
+    if (ownTimeoutMs !== undefined)
+      flags.timeout.description = `how long the command waits (default: ${ownTimeoutMs / 1000}s)`;
     else if (deadline === false && !flags.timeout.hidden)
-      flags.timeout.description = 'time limit of the whole command (none)';
+      flags.timeout.description = 'timeout of the whole command (default: none)';
   }
   // One command a line: a diff shows which ones changed.
   const lines = Object.entries(commands)

@@ -34,7 +34,8 @@ export default class HeartbeatReporter {
   onTestModuleEnd(module) {
     const errors = module.errors();
     const suites = [...module.children.allSuites()].flatMap((suite) => suite.errors());
-    write({ is: 'end', file: fileOf(module), why: messagesOf([...errors, ...suites]) });
+    const { duration: ms } = module.diagnostic();
+    write({ is: 'end', file: fileOf(module), ms, why: messagesOf([...errors, ...suites]) });
   }
   onTestRunEnd(_, errors) {
     // An error that nothing handled fails the file in which it was seen, although all its tests may have passed.

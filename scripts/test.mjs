@@ -9,7 +9,7 @@
 // (second-attempt.mjs), and the lines above the total name it.
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 import { builtRelease, RELEASES } from './releases.mjs';
@@ -17,6 +17,8 @@ import { newRunFolder, removeRunFolder } from './run-folder.mjs';
 import { afterBoth, filesToRepeat, label } from './second-attempt.mjs';
 import { DEEPER, isLong, suites } from './suites.mjs';
 
+/** Slower files are named, so that whoever slows `npm test` down sees it. */
+const SLOW_FILE_MS = 8000;
 const STILL_MINUTES = 8;
 /** In test/long one test is one search of up to half an hour. */
 const STILL_MINUTES_LONG = 40;
@@ -141,7 +143,8 @@ async function runTests(suite, files, workers) {
   } else if (code === 0 && lines.at(-1)?.is !== 'done') {
     failed.push({ file: undefined, name: undefined, why: `the runner did not come to its end; ${tail()}` });
   }
-  return { passed: lines.filter(({ is }) => is === 'passed').map(label), failed };
+  const slow = lines.filter(({ is, ms }) => is === 'end' && ms > SLOW_FILE_MS).sort((a, b) => b.ms - a.ms);
+  return { passed: lines.filter(({ is }) => is === 'passed').map(label), failed, slow };
 }
 
 function readLines(path) {
@@ -197,6 +200,8 @@ async function runPart(suite, files, workers) {
   const title = files.length === 1 ? files[0] : `${suite.name} (${plural(files.length, 'file')})`;
   const seconds = ((performance.now() - from) / 1000).toFixed(1);
   say(`${failed.length === 0 ? 'ok  ' : 'FAIL'} ${title}: ${passed} passed, ${failed.length} failed, ${seconds} s`);
+  if (files.length > 1 && first.slow.length > 0)
+    say(`     slowest: ${first.slow.map(({ file, ms }) => `${basename(file)} ${Math.round(ms / 1000)} s`).join(', ')}`);
 }
 
 /** Takes parts until none is left. */

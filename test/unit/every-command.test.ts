@@ -61,10 +61,10 @@ test('help: every flag with a value names it, as CAPITALS or as its choices', ()
 
 test.each([
   ['status', 'timeout of the whole command (default: 10s)'],
-  ['run', 'time limit of the whole command (none)'],
-  ['backup:restore', 'time limit of the whole command (none)'],
-  ['lane:rm', 'how long the command waits (30s)'],
-  ['lane:drain', 'how long the command waits (60s)'],
+  ['run', 'timeout of the whole command (default: none)'],
+  ['backup:restore', 'timeout of the whole command (default: none)'],
+  ['lane:rm', 'how long the command waits (default: 30s)'],
+  ['lane:drain', 'how long the command waits (default: 60s)'],
 ])('help: --timeout of %s → its own default', (id, description) => {
   expect(commands.find((command) => command.id === id)?.flags['timeout']).toMatchObject({ description });
 });
