@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from './paths.mjs';
+import { writeSbom } from './sbom.mjs';
 
 const PERMISSIVE = /^\(?(MIT|ISC|0BSD|BSD-[23]-Clause|Apache-2\.0|BlueOak-1\.0\.0)( OR .*)?$/;
 
@@ -13,6 +14,7 @@ export function writeLicences(metafile, outdir) {
     .flatMap((input) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(input)?.[0] ?? []);
   const notices = new Set([...new Set(folders)].map((folder) => noticeOf(join(root, folder))));
   writeFileSync(join(outdir, 'THIRD-PARTY-LICENSES.txt'), [...notices].sort().join('\n'));
+  writeSbom(new Set(folders), outdir);
 }
 
 function noticeOf(folder) {

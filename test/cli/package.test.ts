@@ -44,6 +44,7 @@ function expectContents(paths: string[], size: number): void {
     'package.json',
     'LICENSE',
     'dist/THIRD-PARTY-LICENSES.txt',
+    'dist/sbom.cdx.json',
     'CHANGELOG.md',
     'examples/ledger.mjs',
     'dist/commands.json',
