@@ -14,10 +14,14 @@ import type { ItemReceipt } from './types.js';
 
 type Fields = Record<string, unknown>;
 
+type Credentials = Pick<Settings, 'token' | 'tls'>;
+
 export interface Settings {
   urls: string[];
   token: string | undefined;
   tls: ClientTls;
+  /** Undefined: the credentials never change. Throws USAGE. */
+  readCredentials: (() => Credentials) | undefined;
   wanted: { cluster: string | undefined; lane: string | undefined };
   giveUpMs: number;
 }
@@ -42,19 +46,43 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const URLS = "urls: ['http://HOST:PORT']";
 
 export function settingsOf(options: unknown): Settings {
-  const { urls, token, ca, certificate, cluster, lane, giveUpMs } = fieldsOf(
+  const { urls, token, ca, certificate, credentials, cluster, lane, giveUpMs } = fieldsOf(
     options,
     `new SequencerClient({ ${URLS} })`,
   );
   const patience = giveUpMs ?? GIVE_UP_MS;
   if (typeof patience !== 'number' || !(patience >= 0))
     throw usage('giveUpMs is not a number of milliseconds', 'giveUpMs: 60_000');
+  const readCredentials = readerOf(credentials ?? undefined, { token, ca, certificate });
   return {
     urls: urlsOf(urls),
-    token: tokenOf(token),
-    tls: tlsOf(ca, certificate),
+    ...(readCredentials?.() ?? { token: tokenOf(token), tls: tlsOf(ca, certificate) }),
+    readCredentials,
     wanted: { cluster: textOf(cluster, 'cluster'), lane: textOf(lane, 'lane') },
     giveUpMs: patience,
+  };
+}
+
+function readerOf(credentials: unknown, fixed: Fields): (() => Credentials) | undefined {
+  const example = "credentials: () => ({ token: readFileSync(TOKEN_FILE, 'utf8') })";
+  if (credentials === undefined) return undefined;
+  if (typeof credentials !== 'function') throw usage('credentials is not a function', example);
+  return () => {
+    let read: unknown;
+    try {
+      read = credentials();
+    } catch (error) {
+      throw usage(`the credentials function threw: ${error instanceof Error ? error.message : kindOf(error)}`, example);
+    }
+    if (read instanceof Promise) {
+      read.catch(() => undefined);
+      throw usage('the credentials function returned a promise, but it must be synchronous', example);
+    }
+    const given = fieldsOf(read, example);
+    const { token, ca, certificate } = { ...fixed, ...given };
+    // A file is empty for a moment while it is rewritten.
+    if (given['token'] === '' || given['ca'] === '') throw usage('the credentials function returned an empty value', example);
+    return { token: tokenOf(token), tls: tlsOf(ca, certificate) };
   };
 }
 

@@ -66,10 +66,10 @@ export class SequencerClient {
 
   /** Throws SeqError USAGE for options that cannot work. It opens no connection yet. */
   constructor(options: ClientOptions) {
-    const { urls, giveUpMs, token, tls, wanted } = settingsOf(options);
+    const { urls, giveUpMs, token, tls, wanted, readCredentials } = settingsOf(options);
     this.#urls = urls;
     this.#giveUpMs = giveUpMs;
-    this.#sequencers = new Sequencers({ urls: () => Promise.resolve(urls), onlyThese: true, token, tls, wanted });
+    this.#sequencers = new Sequencers({ urls: () => Promise.resolve(urls), onlyThese: true, token, tls, wanted, readProofs: readCredentials });
     this.#session = new Session(this.#sequencers, { giveUpMs });
     this.#submitter = new Submitter(this.#session);
     this.#querier = new Querier(this.#sequencers, giveUpMs);

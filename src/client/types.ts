@@ -12,6 +12,12 @@ export interface ClientOptions {
   ca?: string | Uint8Array;
   /** PEM of a certificate and its key, for sequencers that ask for one (`--http-client-ca`). */
   certificate?: { cert: string | Uint8Array; key: string | Uint8Array };
+  /**
+   * For credentials that are rotated. It is called at the start, when the client looks for a sequencer, and after a
+   * refusal or a failed connection. What it returns replaces the three options above. If a later call throws, the
+   * last result stays in force.
+   */
+  credentials?: () => Pick<ClientOptions, 'token' | 'ca' | 'certificate'>;
   /** `<cluster id>.<generation>`. Without it, the first sequencer that answers decides. */
   cluster?: string;
   /** The lane. Without it, the first sequencer that answers decides. The lane without a name is `''`. */

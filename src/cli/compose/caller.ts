@@ -1,6 +1,7 @@
 // How a command calls the HTTP servers of sequencers: with which token, whom it trusts, and what it shows to a server
 // that asks for a certificate.
 import { Flags } from '@oclif/core';
+import { SeqError } from '../../core/base/errors.js';
 import type { ClientTls } from '../../core/base/http-call.js';
 import { pemPair } from '../../core/adapters/serve/http-files.js';
 import { readCaFile } from '../../core/adapters/serve/listen.js';
@@ -30,6 +31,8 @@ export const HTTP_FLAG = {
 export interface CallerAccess {
   token?: string;
   tls: ClientTls;
+  /** Reads the files again. While one of them cannot be used, the last valid content is returned. */
+  renew?: () => CallerAccess;
 }
 
 export type CallerFiles = Record<keyof typeof CALLER_FLAGS, string>;
@@ -46,6 +49,19 @@ export async function callerFiles(get: (flag: keyof CallerFiles) => Promise<stri
 
 /** Throws SeqError 78. */
 export function readCallerFiles(files: CallerFiles): CallerAccess {
+  let last = readOnce(files);
+  const renew = (): CallerAccess => {
+    try {
+      last = readOnce(files);
+    } catch (error) {
+      if (!(error instanceof SeqError)) throw error;
+    }
+    return last;
+  };
+  return { ...last, renew };
+}
+
+function readOnce(files: CallerFiles): CallerAccess {
   const { 'http-token-file': tokens, 'http-ca': ca, 'http-cert': cert, 'http-key': key } = files;
   return {
     ...(tokens === '' ? {} : { token: readTokenFile(tokens) }),

@@ -8,7 +8,7 @@ import { advice } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
 import { systemClock } from '../nodes/system-clock.js';
 import type { Height } from '../protocol/types.js';
-import { accessFault, interruptedFault, type Fault } from './faults.js';
+import { accessFault, interruptedFault, isAccessCode, type Fault } from './faults.js';
 import { onAbort } from './on-abort.js';
 import { whyNobody, type Sequencers, type Target } from './sequencers.js';
 import { POST_TIMING, WatchedPost } from './watched-post.js';
@@ -91,7 +91,7 @@ export class Querier {
   }
 
   async #attempt({ url, status }: Target, { json, after, signal }: QueryRequest): Promise<Attempt> {
-    const { forwarding } = this.sequencers;
+    const { forwarding, access } = this.sequencers;
     const query = new URLSearchParams({ chain: `${status.cluster}/${status.lane}`, ...(after && { after }) });
     throwIfAborted(signal);
     const post = new WatchedPost(this.sequencers, {
@@ -117,6 +117,7 @@ export class Querier {
       return { problem: `${status.id} runs an older release that does not support queries`, lacks: true };
     const problem = `${error.message} (${error.why})`;
     if (answer.status >= 500 || PASSING.has(error.code)) return { problem, lacks: error.code === 'NO_STATE_MACHINE' };
+    if (isAccessCode(error.code) && this.sequencers.hasNewerCredentials(access)) return { problem };
     throw failed(accessFault(error.code, [{ url }], problem) ?? refusal(error));
   }
 

@@ -73,7 +73,7 @@ export class Sequencers {
     private readonly statusMs = STATUS_MS,
   ) {
     const { token, tls } = options;
-    this.#credentials = { ...(token === undefined ? {} : { token }), ...(tls === undefined ? {} : { tls }) };
+    this.#credentials = { token, tls };
     this.#agents = new Agents(tls, MAX_SOCKETS);
     this.#watchAgents = new Agents(tls);
     this.#wanted = options.wanted ?? {};
@@ -104,7 +104,10 @@ export class Sequencers {
     const given = await this.options.urls();
     setMaxListeners(0, signal);
     this.#lastUrls = this.forwarding.besides(given);
-    const raw = await Promise.all(this.#lastUrls.map((url) => this.#probeBeforeRequest(url, signal)));
+    const probeAll = () => Promise.all(this.#lastUrls.map((url) => this.#probeBeforeRequest(url, signal)));
+    const used = this.#credentials;
+    let raw = await probeAll();
+    if (raw.some(({ answered }) => !answered) && this.hasNewerCredentials(used)) raw = await probeAll();
     const answers = raw.map((answer) => this.#admit(answer));
     if (!signal.aborted) this.forwarding.skipSilent(answers);
     // Where all given addresses lead to other clusters, a silent forwarding address is no reason to wait.
@@ -155,6 +158,12 @@ export class Sequencers {
     return target && this.#admit({ ...target, answered: true }).answered ? { target, answers } : { answers };
   }
 
+  /** Reads the credentials again. True when they differ from `used`, also if another call has read them first. */
+  hasNewerCredentials({ token, tls }: Credentials): boolean {
+    this.readCredentialsAgain();
+    return !isDeepStrictEqual({ token, tls }, this.#credentials);
+  }
+
   /** True when token or certificates have changed. Files that cannot be used change nothing. */
   readCredentialsAgain(): boolean {
     let read: Credentials | undefined;
@@ -163,8 +172,10 @@ export class Sequencers {
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;
     }
-    if (read === undefined || isDeepStrictEqual(read, this.#credentials)) return false;
-    this.#credentials = read;
+    if (read === undefined) return false;
+    const before = this.#credentials;
+    this.#credentials = { token: read.token, tls: read.tls };
+    if (isDeepStrictEqual(read.tls, before.tls)) return read.token !== before.token;
     // Kept connections have the old certificates.
     this.close();
     this.#agents = new Agents(read.tls, MAX_SOCKETS);
