@@ -137,7 +137,7 @@ export const PUBLIC_FILES = {
     act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
     scenario/catalog scenario/running-lab scenario/stage self state status up`,
   tui: 'components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
-  'core/adapters/redis': 'bench-lane fuel/fuel-node keys node rights shared/lines',
+  'core/adapters/redis': 'bench-lane follow-name fuel/fuel-node keys node node-certificates rights shared/lines',
   'core/adapters/store': `
     chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
   'core/adapters/produce': 'child-process shown-command',
@@ -148,7 +148,7 @@ export const PUBLIC_FILES = {
   'core/adapters/log': 'log',
   'core/adapters/lock': 'job job-processes',
   'core/adapters/bundle': 'export file format node writer',
-  'core/adapters/backup': 'folder-target peer-source s3-target',
+  'core/adapters/backup': 'folder-target peer-source s3-settings s3-target',
   'core/backup': `
     ahead backed-blocks catalog chain-state current errors expire files holdings listed-lanes lost-notes
     prove-snapshots prune prune-schedule ranges read read-history recoveries restore-plan restore-refusal save segments

@@ -181,8 +181,8 @@ test('run: password, token and certificate are replaced under load → 0 failed 
   copyFileSync(file('first.key'), file('http.key'));
   writeFileSync(file('tokens'), 'no\n');
   both[0].child.kill('SIGHUP');
-  await both[0].line(/^SIGHUP: .*http.key are no pair.*what was read last goes on CERTIFICATE_UNREADABLE$/);
-  await both[0].line(/^SIGHUP: the token file .*what was read last goes on HTTP_TOKEN_FILE$/);
+  await both[0].line(/^SIGHUP: .*http.key are no pair.*stays in force CERTIFICATE_UNREADABLE$/);
+  await both[0].line(/^SIGHUP: the token file .*stays in force HTTP_TOKEN_FILE$/);
   expect(await fingerprint(urls[0]!)).toBe(last);
   expect(JSON.stringify(both.map((one) => one.lines()))).not.toMatch(/sesame|second-token/);
 });

@@ -114,6 +114,21 @@ export const SHELL = {
     causes: ['the file is not readable', 'the variable is not set'],
     todo: ['check the password source that the error message names'],
   },
+  CERTIFICATE_EXPIRED: {
+    meaning:
+      'A TLS certificate that a sequencer uses has expired. Open connections still work, but every new one fails, ' +
+      'so the next reconnect can stop the cluster.',
+    causes: ['the certificate was not renewed', 'Redis has not loaded the renewed file', 'the clock of this host is wrong'],
+    todo: [
+      'replace the certificate that the finding names, and do not restart anything before then',
+      'make Redis load its new file with CONFIG SET tls-cert-file; a sequencer reloads its own files automatically',
+    ],
+  },
+  CERTIFICATE_EXPIRING: {
+    meaning: 'A TLS certificate that a sequencer uses is in the last fifth of its lifetime, and expires within 30 days.',
+    causes: ['the automatic renewal has failed', 'Redis has not loaded the renewed file'],
+    todo: ['replace the certificate that `seq doctor` names, as docs/SECURITY.md describes'],
+  },
   CERTIFICATE_UNREADABLE: {
     meaning: 'A TLS certificate or key file could not be read.',
     causes: ['the path is wrong', 'this user may not read the file'],

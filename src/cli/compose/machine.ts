@@ -1,6 +1,7 @@
 // The machine on which a command runs: its time, its randomness, and its ways to nodes and stores. The rehearsal gives
 // the commands another one, in memory (docs/PROOF.md). An adapter is loaded only when a command asks for it.
 import type { RedisNodeOptions } from '../../core/adapters/redis/node.js';
+import type { CertificateSource } from '../../core/base/certificates.js';
 import type { Clock, NodePort, Random } from '../../core/base/ports.js';
 import type { StoreFolder } from '../../core/base/store-folder.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
@@ -12,6 +13,14 @@ export interface Machine {
   nodeOpener(): Promise<(options: RedisNodeOptions) => NodePort>;
   /** The function that reads a store's directory. It throws STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */
   storeReader(): Promise<(dir: string) => StoreFolder>;
+  /** Absent on a machine without DNS and TLS. */
+  network?: {
+    /** Waits for the first DNS answers for these node addresses, within a timeout of its own. */
+    resolveNames(urls: readonly string[], signal?: AbortSignal): Promise<void>;
+    /** Reconnects to the nodes whose names have moved, and returns those names. */
+    followMovedNames(): Promise<string[]>;
+    nodeCertificates(node: Omit<RedisNodeOptions, 'identity'>): Promise<CertificateSource[]>;
+  };
 }
 
 export const thisMachine: Machine = {
@@ -22,4 +31,9 @@ export const thisMachine: Machine = {
     return (options) => new RedisNode(options);
   },
   storeReader: async () => (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder,
+  network: {
+    resolveNames: async (urls, signal) => (await import('../../core/adapters/redis/follow-name.js')).resolveNames(urls, signal),
+    followMovedNames: async () => (await import('../../core/adapters/redis/follow-name.js')).followMovedNames(),
+    nodeCertificates: async (node) => (await import('../../core/adapters/redis/node-certificates.js')).nodeCertificates(node),
+  },
 };

@@ -1,13 +1,13 @@
 // `seq run`: builds the adapters (Redis, store, producers, HTTP, service manager) and hands them to the host
 // (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
 // (core/host/start).
+import type { NodePort } from '../../core/base/ports.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy } from '../../core/host/start/agreed-settings.js';
 import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
-import { aborted } from '../../core/nodes/pause.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import { httpPeers } from '../../core/adapters/serve/http-peers.js';
 import { DEFAULT_BOUNDS, type HttpServer } from '../../core/adapters/serve/server.js';
@@ -17,10 +17,11 @@ import { Interrupted } from '../support/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { openTarget } from './backups.js';
 import type { Cluster } from './open-cluster.js';
-import { reload } from '../run/reload.js';
+import { retryStart } from '../run/retry-start.js';
 import { RunningBackup } from '../run/running-backup.js';
 import type { RunMachine } from './run-machine.js';
 import { producersOf } from './run-producers.js';
+import { startRotation, type Rotation } from './run-rotation.js';
 import type { RunSettings } from '../run/settings.js';
 import { snapshotsOf } from './run-snapshots.js';
 import { startPorts } from './run-start.js';
@@ -39,6 +40,27 @@ export async function runHost(
   signal: AbortSignal,
   machine: RunMachine,
 ): Promise<void> {
+  // Before any child is started: no child must believe that the service manager asks it.
+  const manager = await askedManager(log);
+  const starter = manager ? 'service-manager' : process.stderr.isTTY ? 'terminal' : 'other';
+  const parts = { around, settings, log, signal, machine, manager };
+  try {
+    await retryStart((onReady) => runOnce(parts, onReady), { starter, clock: machine.clock, log, signal });
+  } finally {
+    manager?.close();
+  }
+}
+
+interface RunParts {
+  around: Surroundings;
+  settings: RunSettings;
+  log: SeqLog;
+  signal: AbortSignal;
+  machine: RunMachine;
+  manager: ServiceManager | null;
+}
+
+async function runOnce({ around, settings, log, signal, machine, manager }: RunParts, onReady: () => void): Promise<void> {
   const { listen, files } = settings;
   const closers: (() => Promise<void> | void)[] = [];
   try {
@@ -51,9 +73,6 @@ export async function runHost(
     );
     if (!found) return;
     const { cluster, agreed } = found;
-    // Before any child is started: no child must believe that the service manager asks it.
-    const manager = await askedManager(log);
-    closers.push(() => manager?.close());
     closers.push(() => cluster.close());
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
@@ -62,6 +81,10 @@ export async function runHost(
     const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
     closers.push(() => backup?.stop());
     let http: HttpServer | undefined;
+    let currentMembers = (): readonly NodePort[] => cluster.nodes;
+    let rotation: Rotation | undefined;
+    closers.push(() => rotation?.stop());
+    const certificates = () => rotation?.certificates() ?? [];
     const ports: HostPorts = {
       clock: machine.clock,
       random: machine.random,
@@ -82,12 +105,15 @@ export async function runHost(
       peerTls: () => files.outgoing,
       ...(files.tokens && { peerToken: () => files.tokens!.current()[0].token }),
       ...(listen && {
-        serve: async (lanes, members) =>
-          (http = await machine.serve({ settings, listen, cluster, facts, log, lanes, members })),
+        async serve(lanes, members) {
+          currentMembers = members;
+          return (http = await machine.serve({ settings, listen, cluster, facts, log, lanes, members, certificates }));
+        },
       }),
       supervisor: {
         ready(loopAgeMs) {
-          machine.onHangup(() => void reload({ files, nodes: cluster.addresses, log, ...(http && { http }) }));
+          onReady();
+          rotation = startRotation({ machine, settings, cluster, facts, log, http, members: () => currentMembers() });
           manager?.ready(() => loopAgeMs() <= DEFAULT_BOUNDS.loopAgeLimitMs);
         },
         stopping: () => manager?.stopping(),
@@ -95,7 +121,11 @@ export async function runHost(
     };
     const host = new Host(settings, ports);
     closers.push(machine.onUnexpected((error) => host.fail(error)));
-    void aborted(signal).then(() => host.stop(signal.reason instanceof Interrupted ? signal.reason.signal : 'STOPPED'));
+    const stop = (): void => host.stop(signal.reason instanceof Interrupted ? signal.reason.signal : 'STOPPED');
+    // A start may be retried without end, so each attempt removes its listener.
+    signal.addEventListener('abort', stop);
+    closers.push(() => signal.removeEventListener('abort', stop));
+    if (signal.aborted) stop();
     await host.run();
   } catch (error) {
     // The signal has ended a migration of the store: that is an ordinary stop.

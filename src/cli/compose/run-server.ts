@@ -4,6 +4,8 @@ import type { HostFacts } from '../../core/format/presence.js';
 import type { LaneDirectory } from '../../core/host/directory.js';
 import type { HostServer } from '../../core/host/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { CertificateInUse } from '../../core/base/certificates.js';
+import { isLoopback } from '../../core/base/loopback.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { Listen } from '../../core/adapters/serve/listen.js';
 import { startHttpServer, type HttpServer } from '../../core/adapters/serve/server.js';
@@ -18,6 +20,10 @@ import { watchTokens } from '../../core/adapters/serve/watch-tokens.js';
 const HOLD_BEYOND_LEASE_MS = 1000;
 const HOLD_LIMIT_MS = 10_000;
 
+const NO_AUTHENTICATION =
+  'the HTTP server has TLS but no authentication, so anyone who reaches it may submit and read; ' +
+  'set --http-token-file or --http-client-ca';
+
 export interface RunServerOptions {
   settings: RunSettings;
   listen: Listen;
@@ -26,17 +32,18 @@ export interface RunServerOptions {
   log: SeqLog;
   lanes: LaneDirectory;
   members(): readonly NodePort[];
+  certificates(): readonly CertificateInUse[];
 }
 
 export async function startRunServer(options: RunServerOptions): Promise<HostServer & HttpServer> {
-  const { settings, listen, cluster, facts, log, lanes, members } = options;
+  const { settings, listen, cluster, facts, log, lanes, members, certificates } = options;
   const { timing, files, admin, version } = settings;
   const expected = (): string => lanes.only?.status().cluster ?? '';
   const apis = () => (lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api));
   const http = await startHttpServer({
     lanes,
     listen,
-    metrics: { version, readCluster: clusterReader(cluster, members, facts, expected) },
+    metrics: { version, certificates, readCluster: clusterReader(cluster, members, facts, expected) },
     bounds: { holdMs: Math.min(timing.ttlMs + HOLD_BEYOND_LEASE_MS, HOLD_LIMIT_MS) },
     ...(files.tokens === undefined ? {} : { tokens: () => files.tokens!.current() }),
     ...(files.certificate ? { tls: files.certificate } : {}),
@@ -48,6 +55,8 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   if (warning !== '') log.line('warn', warning, { url: http.url });
   else if (url !== http.url) log.line('info', `other sequencers reach it at ${url}`, { advertised: url });
   log.line('info', `listening on ${http.url}`, { url: http.url });
+  if (!isLoopback(listen.host) && files.tokens === undefined && files.certificate?.clientCa === undefined)
+    log.line('warn', NO_AUTHENTICATION, { url: http.url });
   if (http.adminUrl !== '') log.line('info', `health and metrics alone on ${http.adminUrl}`, { admin: http.adminUrl });
   const stopWatching = watchLeaders(settings, apis, facts, log);
   const stopWatchingTokens = files.tokens && watchTokens(files.tokens, log);

@@ -1,30 +1,66 @@
-// SIGHUP: reads again what is replaced while a sequencer runs. Tokens, certificate and authority of HTTP count from now
-// on, and open connections go on. Passwords and certificates of nodes are read at every connect anyway. They are read
-// here to tell at once which of them cannot be used.
+// Reloads what is rotated while a sequencer runs (docs/SECURITY.md): on SIGHUP, and when a TLS file of the HTTP server
+// changes. The passwords and certificates of nodes are read at every connect anyway. SIGHUP reads them too, so that it
+// reports at once which of them cannot be used.
+import { isDeepStrictEqual } from 'node:util';
 import { SeqError } from '../../core/base/errors.js';
-import type { SeqLog } from '../../core/adapters/log/log.js';
+import type { HostLog } from '../../core/base/log.js';
 import type { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import type { HttpServer } from '../../core/adapters/serve/server.js';
 import type { NodeAddress } from '../cluster/address.js';
 
-export interface Reloaded {
+const POLL_MS = 1000;
+/** Polls between two warnings about the same unusable files. */
+const POLLS_PER_WARNING = 60;
+
+export interface Reloadable {
   files: HttpFiles;
-  http?: HttpServer;
+  http: Pick<HttpServer, 'useCertificate'> | undefined;
   nodes: readonly NodeAddress[];
-  log: SeqLog;
+  log: Pick<HostLog, 'line'>;
+  /** Reconnects to the nodes whose names have moved, and returns those names. */
+  followMovedNames(): Promise<string[]>;
+  /** Called when certificates may have changed. */
+  onReloaded(): void;
 }
 
-export async function reload({ files, http, nodes, log }: Reloaded): Promise<void> {
+export async function reload({ files, http, nodes, log, followMovedNames, onReloaded }: Reloadable): Promise<void> {
   const problems: unknown[] = files.reload();
   if (files.certificate) http?.useCertificate(files.certificate);
   for (const read of await Promise.allSettled(nodes.map((node) => Promise.resolve(node.renew?.()))))
     if (read.status === 'rejected') problems.push(read.reason);
-  for (const problem of problems) {
-    const { message } = problem as Error;
-    const why = problem instanceof SeqError ? `: ${problem.why}` : '';
-    const code = problem instanceof SeqError ? problem.code : 'BUG';
-    log.line('warn', `SIGHUP: ${message}${why}; what was read last goes on`, { event: 'hangup', code });
-  }
-  const whole = problems.length === 0 ? 'all were read' : `${problems.length} could not be used`;
-  log.line('info', `SIGHUP: tokens, certificates and passwords were read again: ${whole}`, { event: 'hangup' });
+  for (const problem of problems)
+    log.line('warn', `SIGHUP: ${describe(problem)}`, { event: 'hangup', code: codeOf(problem) });
+  const result = problems.length === 0 ? 'all were read' : `${problems.length} could not be used`;
+  log.line('info', `SIGHUP: tokens, certificates and passwords were read again: ${result}`, { event: 'hangup' });
+  onReloaded();
+  for (const host of await followMovedNames())
+    log.line('info', `SIGHUP: ${host} now resolves to another address; reconnecting`, { event: 'hangup' });
+}
+
+/** Tools such as cert-manager replace the files and send no signal. Returns a function that stops the watch. */
+export function watchTlsFiles({ files, http, log, onReloaded }: Reloadable): () => void {
+  let failedPolls = 0;
+  const timer = setInterval(() => {
+    if (failedPolls === 0 && files.tlsVersion === files.readTlsVersion) return;
+    const before = files.certificate;
+    const [problem] = files.reload('tls');
+    if (files.certificate && !isDeepStrictEqual(files.certificate, before)) http?.useCertificate(files.certificate);
+    failedPolls = problem === undefined ? 0 : failedPolls + 1;
+    // The first failure may have come between the writes of a certificate and its key.
+    if (problem && failedPolls % POLLS_PER_WARNING === 2)
+      log.line('warn', describe(problem), { event: 'certificate', code: problem.code });
+    if (problem) return;
+    log.line('info', 'the TLS files of the HTTP server have changed, and were reloaded', { event: 'certificate' });
+    onReloaded();
+  }, POLL_MS).unref();
+  return () => clearInterval(timer);
+}
+
+function describe(problem: unknown): string {
+  const why = problem instanceof SeqError ? ` (${problem.why})` : '';
+  return `${(problem as Error).message}${why}; the previous content stays in force`;
+}
+
+function codeOf(problem: unknown): string {
+  return problem instanceof SeqError ? problem.code : 'BUG';
 }

@@ -14,6 +14,7 @@ import type { ClusterIdentity } from '../../core/base/ports.js';
 import type { BackedBlocks } from '../../core/base/trimmed.js';
 import type { BackupTarget } from '../../core/backup/target.js';
 import { PruneSchedule } from '../../core/backup/prune-schedule.js';
+import { formatSize } from '../../core/base/units.js';
 import type { BackupSettings } from './settings.js';
 
 const NICENESS = 10;
@@ -23,19 +24,29 @@ const BEHIND = { rounds: 3, leastMs: 10_000 };
 const FIRST_ROUND_MS = 2000;
 /** A child that has ended is started again with the next round, or after this time. The child paces its own rounds. */
 const MOST_RESTART_MS = 3_600_000;
+const DAY_MS = 86_400_000;
 const LAG_EVERY_MS = 1000;
 const MOST_REASON_CHARACTERS = 200;
 
-/** One line of a child: the envelope of a round or a prune. */
-interface Round {
-  data?: {
-    asOf: string;
-    lanes: { lane: string; height: string; addedBlocks: number }[];
-    missing?: { lane: string; heightFrom: string | null; heightTo: string | null }[];
-    failures?: { lane: string; code: string; why: string }[];
-  } | null;
+/** One line of a child. */
+interface Envelope<Data> {
+  data?: Data | null;
   warnings?: string[];
   error?: { code: string; message: string; why: string } | null;
+}
+
+type Round = Envelope<{
+  asOf: string;
+  lanes: { lane: string; height: string; addedBlocks: number }[];
+  missing?: { lane: string; heightFrom: string | null; heightTo: string | null }[];
+  failures?: { lane: string; code: string; why: string }[];
+}>;
+
+interface Pruned {
+  removedFiles: number;
+  removedBytes: number;
+  writtenFiles: number;
+  lanes: { expiredBlocks: number | string }[];
 }
 
 interface BackupHost {
@@ -72,6 +83,8 @@ export class RunningBackup {
     private readonly host: BackupHost,
   ) {
     if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
+    if (settings.keepMs !== undefined && settings.keepMs < DAY_MS)
+      host.log.line('warn', shortAgeWarning(settings.keepMs), { event: 'backup', keepMs: settings.keepMs });
     this.timers = [
       setInterval(() => this.noteLag(), LAG_EVERY_MS),
       setTimeout(() => this.start(), FIRST_ROUND_MS),
@@ -88,7 +101,7 @@ export class RunningBackup {
     const { target, everyMs } = this.settings;
     const flags = [`--store=${this.host.dir}`, '--in-turns', '--watch', `--interval=${everyMs}ms`];
     // The child ends by itself when its output is closed, so it does not outlive a sequencer that was killed.
-    const child = startCommand(['create', ...flags], target, (round) => this.take(round));
+    const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round));
     this.child = child;
     child.on('error', (error) => this.failed('BACKUP_UNREACHABLE', `it could not be started: ${error.message}`));
     child.once('close', (_code, signal) => {
@@ -115,12 +128,22 @@ export class RunningBackup {
     const flags = this.prunes?.after(round, { ...times, isBusy: this.pruner !== undefined });
     if (flags === undefined || this.stopped.signal.aborted) return;
     const warn = (text: string): void => this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
-    this.pruner = startCommand(['prune', ...flags, '--yes'], this.settings.target, ({ error, warnings = [] }) => {
+    this.pruner = startCommand(['prune', ...flags, '--yes'], this.settings.target, ({ data, error, warnings = [] }: Envelope<Pruned>) => {
       if (error) warn(`${error.message}: ${error.why}`);
+      if (data) this.logPrune(data);
       for (const text of warnings) warn(text);
     });
     this.pruner.on('error', (error) => warn(`its prune could not be started: ${error.message}`));
     this.pruner.once('close', () => (this.pruner = undefined));
+  }
+
+  private logPrune({ removedFiles, removedBytes, writtenFiles, lanes }: Pruned): void {
+    if (removedFiles === 0) return;
+    const expiredBlocks = lanes.reduce((sum, lane) => sum + Number(lane.expiredBlocks), 0);
+    const text =
+      `backup: pruned ${expiredBlocks} blocks older than --backup-keep; ` +
+      `removed ${removedFiles} files (${formatSize(removedBytes)}) and wrote ${writtenFiles} by compaction`;
+    this.host.log.line('info', text, { event: 'backup', expiredBlocks, removedFiles, removedBytes, writtenFiles });
   }
 
   private take({ data, error, warnings = [] }: Round): void {
@@ -167,7 +190,19 @@ export class RunningBackup {
   }
 }
 
-function startCommand(words: string[], target: string, answered: (envelope: Round) => void): ChildProcess {
+/** Many tools take 0 for "no limit", and 6m for six months. */
+function shortAgeWarning(keepMs: number): string {
+  const units = [['hour', 3_600_000], ['minute', 60_000], ['second', 1000], ['millisecond', 1]] as const;
+  const [unit, unitMs] = units.find(([, ms]) => keepMs % ms === 0) ?? units[3];
+  const age = `${keepMs / unitMs} ${unit}${keepMs === unitMs ? '' : 's'}`;
+  const effect =
+    keepMs === 0
+      ? '--backup-keep 0 does not mean "no limit": only the newest state can be restored'
+      : `--backup-keep is ${age}: point-in-time restore reaches back only that far`;
+  return `${effect}, and older blocks are pruned from the backup. Use an age such as 180d, or all to keep every block`;
+}
+
+function startCommand<Data>(words: string[], target: string, answered: (envelope: Envelope<Data>) => void): ChildProcess {
   const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });

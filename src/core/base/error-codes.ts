@@ -39,6 +39,8 @@ export const ERROR_CODES = {
   CANDIDATE_NOT_FOUND: 'notFound',
   CANDIDATE_NOT_READY: 'precondition',
   CANNOT_START: 'config',
+  CERTIFICATE_EXPIRED: null,
+  CERTIFICATE_EXPIRING: null,
   CERTIFICATE_NEEDED: null,
   CERTIFICATE_UNREADABLE: 'config',
   CHAIN_EXISTS: 'precondition',

@@ -11,6 +11,7 @@ import {
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
 import type { HttpAnswer } from './http-answer.js';
+import { resolver } from './resolver.js';
 
 export type { HttpAnswer };
 
@@ -115,6 +116,7 @@ export function openRequest(
   const options: RequestOptions & ClientTls = {
     method: call.method ?? 'GET',
     agent: call.agents ? (secure ? call.agents.https : call.agents.http) : false,
+    lookup: resolver.lookup,
     ...call.tls,
     headers: {
       ...call.headers,
@@ -149,6 +151,8 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
     const settle = (answer: HttpAnswer) => {
       if (settled) return;
       settled = true;
+      const dnsProblem = answer.outcome === 'not-sent' && !taken ? resolver.problem(target.hostname) : undefined;
+      if (answer.outcome === 'not-sent' && dnsProblem !== undefined) answer.why += ` (DNS: ${dnsProblem})`;
       clearTimeout(connecting);
       clearTimeout(deadline);
       call.signal?.removeEventListener('abort', aborted);

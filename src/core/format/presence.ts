@@ -81,6 +81,9 @@ const HOST = {
   backupBehind: text,
   /** The leaders to which it cannot forward. */
   unreached: ids,
+  /** The certificate in use that expired first, and the next one whose warning period has begun, in words. */
+  certificateExpired: text,
+  certificateExpiring: text,
 };
 
 const SEQUENCER = {

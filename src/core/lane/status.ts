@@ -139,5 +139,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.unreached?.join(),
     options.hostFacts?.backupBehind,
     options.hostFacts?.overBound,
+    options.hostFacts?.certificateExpired,
+    options.hostFacts?.certificateExpiring,
   ];
 }

@@ -5,7 +5,10 @@ import { readFile } from 'node:fs/promises';
 import { Agent as HttpAgent } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
-import { loadConfig } from '@smithy/core/config';
+import { isIP } from 'node:net';
+import { loadConfig, loadSharedConfigFiles } from '@smithy/core/config';
+import { fetchChain, type CertificateSource } from '../../base/certificates.js';
+import { installResolver } from '../../base/resolver.js';
 
 const CONNECT_MS = 10_000;
 /** The longest silence of an open connection. */
@@ -30,25 +33,45 @@ async function setting(variables: string[], key?: string): Promise<string | unde
   return value ?? undefined;
 }
 
-async function hasOwnEndpoint(): Promise<boolean> {
+/** Undefined: the server is Amazon's. */
+async function ownEndpoint(): Promise<string | undefined> {
   const ignored = await setting(['AWS_IGNORE_CONFIGURED_ENDPOINT_URLS'], 'ignore_configured_endpoint_urls');
-  if (ignored === 'true') return false;
-  return loadConfig<boolean>({
-    environmentVariableSelector: (env) => (env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] ? true : undefined),
+  if (ignored === 'true') return undefined;
+  const url = await loadConfig<string>({
+    environmentVariableSelector: (env) => env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'] || undefined,
     configFileSelector: (profile, sections) =>
-      Boolean(profile['endpoint_url'] || sections?.[`services.${profile['services']}`]?.['s3.endpoint_url']),
-    default: false,
+      sections?.[`services.${profile['services']}`]?.['s3.endpoint_url'] || profile['endpoint_url'],
+    default: '',
   })();
+  return url || undefined;
+}
+
+async function trustedAuthorities(): Promise<Buffer | undefined> {
+  const bundle = await setting(['AWS_CA_BUNDLE'], 'ca_bundle');
+  return bundle === undefined ? undefined : readFile(bundle);
+}
+
+/** The certificates of an endpoint that the operator has set. Amazon renews its own. */
+export async function s3Certificates(): Promise<CertificateSource[]> {
+  const url = (await ownEndpoint()) ?? '';
+  if (!url.startsWith('https:') || !URL.canParse(url)) return [];
+  const { hostname, port, host: source } = new URL(url);
+  const host = hostname.replace(/[[\]]/g, '');
+  const ca = await trustedAuthorities().catch(() => undefined);
+  const chain = await fetchChain({ host, port: Number(port || 443), ca, ...(isIP(host) === 0 && { servername: host }) });
+  return [{ use: 'backup', source, chain }];
 }
 
 /** `signal` ends every request. */
 export async function s3Settings(signal: AbortSignal): Promise<S3Settings> {
-  const isOwnServer = await hasOwnEndpoint();
+  installResolver();
+  // The SDK caches the files of profiles for the life of the process, and their keys are rotated.
+  await loadSharedConfigFiles({ ignoreCache: true });
+  const isOwnServer = (await ownEndpoint()) !== undefined;
   const region = (await setting(['AWS_REGION'], 'region')) ?? (await setting(['AWS_DEFAULT_REGION']));
   const style = await setting([], 's3.addressing_style');
   const sent = await setting(['AWS_REQUEST_CHECKSUM_CALCULATION'], 'request_checksum_calculation');
   const checked = await setting(['AWS_RESPONSE_CHECKSUM_VALIDATION'], 'response_checksum_validation');
-  const bundle = await setting(['AWS_CA_BUNDLE'], 'ca_bundle');
   // The sockets get the signal, because the SDK builds its chain of middleware anew for each request that has one.
   const agent = { keepAlive: true, maxSockets: CONNECTIONS, signal };
   const client: S3ClientConfig = {
@@ -59,7 +82,7 @@ export async function s3Settings(signal: AbortSignal): Promise<S3Settings> {
       connectionTimeout: CONNECT_MS,
       socketTimeout: SILENCE_MS,
       httpAgent: new HttpAgent(agent),
-      httpsAgent: new HttpsAgent({ ...agent, ca: bundle === undefined ? undefined : await readFile(bundle) }),
+      httpsAgent: new HttpsAgent({ ...agent, ca: await trustedAuthorities() }),
     },
   };
   if (region !== undefined || isOwnServer) client.region = region ?? 'us-east-1';

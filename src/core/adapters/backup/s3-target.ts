@@ -14,12 +14,16 @@ import {
 } from '@aws-sdk/client-s3';
 import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
+import { TLS_CAUSES } from '../../base/tls-causes.js';
 import { sleep } from '../../nodes/pause.js';
 import { CONNECTIONS, s3Settings } from './s3-settings.js';
 import { fileArchived, targetFailed, type BackupTarget, type Doing } from '../../backup/target.js';
 
 /** The SDK gives up after three attempts within a second. These pauses follow, about a minute together. */
 const PAUSES_MS = [250, 500, 1000, 2000, 4000, 8000, 15_000, 15_000, 15_000];
+
+/** S3 answers these with status 400. */
+const EXPIRED_CREDENTIALS = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'CredentialsProviderError']);
 
 interface Failure {
   name?: string;
@@ -32,6 +36,12 @@ function mayPass({ name, code, $metadata }: Failure, hasAnswered: boolean): bool
   const status = $metadata?.httpStatusCode ?? 0;
   if (status >= 300) return (status >= 500 && status !== 501) || status === 429 || name === 'RequestTimeout';
   return hasAnswered || code === 'ECONNRESET';
+}
+
+/** Rotated keys or a rotated certificate authority could explain the failure. */
+function maySuggestRotation({ name = '', code = '', $metadata }: Failure): boolean {
+  const status = $metadata?.httpStatusCode;
+  return status === 401 || status === 403 || EXPIRED_CREDENTIALS.has(name) || code in TLS_CAUSES;
 }
 
 /** A proxy or a console may answer every request with status 200 and a page, which the SDK takes for a success. */
@@ -56,16 +66,33 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
   const settings = await s3Settings(abortSignal).catch((error: unknown) =>
     Promise.reject(targetFailed(name, 'read', error)),
   );
-  const client = new S3Client(settings.client);
+  let client = new S3Client(settings.client);
+  /** The client before the last reload. It may still have requests under way. */
+  let previous: S3Client | undefined;
+  let reloading: Promise<void> | undefined;
   // Each socket listens to it.
   setMaxListeners(0, abortSignal);
   let hasAnswered = false;
   /** Once one request has given up, those that were under way beside it do not wait any longer. */
   let givenUp = 0;
 
+  /** Reads keys and authorities again. Requests that fail together share one reload. */
+  async function reload(failed: S3Client): Promise<void> {
+    if (failed !== client) return;
+    await (reloading ??= s3Settings(abortSignal)
+      .then((current) => {
+        previous?.destroy();
+        [previous, client] = [client, new S3Client(current.client)];
+      })
+      .catch(() => undefined)
+      .finally(() => (reloading = undefined)));
+  }
+
   async function ask<Answer>(doing: Doing, request: () => Promise<Answer>): Promise<Answer> {
     const givenUpBefore = givenUp;
+    let hasReloaded = false;
     for (let attempt = 0; ; attempt++) {
+      const used = client;
       try {
         abortSignal.throwIfAborted();
         const answer = await request();
@@ -75,6 +102,11 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
         abortSignal.throwIfAborted();
         if (error instanceof SeqError) throw error;
         const failure = error as Failure;
+        if (!hasReloaded && maySuggestRotation(failure)) {
+          hasReloaded = true;
+          await reload(used);
+          continue;
+        }
         // The SDK's attempts end with the headers of an answer, so they do not cover a body that is cut.
         const isUsedUp = settings.hasAttempts && failure.$metadata !== undefined;
         const pauseMs = PAUSES_MS[attempt];
@@ -132,6 +164,9 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     async remove(file) {
       await ask('pruned', () => client.send(new DeleteObjectCommand({ Bucket, Key: base + file })));
     },
-    close: () => client.destroy(),
+    close() {
+      previous?.destroy();
+      client.destroy();
+    },
   };
 }

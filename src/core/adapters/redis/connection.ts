@@ -2,15 +2,16 @@
 // (docs/PROTOCOL.md section 11). A call is sent at most once: nothing is queued while offline, nothing is resent. After
 // a deadline the outcome is unknown. After the second deadline in a row the connection is given up. Otherwise calls
 // would pile up in the buffers of a silent server, and all would run when it wakes.
-import { isIP } from 'node:net';
-import { Redis, type RedisOptions } from 'ioredis';
+import type { Socket } from 'node:net';
+import { Redis } from 'ioredis';
 import { backoffMs, type Backoff } from '../../protocol/backoff.js';
 import type { NodeReply, Refused, Step, Unknown } from '../../protocol/types.js';
 import { fairDeadline, idleDeadline } from './deadline.js';
-import { assertMaster, sentinelOptions, type SentinelSettings } from './sentinel.js';
+import { clientOptions, type Endpoint, type TlsSettings } from './client-options.js';
+import { assertMaster, sentinelAddresses } from './sentinel.js';
 import { containSocketErrors } from './socket-errors.js';
 import { tlsCause } from '../../base/tls-causes.js';
-import type { NodeUrl } from './url.js';
+import { installResolver, resolver } from '../../base/resolver.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { ClientWire } from './wire/client-wire.js';
 import { isErrorReply, type Part, type Wire } from './wire/wire.js';
@@ -21,16 +22,6 @@ import { hasCode, needsNoPassword, parseErrorReply } from './error-replies.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
-export interface TlsSettings {
-  /** PEM texts. */
-  ca?: string;
-  cert?: string;
-  key?: string;
-  serverName?: string;
-  /** False accepts any certificate. */
-  verify?: boolean;
-}
-
 /** What may have changed since the last connect. A part that is absent stays as it was. */
 interface Renewed {
   password?: string;
@@ -40,14 +31,11 @@ interface Renewed {
   sentinelPassword?: string;
 }
 
-export interface ConnectionSettings {
-  address: NodeUrl;
+export interface ConnectionSettings extends Endpoint {
   username?: string;
   password?: string;
   /** Where the password was read, for messages. */
   passwordFile?: string;
-  tls?: TlsSettings;
-  sentinel?: SentinelSettings;
   /** Reads secrets and certificates again. Called before every connect, because they are rotated while this runs. */
   renew?: () => Promise<Renewed>;
   /** false: ioredis writes the commands and reads the answers (SEQ_DISABLE=own-resp). */
@@ -103,6 +91,21 @@ export function send(client: Wire, name: string, args: readonly Part[]): Promise
   return client.send(name, args);
 }
 
+/** What each `renew` returned last. A file that cannot be read now must not bring back the secret of the start. */
+const lastRenewed = new WeakMap<() => Promise<Renewed>, Renewed>();
+
+/** The settings with the secrets and certificates that are in force now. */
+export async function renewed(settings: ConnectionSettings): Promise<ConnectionSettings> {
+  const { renew } = settings;
+  if (renew === undefined) return settings;
+  const read = await renew().catch(() => lastRenewed.get(renew) ?? {});
+  lastRenewed.set(renew, read);
+  return withRenewed(settings, read);
+}
+
+/** The established connections of this process, with the time at which each attempt began. */
+export const openConnections: Map<Connection, number> = new Map();
+
 export class Connection {
   /** Increases with every established connection that is lost. */
   generation = 0;
@@ -119,7 +122,9 @@ export class Connection {
   private silentSince = -Infinity;
   private readonly lossListeners = new Set<() => void>();
 
-  constructor(private readonly settings: ConnectionSettings) {}
+  constructor(readonly settings: ConnectionSettings) {
+    installResolver();
+  }
 
   /** The client if it is connected at this moment. */
   get ready(): Wire | null {
@@ -167,6 +172,7 @@ export class Connection {
     if (this.client !== client) return;
     this.client = null;
     this.generation += 1;
+    openConnections.delete(this);
     discard(client.redis);
     for (const listener of this.lossListeners) listener();
   }
@@ -199,7 +205,10 @@ export class Connection {
           if (settled) return;
           cancel();
           if (isErrorReply(error)) {
-            resolve({ answered: false, reply: parseErrorReply(error.message) });
+            const reply = parseErrorReply(error.message);
+            // A proxy may let a login expire. The next connection logs in with the password that is in force then.
+            if (reply.outcome === 'refused' && reply.reason === 'NOAUTH') this.drop(client);
+            resolve({ answered: false, reply });
             return;
           }
           // A lost connection, or bytes that are not the protocol: nothing more can be read from this client.
@@ -231,7 +240,7 @@ export class Connection {
         this.closed ||
         !this.anotherSentinel()
       )
-        return session;
+        return 'failed' in session ? { failed: blameDns(session.failed, this.settings) } : session;
     }
   }
 
@@ -278,11 +287,7 @@ export class Connection {
     opening.session =
       settings.renew === undefined
         ? this.connect(opening, settings, connectLimitMs)
-        : settings.renew().then(
-            (renewed) => this.connect(opening, withRenewed(settings, renewed), connectLimitMs),
-            // A secret that cannot be read now is tried as it was.
-            () => this.connect(opening, settings, connectLimitMs),
-          );
+        : renewed(settings).then((current) => this.connect(opening, current, connectLimitMs));
     return opening;
   }
 
@@ -317,6 +322,7 @@ export class Connection {
           this.failure = null;
           this.silences = 0;
           this.client = client;
+          openConnections.set(this, opening.startedAt);
         }
         resolve(session);
       };
@@ -344,11 +350,11 @@ export class Connection {
   }
 }
 
-function withRenewed(settings: ConnectionSettings, { sentinelPassword, ...renewed }: Renewed): ConnectionSettings {
+function withRenewed(settings: ConnectionSettings, { sentinelPassword, ...read }: Renewed): ConnectionSettings {
   const { sentinel } = settings;
   return {
     ...settings,
-    ...renewed,
+    ...read,
     ...(sentinel === undefined || sentinelPassword === undefined
       ? {}
       : { sentinel: { ...sentinel, password: sentinelPassword } }),
@@ -395,48 +401,27 @@ function refusePassword(error: unknown, password: string, file: string | undefin
   throw error;
 }
 
-function clientOptions(settings: ConnectionSettings, connectLimitMs: number, attempt: number): RedisOptions {
-  const { address, tls, sentinel } = settings;
-  const options: RedisOptions = {
-    protocol: 2,
-    lazyConnect: true,
-    retryStrategy: () => null,
-    enableOfflineQueue: false,
-    autoResendUnfulfilledCommands: false,
-    autoResubscribe: false,
-    maxRetriesPerRequest: 0,
-    enableReadyCheck: false,
-    disableClientInfo: true,
-    connectTimeout: connectLimitMs,
-    disconnectTimeout: 50,
-    noDelay: true,
-  };
-  if (address.transport === 'tls' || tls !== undefined) {
-    // Node sends no SNI by itself. An IP address is not allowed there, and behind sentinels the host is not known yet.
-    const isNamed = sentinel === undefined && address.host !== '' && isIP(address.host) === 0;
-    const servername = tls?.serverName ?? (isNamed ? address.host.replace(/\.$/, '') : undefined);
-    options.tls = {
-      ...(tls?.ca === undefined ? {} : { ca: tls.ca }),
-      ...(tls?.cert === undefined ? {} : { cert: tls.cert }),
-      ...(tls?.key === undefined ? {} : { key: tls.key }),
-      ...(servername === undefined ? {} : { servername }),
-      rejectUnauthorized: tls?.verify !== false,
-    };
-  }
-  if (sentinel !== undefined) return { ...options, ...sentinelOptions(sentinel, options.tls, connectLimitMs, attempt) };
-  if (address.transport === 'unix') return { ...options, path: address.path };
-  return { ...options, host: address.host, port: address.port };
-}
-
 function discard(client: Redis): void {
   client.disconnect();
   // `disconnect` waits for the peer to close; a silent peer never does.
   (client as unknown as { stream?: { destroy(): void } }).stream?.destroy();
 }
 
+export function socketOf(client: Wire): Socket | undefined {
+  return (client.redis as unknown as { stream?: Socket }).stream;
+}
+
 /** Bytes that came over this client's socket so far. */
 export function received(client: Wire): number {
-  return (client.redis as unknown as { stream?: { bytesRead?: number } }).stream?.bytesRead ?? 0;
+  return socketOf(client)?.bytesRead ?? 0;
+}
+
+/** A connection that fails while its name does not resolve is a DNS failure, whatever the old address has answered. */
+function blameDns(reply: Refused | Unknown, { address, sentinel }: Endpoint): Refused | Unknown {
+  if (reply.outcome === 'refused' || reply.step !== 'connect') return reply;
+  const hosts = sentinel ? sentinelAddresses(sentinel).map(({ host }) => host) : [address.host];
+  const problems = hosts.map((host) => resolver.problem(host));
+  return problems.includes(undefined) ? reply : { ...reply, step: 'resolve', cause: `${problems[0]} (${reply.cause})` };
 }
 
 function stepOf(step: Step, error: Error | null): Step {

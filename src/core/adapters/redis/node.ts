@@ -35,6 +35,7 @@ import {
 } from './connection.js';
 import { checkUp } from './checkup.js';
 import { parseErrorReply } from './error-replies.js';
+import { followPrimary } from './follow-name.js';
 import { Hints, type LaneHints } from './hints.js';
 import { hintChannelOf, keysOf } from './keys.js';
 import {
@@ -199,13 +200,9 @@ export class RedisNode implements NodePort {
 
   private open(url: string, watched: SentinelSettings | undefined): Lines {
     this.reachedBy = { url, ...(watched && { sentinel: watched }) };
-    const named = parseSentinelUrl(url);
-    const { pool } = this.options;
-    const parsed = (text: string): NodeUrl => pool?.address(text) ?? parseNodeUrl(text);
-    const address = named === null ? parsed(url) : { ...parsed(named.url), redacted: url };
-    const sentinel = named === null ? watched : { ...watched, ...named.sentinel };
-    const { username, password, tls, identity, ownResp, renew } = this.options;
-    const settings: ConnectionSettings = { address, username, password, renew, tls, sentinel, ownResp };
+    const { pool, identity } = this.options;
+    const settings = connectionSettings({ ...this.options, url, sentinel: watched }, pool);
+    const { address } = settings;
     const hintChannel = hintChannelOf(identity.lane);
     const { lock } = this.context.keys;
     const shared = pool?.at(settings) ?? null;
@@ -440,9 +437,26 @@ export class RedisNode implements NodePort {
   }
 
   private scriptReply(script: ScriptName, answer: Answer<unknown>): NodeReply<unknown> {
-    if (!answer.answered) return answer.reply;
-    return parseReply<unknown>(answer.value, SCRIPTS[script].parse);
+    const reply = answer.answered ? parseReply<unknown>(answer.value, SCRIPTS[script].parse) : answer.reply;
+    if (showsReplica(script, reply)) followPrimary(this.calls.settings);
+    return reply;
   }
+}
+
+/** Throws BAD_NODE_URL. */
+export function connectionSettings(access: ServerAccess & { url: string }, pool?: LinePool): ConnectionSettings {
+  const { url, username, password, tls, ownResp, renew } = access;
+  const named = parseSentinelUrl(url);
+  const parsed = (text: string): NodeUrl => pool?.address(text) ?? parseNodeUrl(text);
+  const address = named === null ? parsed(url) : { ...parsed(named.url), redacted: url };
+  const sentinel = named === null ? access.sentinel : { ...access.sentinel, ...named.sentinel };
+  return { address, username, password, renew, tls, sentinel, ownResp };
+}
+
+/** A replica refuses every write, and has no run id in its view. */
+function showsReplica(script: ScriptName, reply: NodeReply<unknown>): boolean {
+  if (reply.outcome === 'refused') return reply.reason === 'READONLY';
+  return script === 'inspect' && reply.outcome === 'accepted' && (reply.value as NodeView).runId === '';
 }
 
 /** Shared connections stay open for the other lanes. */

@@ -16,6 +16,13 @@ export interface SentinelSettings {
   password?: string;
 }
 
+export function sentinelAddresses({ nodes }: Pick<SentinelSettings, 'nodes'>): { host: string; port: number }[] {
+  return nodes.map((node) => ({
+    host: node.slice(0, node.lastIndexOf(':')).replace(/^\[|\]$/g, ''),
+    port: Number(node.slice(node.lastIndexOf(':') + 1)),
+  }));
+}
+
 export function sentinelOptions(
   sentinel: SentinelSettings,
   tls: ConnectionOptions | undefined,
@@ -23,15 +30,12 @@ export function sentinelOptions(
   attempt: number,
 ): RedisOptions {
   const shareMs = Math.max(1, Math.floor(connectLimitMs / (sentinel.nodes.length + 1)));
-  const nodes = sentinel.nodes.map((_, at) => sentinel.nodes[(at + attempt) % sentinel.nodes.length] as string);
+  const all = sentinelAddresses(sentinel);
   return {
     name: sentinel.name,
     role: 'master',
     sentinelRetryStrategy: () => null,
-    sentinels: nodes.map((node) => ({
-      host: node.slice(0, node.lastIndexOf(':')).replace(/^\[|\]$/g, ''),
-      port: Number(node.slice(node.lastIndexOf(':') + 1)),
-    })),
+    sentinels: all.map((_, at) => all[(at + attempt) % all.length]!),
     connectTimeout: shareMs,
     sentinelCommandTimeout: shareMs,
     // Without these settings, the client speaks to both without TLS, whatever the configuration says.

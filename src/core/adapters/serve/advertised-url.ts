@@ -1,11 +1,11 @@
 // Which address do the other sequencers use for this one? A listening address says where packets are taken. `0.0.0.0`
 // and `127.0.0.1` mean another machine on every machine, so they are no address to give to others.
 import { createSocket } from 'node:dgram';
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { advice } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { targetOf } from '../../base/http-call.js';
+import { resolver } from '../../base/resolver.js';
 import type { Listen } from './listen.js';
 import { isLoopback } from '../../base/loopback.js';
 
@@ -61,8 +61,8 @@ export async function advertisedUrl(
 async function routeTo(node: string): Promise<{ from: string; here: boolean } | null> {
   const [, host, port] = /^[a-z]+:\/\/(?:[^@/]*@)?(\[[^\]]+\]|[^:/,]+):?(\d+)?/.exec(node) ?? [];
   if (host === undefined) return null;
-  const found = await lookup(host.replace(/^\[(.*)\]$/, '$1')).catch(() => null);
-  if (found === null) return null;
+  const [found] = await resolver.resolve(host.replace(/^\[(.*)\]$/, '$1')).catch(() => []);
+  if (found === undefined) return null;
   const socket = createSocket(found.family === 6 ? 'udp6' : 'udp4');
   try {
     await new Promise<void>((resolve, reject) => {

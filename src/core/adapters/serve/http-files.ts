@@ -4,10 +4,11 @@
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { advice } from '../../base/steps.js';
+import { authorityIn, certificatesIn, validityOf, type CertificateSource } from '../../base/certificates.js';
 import { SeqError } from '../../base/errors.js';
 import type { ClientTls } from '../../base/http-call.js';
 import { readCaFile } from './listen.js';
-import { TokenFile } from './tokens.js';
+import { TokenFile, versionOf } from './tokens.js';
 
 /** '' for a file that is not in use. */
 export interface HttpFilePaths {
@@ -29,11 +30,32 @@ export class HttpFiles {
   private certified: Certificate | undefined;
   private trusted: string | undefined;
 
+  /** The `tlsVersion` that was last read, whether it could be used or not. */
+  readTlsVersion: string;
+
   /** Throws SeqError 78. */
   constructor(private readonly paths: HttpFilePaths) {
+    this.readTlsVersion = this.tlsVersion;
     this.tokens = paths.tokens === '' ? undefined : new TokenFile(paths.tokens);
     this.certified = this.readCertificate();
-    this.trusted = this.readAuthority();
+    this.trusted = this.paths.authority === '' ? undefined : readCaFile(paths.authority);
+  }
+
+  /** Changes whenever one of the certificate, key or authority files does. */
+  get tlsVersion(): string {
+    const { certificate, key, authority, clientAuthority } = this.paths;
+    return [certificate, key, authority, clientAuthority].map((path) => path && versionOf(path)).join();
+  }
+
+  /** The certificates that are in force. */
+  certificates(): CertificateSource[] {
+    const { paths, certified, trusted } = this;
+    const own = certificatesIn(certified?.cert);
+    return [
+      { use: 'http', source: paths.certificate, chain: own.map(validityOf) },
+      { use: 'http-ca', source: paths.authority, chain: authorityIn(trusted, own) },
+      { use: 'http-client-ca', source: paths.clientAuthority, chain: authorityIn(certified?.clientCa, own) },
+    ];
   }
 
   get certificate(): Certificate | undefined {
@@ -56,9 +78,10 @@ export class HttpFiles {
     return { token: this.token, tls: this.outgoing };
   }
 
-  /** Reads every file again. Returns what is wrong with those that could not be used. */
-  reload(): SeqError[] {
+  /** Reads the files again. Returns what is wrong with those that could not be used. */
+  reload(which: 'all' | 'tls' = 'all'): SeqError[] {
     const problems: SeqError[] = [];
+    this.readTlsVersion = this.tlsVersion;
     const attempt = (read: () => void): void => {
       try {
         read();
@@ -67,7 +90,7 @@ export class HttpFiles {
         problems.push(error);
       }
     };
-    attempt(() => this.tokens?.reload());
+    if (which === 'all') attempt(() => this.tokens?.reload());
     attempt(() => (this.certified = this.readCertificate()));
     attempt(() => (this.trusted = this.readAuthority()));
     return problems;
@@ -77,13 +100,26 @@ export class HttpFiles {
     const { certificate, key, clientAuthority } = this.paths;
     if (certificate === '') return undefined;
     const pair = pemPair(certificate, key);
-    return clientAuthority === '' ? pair : { ...pair, clientCa: readCaFile(clientAuthority) };
+    return clientAuthority === '' ? pair : { ...pair, clientCa: readAuthorities(clientAuthority) };
   }
 
   private readAuthority(): string | undefined {
     const { authority } = this.paths;
-    return authority === '' ? undefined : readCaFile(authority);
+    return authority === '' ? undefined : readAuthorities(authority);
   }
+}
+
+/** With an empty file, Node would trust the public authorities instead. */
+function readAuthorities(path: string): string {
+  const pem = readCaFile(path);
+  if (certificatesIn(pem).length > 0) return pem;
+  throw new SeqError({
+    code: 'CERTIFICATE_UNREADABLE',
+    message: `the CA file ${path} holds no certificate`,
+    why: 'the file is empty, or it is not in PEM format',
+    changed: 'nothing',
+    next: [advice("write the CA's certificate into the file, in PEM format")],
+  });
 }
 
 /** Throws SeqError 78. */

@@ -91,10 +91,10 @@ export class TokenFile {
   }
 }
 
-function versionOf(path: string): string {
+export function versionOf(path: string): string {
   try {
-    const { ino, size, mtimeMs } = statSync(path);
-    return `${ino} ${size} ${mtimeMs}`;
+    const { ino, size, mtimeMs, ctimeMs } = statSync(path);
+    return `${ino} ${size} ${mtimeMs} ${ctimeMs}`;
   } catch {
     return '';
   }

@@ -87,6 +87,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   PRODUCER_BEHIND: 'lag',
   SNAPSHOT_FAILED: 'lag',
   BACKUP_BEHIND: 'lag',
+  CERTIFICATE_EXPIRED: 'nodes',
   STORE_OVER_BOUND: 'lag',
 };
 

@@ -9,6 +9,7 @@ import { producerText } from '../../protocol/producers.js';
 import { newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
 import { wrongClockText } from '../../nodes/node-clocks.js';
+import { ofCertificates } from './doctor-certificates.js';
 import { ofDisk } from './doctor-disk.js';
 import type { DoctorFinding, CheckedNode, Severity } from './doctor-finding.js';
 
@@ -99,6 +100,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ...ofProducer(nodes),
     ...all.flatMap(({ one }) => ofChild(one)),
     ...all.flatMap(({ one, aheadMs }) => ofClock(one, aheadMs)),
+    ...ofCertificates(all.map(({ one }) => one)),
     ...all.flatMap(({ one }) => ofDisk(one, all.find((other) => other.one.role === 'leader')?.one)),
   ];
 }

@@ -33,6 +33,8 @@ export interface SequencerRow {
   storeDamaged: string;
   /** Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none. */
   backupBehind?: string;
+  /** Names a certificate that it uses and that has expired. Absent when there is none. */
+  certificateExpired?: string;
   /** Why its store holds more than `--keep` allows. Absent while it does not. */
   overBound?: string;
   /** What it waits for, while the nodes and its peers have trimmed the blocks that it needs. */
@@ -110,6 +112,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       // The sequencer's time is corrected by the clock error that it has measured itself.
       const clockOffMs = factOf(presence, 'clockOffMs') ?? 0;
       const restMs = factOf(presence, 'restMs');
+      const certificateExpired = factOf(presence, 'certificateExpired');
       const backupBehind = factOf(presence, 'backupBehind');
       const overBound = factOf(presence, 'overBound');
       const stranded = factOf(presence, 'stranded');
@@ -134,6 +137,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         host: factOf(presence, 'host') ?? '',
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
+        ...(certificateExpired ? { certificateExpired } : {}),
         ...(backupBehind ? { backupBehind } : {}),
         ...(overBound ? { overBound } : {}),
         ...(stranded ? { stranded } : {}),

@@ -6,6 +6,8 @@ import { printableLines } from '../../../base/printable.js';
 import type { SeqEvent } from '../../../base/events.js';
 import { withOldMetrics } from '../../../format/old-names.js';
 import type { HostStatus } from '../../../host/directory.js';
+import { warningTimeMs, type CertificateInUse } from '../../../base/certificates.js';
+import { resolver } from '../../../base/resolver.js';
 import { FEED_KINDS, type FeedKind } from '../feed-slots.js';
 import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
 
@@ -22,7 +24,11 @@ export interface MetricsOptions {
   version?: string;
   /** Reads the nodes, for the figures of each node and for the findings. Absent: those are not shown. */
   readCluster?: () => Promise<ClusterReading>;
+  /** The earliest expiry first. */
+  certificates?: () => readonly CertificateInUse[];
 }
+
+const CERTIFICATE_LABELS = ['use', 'source', 'subject'];
 
 type Phase = 'claim' | 'first_block';
 
@@ -40,6 +46,7 @@ export abstract class ProcessMetrics {
     backfilled: this.counter('backfilled_blocks_total', 'Blocks copied to a node that lacked them', ['node']),
     submissions: this.counter('submissions_total', 'Submitted items over HTTP, by outcome', ['outcome']),
     feedRefusals: this.counter('feed_refusals_total', 'Feeds refused with TOO_MANY_FEEDS, by kind of reader', ['kind']),
+    dns: this.counter('dns_problems_total', 'DNS lookups that failed or took longer than a second'),
     requests: this.counter('http_requests_total', 'HTTP requests that were answered', ['route', 'method', 'status']),
   };
   readonly #gauges = {
@@ -58,6 +65,8 @@ export abstract class ProcessMetrics {
       'code',
     ]),
     feeds: this.gauge('feeds', 'Live feeds being served'),
+    expiry: this.gauge('certificate_expiry_timestamp_seconds', 'When this certificate expires, Unix time', CERTIFICATE_LABELS),
+    expiryWarning: this.gauge('certificate_warning_timestamp_seconds', 'When the warning of its expiry begins, Unix time', CERTIFICATE_LABELS),
     feedLimit: this.gauge('feeds_limit', 'Consumers that may read one lane at once'),
   };
   readonly #times = {
@@ -147,6 +156,18 @@ export abstract class ProcessMetrics {
     }
   }
 
+  #showCertificates(): void {
+    const { expiry, expiryWarning } = this.#gauges;
+    expiry.reset();
+    expiryWarning.reset();
+    // Of two certificates with the same labels, the one that expires first is set last.
+    for (const certificate of [...(this.options.certificates?.() ?? [])].reverse()) {
+      const { use, source, subject, notAfterMs } = certificate;
+      expiry.set({ use, source, subject }, notAfterMs / 1000);
+      expiryWarning.set({ use, source, subject }, warningTimeMs(certificate) / 1000);
+    }
+  }
+
   #synced(block: string): void {
     const committedAt = this.#unsynced.get(block);
     if (committedAt === undefined) return;
@@ -209,6 +230,9 @@ export abstract class ProcessMetrics {
     show.memory.set(process.memoryUsage.rss());
     show.started.set(status.startedAtMs / 1000);
     show.feeds.set(feeds);
+    this.#counters.dns.reset();
+    this.#counters.dns.inc(resolver.problemCount);
+    this.#showCertificates();
     return { type: this.#registry.contentType, text: printableLines(withOldMetrics(await this.#registry.metrics())) };
   }
 }

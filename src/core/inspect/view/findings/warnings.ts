@@ -5,6 +5,7 @@ import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
+import { certificateFindings } from './certificates.js';
 import { childFindings } from './children.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { list, members, warning, type Facts } from './facts.js';
@@ -14,6 +15,7 @@ import { stateFindings } from './states.js';
 
 export function softFindings(facts: Facts, blocker: Finding | undefined, options: SummarizeOptions): Finding[] {
   return [
+    ...certificateFindings(facts),
     ...childFindings(facts),
     ...stateFindings(facts),
     ...standbyFindings(facts, options),

@@ -1,0 +1,59 @@
+// Joins what keeps a sequencer running while certificates, secrets and names change: reloads, expiry and DNS warnings.
+import type { CertificateInUse, CertificateSource } from '../../core/base/certificates.js';
+import type { HostLog } from '../../core/base/log.js';
+import type { NodePort } from '../../core/base/ports.js';
+import { resolver } from '../../core/base/resolver.js';
+import type { HostFacts } from '../../core/format/presence.js';
+import { atAddress } from '../cluster/address.js';
+import { CertificateWatch } from '../run/certificate-watch.js';
+import { reload, watchTlsFiles, type Reloadable } from '../run/reload.js';
+import type { RunSettings } from '../run/settings.js';
+import type { Cluster } from './open-cluster.js';
+import type { RunMachine } from './run-machine.js';
+
+export interface RotationOptions {
+  machine: RunMachine;
+  settings: RunSettings;
+  cluster: Cluster;
+  facts: HostFacts;
+  log: HostLog;
+  http: Reloadable['http'];
+  /** The nodes that count now. */
+  members(): readonly NodePort[];
+}
+
+export interface Rotation {
+  certificates(): readonly CertificateInUse[];
+  stop(): void;
+}
+
+export function startRotation(options: RotationOptions): Rotation | undefined {
+  const { machine, settings, cluster, facts, log, http, members } = options;
+  const { network, clock } = machine;
+  if (network === undefined) return undefined;
+  const { files, backup } = settings;
+  const { addresses } = cluster;
+  const ofNode = ({ id, url }: NodePort): Promise<CertificateSource[]> =>
+    network.nodeCertificates({ ...atAddress(addresses.find((one) => one.id === id) ?? addresses[0]!, url), id });
+  const ofBackup = async (): Promise<CertificateSource[]> =>
+    backup?.target.startsWith('s3://') ? (await import('../../core/adapters/backup/s3-settings.js')).s3Certificates() : [];
+  const read = async (): Promise<CertificateSource[]> => [
+    ...(await Promise.all([...members().map(ofNode), ofBackup()])).flat(),
+    ...files.certificates(),
+  ];
+  const watch = new CertificateWatch({ clock, log, facts, read });
+  const onReloaded = (): void => void watch.check();
+  const reloadable = { files, http, nodes: addresses, log, followMovedNames: network.followMovedNames, onReloaded };
+  machine.onHangup(() => void reload(reloadable));
+  const stopWatchingFiles = watchTlsFiles(reloadable);
+  resolver.onProblem = (host, message) => log.line('warn', message, { event: 'dns', host }, `dns ${host}`);
+  onReloaded();
+  return {
+    certificates: () => watch.inUse,
+    stop() {
+      resolver.onProblem = undefined;
+      stopWatchingFiles();
+      watch.stop();
+    },
+  };
+}

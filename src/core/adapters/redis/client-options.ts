@@ -1,0 +1,60 @@
+// The options of ioredis for one attempt to connect. Its own retries and queues are off (docs/PROTOCOL.md section 11).
+import { isIP } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import type { RedisOptions } from 'ioredis';
+import { sentinelOptions, type SentinelSettings } from './sentinel.js';
+import type { NodeUrl } from './url.js';
+
+export interface TlsSettings {
+  /** PEM texts. */
+  ca?: string;
+  cert?: string;
+  key?: string;
+  serverName?: string;
+  /** False accepts any certificate. */
+  verify?: boolean;
+}
+
+export interface Endpoint {
+  address: NodeUrl;
+  tls?: TlsSettings;
+  sentinel?: SentinelSettings;
+}
+
+export function clientOptions(endpoint: Endpoint, connectLimitMs: number, attempt: number): RedisOptions {
+  const { address, sentinel } = endpoint;
+  const tls = tlsOptions(endpoint);
+  const options: RedisOptions = {
+    protocol: 2,
+    lazyConnect: true,
+    retryStrategy: () => null,
+    enableOfflineQueue: false,
+    autoResendUnfulfilledCommands: false,
+    autoResubscribe: false,
+    maxRetriesPerRequest: 0,
+    enableReadyCheck: false,
+    disableClientInfo: true,
+    connectTimeout: connectLimitMs,
+    disconnectTimeout: 50,
+    noDelay: true,
+    ...(tls && { tls }),
+  };
+  if (sentinel !== undefined) return { ...options, ...sentinelOptions(sentinel, tls, connectLimitMs, attempt) };
+  if (address.transport === 'unix') return { ...options, path: address.path };
+  return { ...options, host: address.host, port: address.port };
+}
+
+/** Undefined: the endpoint has no TLS. */
+export function tlsOptions({ address, tls, sentinel }: Endpoint): ConnectionOptions | undefined {
+  if (address.transport !== 'tls' && tls === undefined) return undefined;
+    // Node sends no SNI by itself. An IP address is not allowed there, and behind sentinels the host is not known yet.
+    const isNamed = sentinel === undefined && address.host !== '' && isIP(address.host) === 0;
+    const servername = tls?.serverName ?? (isNamed ? address.host.replace(/\.$/, '') : undefined);
+    return {
+      ...(tls?.ca === undefined ? {} : { ca: tls.ca }),
+      ...(tls?.cert === undefined ? {} : { cert: tls.cert }),
+      ...(tls?.key === undefined ? {} : { key: tls.key }),
+      ...(servername === undefined ? {} : { servername }),
+      rejectUnauthorized: tls?.verify !== false,
+    };
+}

@@ -1,0 +1,38 @@
+// The certificates that a new connection to a node would use: the server's, its sentinels' and the client's.
+import { TLSSocket } from 'node:tls';
+import { certificatesIn, chainOf, fetchChain, validityOf, type CertificateSource, type Validity } from '../../base/certificates.js';
+import { tlsOptions } from './client-options.js';
+import { Connection, renewed, socketOf, type ConnectionSettings, type ServerAccess } from './connection.js';
+import { connectionSettings } from './node.js';
+import { sentinelAddresses } from './sentinel.js';
+
+const TIMEOUT_MS = 5000;
+
+export async function nodeCertificates(node: ServerAccess & { id: string; url: string }): Promise<CertificateSource[]> {
+  const initial = connectionSettings(node);
+  if (tlsOptions(initial) === undefined) return [];
+  const settings = await renewed(initial);
+  const tls = tlsOptions(settings);
+  const { host, port, path, transport } = settings.address;
+  const sentinels = settings.sentinel ? sentinelAddresses(settings.sentinel) : [];
+  const [server, ...ofSentinels] = await Promise.all([
+    settings.sentinel ? primaryChain(settings) : fetchChain({ ...tls, ...(transport === 'unix' ? { path } : { host, port }) }),
+    ...sentinels.map((sentinel) => fetchChain({ ...tls, ...sentinel })),
+  ]);
+  return [
+    { use: 'node', source: node.id, chain: server },
+    { use: 'node-client', source: node.id, chain: certificatesIn(settings.tls?.cert).map(validityOf) },
+    ...sentinels.map(({ host, port }, at) => ({ use: 'sentinel' as const, source: `${host}:${port}`, chain: ofSentinels[at] })),
+  ];
+}
+
+/** Only the sentinels know the primary, so this is an ordinary, verified connection. */
+async function primaryChain(settings: ConnectionSettings): Promise<Validity[] | undefined> {
+  const connection = new Connection(settings);
+  const answer = await connection.run(TIMEOUT_MS, async (client) => {
+    const socket = socketOf(client);
+    return socket instanceof TLSSocket ? chainOf(socket) : undefined;
+  });
+  connection.close();
+  return answer.answered ? answer.value : undefined;
+}

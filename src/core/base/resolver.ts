@@ -1,0 +1,155 @@
+// Resolves host names so that slow or failing DNS is not an outage. Every new connection starts a lookup, but waits
+// only briefly for it when an earlier answer is known. A lookup blocks a thread of libuv's pool and cannot be
+// cancelled, so each name has at most one running. libuv gives lookups at most half of the pool, which leaves the other
+// threads to the store.
+import dns, { type LookupAddress } from 'node:dns';
+import { isIP, type LookupFunction } from 'node:net';
+
+/** How long a connection waits for a fresh answer before it tries the last known addresses. */
+const FRESH_ANSWER_MS = 100;
+/** A lookup that takes longer is reported. */
+const SLOW_MS = 1000;
+/** Above the 5 s that glibc waits for a silent name server, and leaves a command time to report within its 10 s. */
+const FIRST_LOOKUP_TIMEOUT_MS = 6000;
+const MAX_NAMES = 1024;
+
+interface Entry {
+  /** The last answer. It is kept when later lookups fail. */
+  addresses?: LookupAddress[];
+  /** The error code of the last lookup, if that one failed. */
+  errorCode?: string | undefined;
+  lastLookupMs: number;
+  running?: { startedAt: number; answer: Promise<LookupAddress[]> } | undefined;
+}
+
+export class Resolver {
+  /** Lookups that failed or were slow. */
+  problemCount = 0;
+  onProblem: ((host: string, message: string) => void) | undefined;
+  /** The least recently used name comes first. */
+  readonly #entries = new Map<string, Entry>();
+
+  constructor(private readonly lookUp: (host: string) => Promise<LookupAddress[]>) {}
+
+  /** For the `lookup` option of a socket. */
+  readonly lookup: LookupFunction = (host, { all }, done) =>
+    void this.resolve(host).then(
+      (found) => process.nextTick(done, null, ...(all ? [found] : [found[0]!.address, found[0]!.family])),
+      (error: unknown) => process.nextTick(done, error),
+    );
+
+  /** Rejects only for a name that has never been resolved. */
+  resolve(host: string): Promise<LookupAddress[]> {
+    const answer = this.refresh(host);
+    const { addresses, errorCode, lastLookupMs, running } = this.#entryOf(host);
+    if (addresses === undefined) return answer;
+    const fresh = answer.catch(() => addresses);
+    const isUnhealthy = errorCode !== undefined || lastLookupMs >= SLOW_MS;
+    const waitMs = isUnhealthy ? 0 : running!.startedAt + FRESH_ANSWER_MS - performance.now();
+    return waitMs <= 0 ? Promise.resolve(addresses) : within(waitMs, fresh).then((found) => found ?? addresses);
+  }
+
+  /** The answer of DNS, however long it takes. */
+  refresh(host: string): Promise<LookupAddress[]> {
+    const entry = this.#entryOf(host);
+    if (entry.running) return entry.running.answer;
+    const startedAt = performance.now();
+    const finish = (errorCode?: string): void => {
+      Object.assign(entry, { errorCode, running: undefined, lastLookupMs: performance.now() - startedAt });
+      if (errorCode === undefined && entry.lastLookupMs < SLOW_MS) return;
+      this.problemCount += 1;
+      const what = errorCode === undefined ? `took ${Math.round(entry.lastLookupMs)} ms` : `failed (${errorCode})`;
+      const fallback = entry.addresses ? `; new connections use its last known address, ${entry.addresses[0]!.address}` : '';
+      this.onProblem?.(host, `the DNS lookup of ${host} ${what}${fallback}`);
+    };
+    const answer = this.lookUp(host).then(
+      (addresses) => {
+        entry.addresses = addresses;
+        finish();
+        return addresses;
+      },
+      (error: NodeJS.ErrnoException) => {
+        finish(error.code ?? 'unknown error');
+        throw error;
+      },
+    );
+    entry.running = { startedAt, answer };
+    return answer;
+  }
+
+  /**
+   * Waits for the first answers for these names, so that their time does not count against the short timeouts of
+   * requests. Once a majority has answered, the rest get about as long again: they may have been queued behind it.
+   */
+  async prepare(hosts: readonly string[], signal?: AbortSignal): Promise<void> {
+    const names = [...new Set(hosts)].filter((host) => host !== '' && isIP(host) === 0);
+    const startedAt = performance.now();
+    const lookups = names.map((host) => this.#entryOf(host).addresses ?? this.refresh(host).catch(() => undefined));
+    let left = Math.floor(names.length / 2) + 1;
+    if (names.length === 0) return;
+    const majority = new Promise<void>((resolve) => {
+      for (const lookup of lookups) void Promise.resolve(lookup).then(() => --left === 0 && resolve());
+    });
+    await within(FIRST_LOOKUP_TIMEOUT_MS, majority, signal);
+    const tookMs = performance.now() - startedAt;
+    await within(Math.min(tookMs + SLOW_MS / 2, FIRST_LOOKUP_TIMEOUT_MS - tookMs), Promise.all(lookups), signal);
+  }
+
+  /** Says why DNS may be the cause of a failed connection to this host. Undefined: it is not. */
+  problem(host: string): string | undefined {
+    const { addresses, errorCode, running } = this.#entries.get(host) ?? {};
+    const isWaiting = running && (addresses === undefined || performance.now() - running.startedAt >= SLOW_MS);
+    if (errorCode === undefined && !isWaiting) return undefined;
+    const what = errorCode === undefined ? `no answer for ${host} yet` : `${errorCode} for ${host}`;
+    return addresses === undefined ? what : `${what}, so its last known address ${addresses[0]!.address} was tried`;
+  }
+
+  #entryOf(host: string): Entry {
+    const entry = this.#entries.get(host) ?? { lastLookupMs: 0 };
+    this.#entries.delete(host);
+    this.#entries.set(host, entry);
+    if (this.#entries.size > MAX_NAMES) this.#entries.delete(this.#entries.keys().next().value!);
+    return entry;
+  }
+}
+
+/** Undefined when the time runs out or the signal is aborted first. The promise must not reject. */
+function within<T>(timeoutMs: number, promise: Promise<T>, signal?: AbortSignal): Promise<T | undefined> {
+  return new Promise((resolve) => {
+    const finish = (value?: T): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', giveUp);
+      resolve(value);
+    };
+    const giveUp = (): void => finish();
+    const timer = setTimeout(giveUp, signal?.aborted ? 0 : Math.max(0, timeoutMs));
+    signal?.addEventListener('abort', giveUp);
+    void promise.then(finish);
+  });
+}
+
+/** The hints with which Node resolves the host of an outgoing socket. */
+const SOCKET_HINTS = dns.ADDRCONFIG;
+let systemLookup: typeof dns.lookup | undefined;
+
+/** The resolver of this process. It asks the system, so /etc/hosts and search domains apply. */
+export const resolver: Resolver = new Resolver(
+  (host) =>
+    new Promise((resolve, reject) =>
+      (systemLookup ?? dns.lookup)(host, { all: true, hints: SOCKET_HINTS }, (error, found) =>
+        error ? reject(error) : resolve(found),
+      ),
+    ),
+);
+
+/**
+ * Makes every outgoing socket of this process use `resolver`. ioredis has no `lookup` option, and neither have the
+ * credential providers of the AWS SDK. The client library never calls this, because the process is not its own.
+ */
+export function installResolver(): void {
+  if (systemLookup !== undefined) return;
+  const original = (systemLookup = dns.lookup) as LookupFunction;
+  const lookup: LookupFunction = (host, options, done) =>
+    (options?.hints === SOCKET_HINTS && !options.family ? resolver.lookup : original)(host, options, done);
+  Object.assign(dns, { lookup: Object.defineProperties(lookup, Object.getOwnPropertyDescriptors(original)) });
+}
