@@ -8,7 +8,8 @@ import { root } from './paths.mjs';
 /** @param {ReadonlySet<string>} bundled the folders of the bundled packages, such as `node_modules/zod` */
 export function writeSbom(bundled, outdir) {
   const { packages } = readJson('package-lock.json');
-  const isInstalled = (folder) => folder !== '' && folder in packages && !packages[folder].dev && !packages[folder].devOptional;
+  const isInstalled = (folder) =>
+    folder !== '' && folder in packages && !packages[folder].dev && !packages[folder].devOptional;
   const components = new Map();
   for (const folder of new Set([...bundled, ...Object.keys(packages).filter(isInstalled)])) {
     // The lock file also names the binaries of other platforms, which are not on this disk.
@@ -32,7 +33,14 @@ export function writeSbom(bundled, outdir) {
 
 function componentOf({ name, version, license }) {
   const purl = `pkg:npm/${name.replace('@', '%40')}@${version}`;
-  return { type: 'library', 'bom-ref': purl, name, version, purl, ...(license && { licenses: [{ expression: license }] }) };
+  return {
+    type: 'library',
+    'bom-ref': purl,
+    name,
+    version,
+    purl,
+    ...(license && { licenses: [{ expression: license }] }),
+  };
 }
 
 function readJson(...path) {

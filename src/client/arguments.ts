@@ -81,7 +81,8 @@ function readerOf(credentials: unknown, fixed: Fields): (() => Credentials) | un
     const given = fieldsOf(read, example);
     const { token, ca, certificate } = { ...fixed, ...given };
     // A file is empty for a moment while it is rewritten.
-    if (given['token'] === '' || given['ca'] === '') throw usage('the credentials function returned an empty value', example);
+    if (given['token'] === '' || given['ca'] === '')
+      throw usage('the credentials function returned an empty value', example);
     return { token: tokenOf(token), tls: tlsOf(ca, certificate) };
   };
 }

@@ -69,7 +69,14 @@ export class SequencerClient {
     const { urls, giveUpMs, token, tls, wanted, readCredentials } = settingsOf(options);
     this.#urls = urls;
     this.#giveUpMs = giveUpMs;
-    this.#sequencers = new Sequencers({ urls: () => Promise.resolve(urls), onlyThese: true, token, tls, wanted, readProofs: readCredentials });
+    this.#sequencers = new Sequencers({
+      urls: () => Promise.resolve(urls),
+      onlyThese: true,
+      token,
+      tls,
+      wanted,
+      readProofs: readCredentials,
+    });
     this.#session = new Session(this.#sequencers, { giveUpMs });
     this.#submitter = new Submitter(this.#session);
     this.#querier = new Querier(this.#sequencers, giveUpMs);

@@ -46,8 +46,12 @@ test.each<[string, (client: SequencerClient) => Promise<unknown>]>([
   await expect(call(client)).rejects.toMatchObject({ code: 'TOKEN_NEEDED' });
 });
 
-test.each<unknown>(['token', async () => ({}), () => 'token', () => ({ token: '' })])('client: credentials %s → USAGE', (credentials) =>
-  expect(() => new SequencerClient({ urls: ['http://127.0.0.1:1'], credentials } as never)).toThrow(expect.objectContaining({ code: 'USAGE' })),
+test.each<unknown>(['token', async () => ({}), () => 'token', () => ({ token: '' })])(
+  'client: credentials %s → USAGE',
+  (credentials) =>
+    expect(() => new SequencerClient({ urls: ['http://127.0.0.1:1'], credentials } as never)).toThrow(
+      expect.objectContaining({ code: 'USAGE' }),
+    ),
 );
 
 test('stream tail: it needs a peer after the token file was replaced, and again while the file is missing', async () => {
@@ -72,9 +76,13 @@ test('bucket: an open target goes on after its key and its CA were replaced', as
   const useKey = (id: string): void => {
     bucket.keyIds.clear();
     bucket.keyIds.add(id);
-    vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', write('keys', `[default]\naws_access_key_id=${id}\naws_secret_access_key=dummy\n`));
+    vi.stubEnv(
+      'AWS_SHARED_CREDENTIALS_FILE',
+      write('keys', `[default]\naws_access_key_id=${id}\naws_secret_access_key=dummy\n`),
+    );
   };
-  for (const name of Object.keys(process.env)) if (name.startsWith('AWS_') && name !== 'AWS_CA_BUNDLE') vi.stubEnv(name, undefined);
+  for (const name of Object.keys(process.env))
+    if (name.startsWith('AWS_') && name !== 'AWS_CA_BUNDLE') vi.stubEnv(name, undefined);
   vi.stubEnv('AWS_ENDPOINT_URL', `https://127.0.0.1:${port}`).stubEnv('AWS_EC2_METADATA_DISABLED', 'true');
   useKey('first');
   const target = await openS3Target('s3://chains', new AbortController().signal, systemClock);
@@ -91,9 +99,18 @@ test('bucket: an open target goes on after its key and its CA were replaced', as
 test('server: an empty client CA file is refused, because Node would trust the public authorities', () => {
   const authority = new Authority(home);
   const { cert, key } = authority.issue('a', 'IP:127.0.0.1');
-  const paths = { tokens: '', certificate: write('crt', cert), key: write('key', key), authority: '', clientAuthority: write('ca', authority.pem) };
+  const paths = {
+    tokens: '',
+    certificate: write('crt', cert),
+    key: write('key', key),
+    authority: '',
+    clientAuthority: write('ca', authority.pem),
+  };
   const files = new HttpFiles(paths);
   write('ca', '');
-  expect([files.reload().map(({ code }) => code), files.certificate?.clientCa]).toEqual([['CERTIFICATE_UNREADABLE'], authority.pem]);
+  expect([files.reload().map(({ code }) => code), files.certificate?.clientCa]).toEqual([
+    ['CERTIFICATE_UNREADABLE'],
+    authority.pem,
+  ]);
   expect(() => new HttpFiles(paths)).toThrow(expect.objectContaining({ code: 'CERTIFICATE_UNREADABLE', exit: 78 }));
 });

@@ -14,7 +14,15 @@ inOwnNetwork(import.meta.filename, 'rotation: every row of the table, in a netwo
     eventually(async () => {
       const { text } = await site.call(URLS[0]!, '/metrics');
       const uses = new Set(text.match(/(?<=^seq_certificate_expiry_timestamp_seconds.*use=")[^"]+/gm));
-      expect([...uses].sort()).toEqual(['backup', 'http', 'http-ca', 'http-client-ca', 'node', 'node-client', 'sentinel']);
+      expect([...uses].sort()).toEqual([
+        'backup',
+        'http',
+        'http-ca',
+        'http-client-ca',
+        'node',
+        'node-client',
+        'sentinel',
+      ]);
     }));
 
   test.each(Object.keys(CHANGES))('rotation: %s → all processes go on', async (name) => {
@@ -24,7 +32,9 @@ inOwnNetwork(import.meta.filename, 'rotation: every row of the table, in a netwo
 
   test('logs: a short --backup-keep is spelled out, an expiry is announced, and no secret is shown', () => {
     const lines = site.sequencers[0]!.lines();
-    expect(lines).toContainEqual(expect.objectContaining({ keepMs: 600_000, message: expect.stringContaining('10 minutes') }));
+    expect(lines).toContainEqual(
+      expect.objectContaining({ keepMs: 600_000, message: expect.stringContaining('10 minutes') }),
+    );
     expect(lines).toContainEqual(expect.objectContaining({ code: 'CERTIFICATE_EXPIRED', use: 'node', source: 'r1' }));
     expect(lines).toContainEqual(expect.objectContaining({ event: 'dns', host: 'r1.test' }));
     expect(JSON.stringify(lines)).not.toContain('secret-');

@@ -38,13 +38,17 @@ inOwnNetwork(import.meta.filename, `soak: ${MINUTES} minutes, in a network of it
 
   test('soak: no receipt is lost, no process ends, and nothing leaks', { timeout: TIMEOUT_MS }, async () => {
     await site.start({ NODE_OPTIONS: `--expose-gc --require ${join(root, 'test/support/rotating/heap-probe.cjs')}` });
-    const [receipts, consumed] = [[] as string[], [] as string[]];
+    const receipts = [] as string[];
+    const consumed = [] as string[];
     const from = (await site.client.head()).height + 1;
     const client = site.newClient();
     let isLoading = true;
     const load = async () => {
       for (let number = 0; isLoading && !stop.signal.aborted; number++) {
-        const [[receipt]] = await Promise.all([client.submit([{ key: `load-${number}`, data: 'x'.repeat(100) }]), delay(1000 / ITEMS_PER_SECOND)]);
+        const [[receipt]] = await Promise.all([
+          client.submit([{ key: `load-${number}`, data: 'x'.repeat(100) }]),
+          delay(1000 / ITEMS_PER_SECOND),
+        ]);
         receipts.push(`load-${number} ${receipt!.height} ${receipt!.index}`);
       }
     };
@@ -72,7 +76,9 @@ inOwnNetwork(import.meta.filename, `soak: ${MINUTES} minutes, in a network of it
     console.log(`${receipts.length} receipts; each of ${Object.keys(CHANGES).length} changes ${samples.length} times`);
     console.log(`a moved node voted again after (ms): ${rejoinTimesMs.join(' ')}`);
     expect(consumed).toEqual(receipts);
-    expect(site.sequencers.flatMap((one) => one.lines()).some(({ removedFiles }) => Number(removedFiles) > 0)).toBe(true);
+    expect(site.sequencers.flatMap((one) => one.lines()).some(({ removedFiles }) => Number(removedFiles) > 0)).toBe(
+      true,
+    );
     const early = samples.find(({ minute }) => minute >= MINUTES / 3)!;
     for (const [at, last] of samples.at(-1)!.sequencers.entries()) {
       const { descriptors, heapBytes } = early.sequencers[at]!;

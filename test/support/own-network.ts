@@ -16,8 +16,17 @@ export function inOwnNetwork(file: string, title: string, timeoutMs: number, def
   if (isInside) return define();
   const mayUnshare = spawnSync('unshare', ['-mn', 'true']).status === 0;
   test.skipIf(!mayUnshare)(title, { timeout: timeoutMs }, async () => {
-    const vitest = [process.execPath, join(root, 'node_modules/vitest/vitest.mjs'), 'run', '--reporter=verbose', '--bail=1', file];
-    const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^(VITEST|SEQ_TEST_LINES)/.test(name)));
+    const vitest = [
+      process.execPath,
+      join(root, 'node_modules/vitest/vitest.mjs'),
+      'run',
+      '--reporter=verbose',
+      '--bail=1',
+      file,
+    ];
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !/^(VITEST|SEQ_TEST_LINES)/.test(name)),
+    );
     // In its own pid namespace, every server ends when the run does.
     const inner = spawn('unshare', ['-mnpf', '--kill-child', '--mount-proc', ...vitest], {
       cwd: root,

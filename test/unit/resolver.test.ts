@@ -20,7 +20,10 @@ function resolverOf(...answers: [string, number][]) {
 /** The outcome, and the virtual time that it took. Afterwards every lookup has ended. */
 async function timed(work: Promise<LookupAddress[] | void>): Promise<[string | undefined, number]> {
   const startedAt = Date.now();
-  const outcome = work.then((found) => found?.[0]!.address, ({ code }) => code as string);
+  const outcome = work.then(
+    (found) => found?.[0]!.address,
+    ({ code }) => code as string,
+  );
   const result = outcome.then((what): [string | undefined, number] => [what, Date.now() - startedAt]);
   await vi.runAllTimersAsync();
   return result;
@@ -33,7 +36,8 @@ test.each<[string, [string, number], [string, number], [string, number]]>([
   ['has vanished', ['ENOTFOUND', 20], ['10.0.0.1', 20], ['10.0.0.1', 0]],
 ])('resolver: a known name %s', async (_, answer, second, third) => {
   const { resolver } = resolverOf(['10.0.0.1', 20], answer, ['10.0.0.3', 20]);
-  for (const expected of [['10.0.0.1', 20], second, third]) expect(await timed(resolver.resolve('r1'))).toEqual(expected);
+  for (const expected of [['10.0.0.1', 20], second, third])
+    expect(await timed(resolver.resolve('r1'))).toEqual(expected);
   expect(resolver.problem('r1')).toBeUndefined();
 });
 

@@ -19,31 +19,37 @@ test.each([
   ['a year', 365 * DAY, 30 * DAY],
   ['90 days', 90 * DAY, 18 * DAY],
   ['an hour', 60 * MINUTE, 12 * MINUTE],
-])('expiry: a certificate of %s → a warning, the finding, and neither after its renewal', async (_, lifeMs, warningMs) => {
-  const notAfterMs = Date.now() + warningMs + MINUTE;
-  let chain: Validity[] | undefined = [{ subject: 'r1', notBeforeMs: notAfterMs - lifeMs, notAfterMs }];
-  const facts: HostFacts = {};
-  const codes: unknown[] = [];
-  const log = { line: (_level: string, _text: string, fields?: Record<string, unknown>) => void codes.push(fields?.['code']) };
-  const watch = new CertificateWatch({ clock, log, facts, read: async () => [{ use: 'node', source: 'r1', chain }] });
-  const stateAfter = async (ms: number) => {
-    await vi.advanceTimersByTimeAsync(ms);
-    return [facts.certificateExpiring !== undefined, facts.certificateExpired !== undefined];
-  };
-  await watch.check();
-  expect(await stateAfter(MINUTE - 1)).toEqual([false, false]);
-  expect(await stateAfter(3 * MINUTE)).toEqual([true, false]);
-  // The server stops answering, so its last known certificate counts.
-  chain = undefined;
-  vi.setSystemTime(notAfterMs);
-  expect(await stateAfter(MINUTE)).toEqual([false, true]);
-  chain = [{ subject: 'r1', notBeforeMs: Date.now(), notAfterMs: Date.now() + lifeMs }];
-  expect(await stateAfter(MINUTE)).toEqual([false, false]);
-  watch.stop();
-  expect(codes).toEqual(['CERTIFICATE_EXPIRING', 'CERTIFICATE_EXPIRED', undefined]);
-});
+])(
+  'expiry: a certificate of %s → a warning, the finding, and neither after its renewal',
+  async (_, lifeMs, warningMs) => {
+    const notAfterMs = Date.now() + warningMs + MINUTE;
+    let chain: Validity[] | undefined = [{ subject: 'r1', notBeforeMs: notAfterMs - lifeMs, notAfterMs }];
+    const facts: HostFacts = {};
+    const codes: unknown[] = [];
+    const log = {
+      line: (_level: string, _text: string, fields?: Record<string, unknown>) => void codes.push(fields?.['code']),
+    };
+    const watch = new CertificateWatch({ clock, log, facts, read: async () => [{ use: 'node', source: 'r1', chain }] });
+    const stateAfter = async (ms: number) => {
+      await vi.advanceTimersByTimeAsync(ms);
+      return [facts.certificateExpiring !== undefined, facts.certificateExpired !== undefined];
+    };
+    await watch.check();
+    expect(await stateAfter(MINUTE - 1)).toEqual([false, false]);
+    expect(await stateAfter(3 * MINUTE)).toEqual([true, false]);
+    // The server stops answering, so its last known certificate counts.
+    chain = undefined;
+    vi.setSystemTime(notAfterMs);
+    expect(await stateAfter(MINUTE)).toEqual([false, true]);
+    chain = [{ subject: 'r1', notBeforeMs: Date.now(), notAfterMs: Date.now() + lifeMs }];
+    expect(await stateAfter(MINUTE)).toEqual([false, false]);
+    watch.stop();
+    expect(codes).toEqual(['CERTIFICATE_EXPIRING', 'CERTIFICATE_EXPIRED', undefined]);
+  },
+);
 
-const errorOf = (code: ErrorCode) => new SeqError({ code, exit: 78, message: code, why: '', changed: 'nothing', next: [] });
+const errorOf = (code: ErrorCode) =>
+  new SeqError({ code, exit: 78, message: code, why: '', changed: 'nothing', next: [] });
 const ofListen = (code: string) => listenError({ host: '192.0.2.11', port: 7070 }, { code, message: code });
 
 /** Whether it starts when the cause passes after this time. */
@@ -54,7 +60,10 @@ async function starts(error: Error, starter: Starter, causeMs: number, isReadyFi
     if (Date.now() < passesAt) throw error;
   };
   const options = { starter, clock, log: { line: () => undefined }, signal: new AbortController().signal };
-  const outcome = retryStart(run, options).then(() => true, (thrown) => (expect(thrown).toBe(error), false));
+  const outcome = retryStart(run, options).then(
+    () => true,
+    (thrown) => (expect(thrown).toBe(error), false),
+  );
   await vi.runAllTimersAsync();
   return outcome;
 }

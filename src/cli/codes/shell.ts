@@ -118,14 +118,19 @@ export const SHELL = {
     meaning:
       'A TLS certificate that a sequencer uses has expired. Open connections still work, but every new one fails, ' +
       'so the next reconnect can stop the cluster.',
-    causes: ['the certificate was not renewed', 'Redis has not loaded the renewed file', 'the clock of this host is wrong'],
+    causes: [
+      'the certificate was not renewed',
+      'Redis has not loaded the renewed file',
+      'the clock of this host is wrong',
+    ],
     todo: [
       'replace the certificate that the finding names, and do not restart anything before then',
       'make Redis load its new file with CONFIG SET tls-cert-file; a sequencer reloads its own files automatically',
     ],
   },
   CERTIFICATE_EXPIRING: {
-    meaning: 'A TLS certificate that a sequencer uses is in the last fifth of its lifetime, and expires within 30 days.',
+    meaning:
+      'A TLS certificate that a sequencer uses is in the last fifth of its lifetime, and expires within 30 days.',
     causes: ['the automatic renewal has failed', 'Redis has not loaded the renewed file'],
     todo: ['replace the certificate that `seq doctor` names, as docs/SECURITY.md describes'],
   },

@@ -32,8 +32,10 @@ export const thisMachine: Machine = {
   },
   storeReader: async () => (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder,
   network: {
-    resolveNames: async (urls, signal) => (await import('../../core/adapters/redis/follow-name.js')).resolveNames(urls, signal),
+    resolveNames: async (urls, signal) =>
+      (await import('../../core/adapters/redis/follow-name.js')).resolveNames(urls, signal),
     followMovedNames: async () => (await import('../../core/adapters/redis/follow-name.js')).followMovedNames(),
-    nodeCertificates: async (node) => (await import('../../core/adapters/redis/node-certificates.js')).nodeCertificates(node),
+    nodeCertificates: async (node) =>
+      (await import('../../core/adapters/redis/node-certificates.js')).nodeCertificates(node),
   },
 };

@@ -78,7 +78,10 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
   try {
     await discovery.open(listed);
     // Slow DNS must not use up the short timeouts of the first requests.
-    await machine.network?.resolveNames(listed.map(({ address }) => knownUrl(address)), options.signal);
+    await machine.network?.resolveNames(
+      listed.map(({ address }) => knownUrl(address)),
+      options.signal,
+    );
     const known = asks ? await discovery.identify(listed, options.purpose) : null;
     const { configuration, members, strangers, readdressed } =
       known === null || options.members === 'as-listed'

@@ -60,7 +60,10 @@ interface RunParts {
   manager: ServiceManager | null;
 }
 
-async function runOnce({ around, settings, log, signal, machine, manager }: RunParts, onReady: () => void): Promise<void> {
+async function runOnce(
+  { around, settings, log, signal, machine, manager }: RunParts,
+  onReady: () => void,
+): Promise<void> {
   const { listen, files } = settings;
   const closers: (() => Promise<void> | void)[] = [];
   try {

@@ -48,7 +48,9 @@ export class CertificateWatch {
     if (this.isStopped || round !== this.round) return;
     // A server that does not answer keeps its last known certificates. They may be why it does not answer.
     const found = sources?.flatMap(({ use, source, chain }) =>
-      chain ? chain.map((one) => ({ use, source, ...one })) : this.inUse.filter((one) => one.use === use && one.source === source),
+      chain
+        ? chain.map((one) => ({ use, source, ...one }))
+        : this.inUse.filter((one) => one.use === use && one.source === source),
     );
     this.inUse = (found ?? this.inUse).sort((a, b) => a.notAfterMs - b.notAfterMs);
     this.announce(clock.wall());
@@ -86,7 +88,8 @@ export class CertificateWatch {
       const isDue = nowMs - lastMs >= REPEAT_WARNING_MS;
       this.loggedAt.set(text, isDue ? nowMs : lastMs);
       const code = hasExpired ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRING';
-      if (isDue) log.line(hasExpired ? 'error' : 'warn', text, { event: 'certificate', code, use: one.use, source: one.source });
+      if (isDue)
+        log.line(hasExpired ? 'error' : 'warn', text, { event: 'certificate', code, use: one.use, source: one.source });
     }
     if (before.size > 0 && this.loggedAt.size === 0)
       log.line('info', 'no certificate is near its expiry any more', { event: 'certificate' });

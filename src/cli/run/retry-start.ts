@@ -54,7 +54,12 @@ export async function retryStart(run: (onReady: () => void) => Promise<void>, op
       const { message } = error as Error;
       const [why, code] = error instanceof SeqError ? [` (${error.why})`, error.code] : ['', 'SYSTEM_ERROR'];
       const limit = starter === 'other' ? ` for up to ${waitMs / 1000} s` : '';
-      log.line('warn', `cannot start yet, retrying${limit}: ${message}${why}`, { event: 'start', code }, `start ${code}`);
+      log.line(
+        'warn',
+        `cannot start yet, retrying${limit}: ${message}${why}`,
+        { event: 'start', code },
+        `start ${code}`,
+      );
     }
     await pause(clock, backoffMs(BACKOFF, failures), signal);
   }

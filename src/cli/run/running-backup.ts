@@ -128,11 +128,15 @@ export class RunningBackup {
     const flags = this.prunes?.after(round, { ...times, isBusy: this.pruner !== undefined });
     if (flags === undefined || this.stopped.signal.aborted) return;
     const warn = (text: string): void => this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
-    this.pruner = startCommand(['prune', ...flags, '--yes'], this.settings.target, ({ data, error, warnings = [] }: Envelope<Pruned>) => {
-      if (error) warn(`${error.message}: ${error.why}`);
-      if (data) this.logPrune(data);
-      for (const text of warnings) warn(text);
-    });
+    this.pruner = startCommand(
+      ['prune', ...flags, '--yes'],
+      this.settings.target,
+      ({ data, error, warnings = [] }: Envelope<Pruned>) => {
+        if (error) warn(`${error.message}: ${error.why}`);
+        if (data) this.logPrune(data);
+        for (const text of warnings) warn(text);
+      },
+    );
     this.pruner.on('error', (error) => warn(`its prune could not be started: ${error.message}`));
     this.pruner.once('close', () => (this.pruner = undefined));
   }
@@ -192,7 +196,12 @@ export class RunningBackup {
 
 /** Many tools take 0 for "no limit", and 6m for six months. */
 function shortAgeWarning(keepMs: number): string {
-  const units = [['hour', 3_600_000], ['minute', 60_000], ['second', 1000], ['millisecond', 1]] as const;
+  const units = [
+    ['hour', 3_600_000],
+    ['minute', 60_000],
+    ['second', 1000],
+    ['millisecond', 1],
+  ] as const;
   const [unit, unitMs] = units.find(([, ms]) => keepMs % ms === 0) ?? units[3];
   const age = `${keepMs / unitMs} ${unit}${keepMs === unitMs ? '' : 's'}`;
   const effect =
@@ -202,7 +211,11 @@ function shortAgeWarning(keepMs: number): string {
   return `${effect}, and older blocks are pruned from the backup. Use an age such as 180d, or all to keep every block`;
 }
 
-function startCommand<Data>(words: string[], target: string, answered: (envelope: Envelope<Data>) => void): ChildProcess {
+function startCommand<Data>(
+  words: string[],
+  target: string,
+  answered: (envelope: Envelope<Data>) => void,
+): ChildProcess {
   const child = spawn(process.execPath, [SELF, 'backup', ...words, '-o', 'ndjson', '-q', '--', target], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });

@@ -59,7 +59,9 @@ export class Resolver {
       if (errorCode === undefined && entry.lastLookupMs < SLOW_MS) return;
       this.problemCount += 1;
       const what = errorCode === undefined ? `took ${Math.round(entry.lastLookupMs)} ms` : `failed (${errorCode})`;
-      const fallback = entry.addresses ? `; new connections use its last known address, ${entry.addresses[0]!.address}` : '';
+      const fallback = entry.addresses
+        ? `; new connections use its last known address, ${entry.addresses[0]!.address}`
+        : '';
       this.onProblem?.(host, `the DNS lookup of ${host} ${what}${fallback}`);
     };
     const answer = this.lookUp(host).then(

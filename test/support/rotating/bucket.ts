@@ -16,7 +16,9 @@ export class Bucket {
       const keyId = /Credential=([^/]+)/.exec(request.headers.authorization ?? '')?.[1] ?? '';
       buffer(request).then(
         (body) => {
-          const [status, answer] = this.keyIds.has(keyId) ? this.answer(request.method!, url, body) : failure(403, 'InvalidAccessKeyId');
+          const [status, answer] = this.keyIds.has(keyId)
+            ? this.answer(request.method!, url, body)
+            : failure(403, 'InvalidAccessKeyId');
           response.writeHead(status, { etag: '"0"' }).end(answer);
         },
         () => undefined,
@@ -43,7 +45,9 @@ export class Bucket {
     if (method === 'DELETE') return (this.objects.delete(key), [204, '']);
     if (key !== '') return this.objects.has(key) ? [200, this.objects.get(key)!] : failure(404, 'NoSuchKey');
     const rows = [...this.objects.keys()]
-      .filter((one) => one.startsWith(searchParams.get('prefix') ?? '') && one > (searchParams.get('start-after') ?? ''))
+      .filter(
+        (one) => one.startsWith(searchParams.get('prefix') ?? '') && one > (searchParams.get('start-after') ?? ''),
+      )
       .sort()
       .map((one) => `<Contents><Key>${one}</Key><Size>${this.objects.get(one)!.length}</Size></Contents>`);
     return [200, `<ListBucketResult><IsTruncated>false</IsTruncated>${rows.join('')}</ListBucketResult>`];

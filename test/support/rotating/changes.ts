@@ -21,7 +21,8 @@ function reloadRedisTls(site: Site, nodes: readonly NodeId[] = NODES, pair = 're
 
 /** Waits until both sequencers have reloaded their TLS files by themselves. */
 async function reloadedAfter(site: Site, change: () => void): Promise<void> {
-  const reloads = () => site.sequencers.map((one) => one.lines().filter(({ message }) => /were reloaded/.test(String(message))).length);
+  const reloads = () =>
+    site.sequencers.map((one) => one.lines().filter(({ message }) => /were reloaded/.test(String(message))).length);
   const before = reloads();
   change();
   await eventually(() => reloads().forEach((count, at) => expect(count).toBeGreaterThan(before[at]!)));
@@ -61,8 +62,10 @@ async function moveName(site: Site, how: 'failover' | 'sighup'): Promise<void> {
 
 export const CHANGES: Record<string, (site: Site) => Promise<void>> = {
   async 'password of the nodes'(site) {
-    const [old, next] = [site.read('password'), site.unique('secret-password')];
-    const forAll = (rule: string) => NODES.forEach((id) => USERS.forEach((user) => site.servers[id].cli('acl', 'setuser', user, rule)));
+    const old = site.read('password');
+    const next = site.unique('secret-password');
+    const forAll = (rule: string) =>
+      NODES.forEach((id) => USERS.forEach((user) => site.servers[id].cli('acl', 'setuser', user, rule)));
     forAll(`>${next}`);
     site.write('password', next);
     forAll(`<${old}`);
@@ -93,7 +96,9 @@ export const CHANGES: Record<string, (site: Site) => Promise<void>> = {
     await reloadedAfter(site, () => site.write('http-ca', site.read('http-ca')));
     for (const url of URLS)
       await eventually(async () => {
-        expect(await site.metric(url, /^seq_certificate_expiry_timestamp_seconds.*"r1".*"short-lived"/)).toBe(expiryOf(short));
+        expect(await site.metric(url, /^seq_certificate_expiry_timestamp_seconds.*"r1".*"short-lived"/)).toBe(
+          expiryOf(short),
+        );
         expect(await site.metric(url, /^seq_finding.*CERTIFICATE_EXPIRED/)).toBe(1);
         expect(await site.metric(url, OK)).toBe(0);
       });
@@ -125,7 +130,8 @@ export const CHANGES: Record<string, (site: Site) => Promise<void>> = {
   },
 
   async 'bearer token'(site) {
-    const [old, next] = [site.read('tokens'), site.unique('secret-token')];
+    const old = site.read('tokens');
+    const next = site.unique('secret-token');
     site.write('tokens', `${next}\n${old}`);
     site.write('caller-token', next);
     site.write('tokens', next);
@@ -140,7 +146,9 @@ export const CHANGES: Record<string, (site: Site) => Promise<void>> = {
     await reloadedAfter(site, () => site.writePair('http', pair));
     await reloadedAfter(site, () => site.write('http-ca', authority.pem));
     for (const url of URLS)
-      await eventually(async () => expect(await site.metric(url, /^seq_certificate_expiry.*use="http"/)).toBe(expiryOf(pair)));
+      await eventually(async () =>
+        expect(await site.metric(url, /^seq_certificate_expiry.*use="http"/)).toBe(expiryOf(pair)),
+      );
     site.client.close();
   },
 

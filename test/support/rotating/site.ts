@@ -34,7 +34,11 @@ export const eventually = (check: () => unknown) => vi.waitFor(check, { timeout:
 export class Site {
   readonly home = newHome();
   /** One authority for Redis, one for the sequencers' HTTPS, and one for the bucket. */
-  readonly authorities = { redis: new Authority(this.home), http: new Authority(this.home), s3: new Authority(this.home) };
+  readonly authorities = {
+    redis: new Authority(this.home),
+    http: new Authority(this.home),
+    s3: new Authority(this.home),
+  };
   readonly servers = {} as Record<NodeId, Server>;
   readonly sequencers: SequencerProcess[] = [];
   readonly commands: ChildProcess[] = [];
@@ -80,7 +84,13 @@ export class Site {
       this.dns.records.set(`${id}.test`, this.servers[id].address);
     }
     await this.restartSentinel();
-    this.write('config.json', JSON.stringify({ current: 'run', contexts: Object.fromEntries(USERS.map((user) => [user, this.contextOf(user)])) }));
+    this.write(
+      'config.json',
+      JSON.stringify({
+        current: 'run',
+        contexts: Object.fromEntries(USERS.map((user) => [user, this.contextOf(user)])),
+      }),
+    );
     expect(await this.seq('cluster', 'init', '--dedup-items', '500')).toMatchObject({ code: 0 });
     for (const url of URLS) this.sequencers.push(this.startSequencer(new URL(url), sequencerEnv));
     await Promise.all(this.sequencers.map((one) => one.url()));
@@ -93,7 +103,9 @@ export class Site {
   async close(): Promise<void> {
     this.client?.close();
     const servers = Object.values(this.servers).map(({ child }) => child);
-    await Promise.all([...this.commands, ...this.sequencers.map(({ child }) => child)].map((child) => end(child, 'SIGTERM')));
+    await Promise.all(
+      [...this.commands, ...this.sequencers.map(({ child }) => child)].map((child) => end(child, 'SIGTERM')),
+    );
     await Promise.all([...servers, this.sentinel].map((child) => end(child)));
     this.bucket?.close();
     this.dns?.close();
@@ -118,7 +130,9 @@ export class Site {
     const limits = { limitMs: 40_000, connectMs: 10_000, maxReplyBytes: 1 << 24 };
     const post = body === undefined ? {} : { method: 'POST' as const, body: Buffer.from(body) };
     const answer = await httpCall({ url, path, token, tls: { ca, ...certificate }, ...limits, ...post });
-    return answer.outcome === 'answered' ? { status: answer.status, text: answer.body.toString() } : { status: 0, text: answer.why };
+    return answer.outcome === 'answered'
+      ? { status: answer.status, text: answer.body.toString() }
+      : { status: 0, text: answer.why };
   }
 
   /** The value of the first series that matches. */
@@ -138,7 +152,10 @@ export class Site {
   expectConnected(id: NodeId): Promise<unknown> {
     return eventually(() => {
       const clients = this.servers[id].cli('client', 'list');
-      expect(USERS.filter((user) => !clients.includes(`user=${user}`)), `${id}: ${this.commandErrors}`).toEqual([]);
+      expect(
+        USERS.filter((user) => !clients.includes(`user=${user}`)),
+        `${id}: ${this.commandErrors}`,
+      ).toEqual([]);
     });
   }
 
@@ -154,31 +171,56 @@ export class Site {
       });
     const [receipt] = await this.client.submit([{ key: this.unique('client'), data: 'x' }]);
     expect((await this.client.head()).height).toBeGreaterThanOrEqual(receipt!.height);
-    for await (const block of this.client.follow({ from: receipt!.height, to: receipt!.height })) expect(block.height).toBe(receipt!.height);
+    for await (const block of this.client.follow({ from: receipt!.height, to: receipt!.height }))
+      expect(block.height).toBe(receipt!.height);
     await eventually(() => expect(this.bucket.writes, this.logTail()).toBeGreaterThan(writes));
     const ended = [...this.commands, ...this.sequencers.map(({ child }) => child)].filter(hasEnded);
-    expect(ended.map(({ spawnargs }) => spawnargs[2]), this.commandErrors).toEqual([]);
+    expect(
+      ended.map(({ spawnargs }) => spawnargs[2]),
+      this.commandErrors,
+    ).toEqual([]);
   }
 
   async startServer(address: string): Promise<Server> {
     const dir = mkdtempSync(this.file('redis-'));
     const socket = join(dir, 'socket');
     const users = USERS.flatMap((user) => ['--user', user, 'on', `>${this.read('password')}`, '~*', '&*', '+@all']);
-    const own = ['--bind', address, '--dir', dir, '--unixsocket', socket, '--save', '', '--repl-diskless-sync-delay', '0'];
+    const own = [
+      '--bind',
+      address,
+      '--dir',
+      dir,
+      '--unixsocket',
+      socket,
+      '--save',
+      '',
+      '--repl-diskless-sync-delay',
+      '0',
+    ];
     const child = await launchServer([...own, ...this.tlsArguments(6379), ...users], /ready to accept connections/i);
-    return { address, child, cli: (...words) => execFileSync('redis-cli', ['-e', '-s', socket, ...words], { encoding: 'utf8' }) };
+    return {
+      address,
+      child,
+      cli: (...words) => execFileSync('redis-cli', ['-e', '-s', socket, ...words], { encoding: 'utf8' }),
+    };
   }
 
   /** Sentinel reads its certificate and its password only at its start. */
   async restartSentinel(): Promise<void> {
     await end(this.sentinel);
-    this.write('sentinel.conf', `requirepass ${this.read('sentinel-password')}\nsentinel monitor r3 127.0.3.1 6379 2\n`);
+    this.write(
+      'sentinel.conf',
+      `requirepass ${this.read('sentinel-password')}\nsentinel monitor r3 127.0.3.1 6379 2\n`,
+    );
     const own = [this.file('sentinel.conf'), '--sentinel', '--bind', '127.0.0.1'];
     this.sentinel = await launchServer([...own, ...this.tlsArguments(26379)], /\+monitor master/);
   }
 
   logTail(): string {
-    return this.sequencers.flatMap((one) => one.lines().slice(-8)).map(({ message }) => message).join('\n');
+    return this.sequencers
+      .flatMap((one) => one.lines().slice(-8))
+      .map(({ message }) => message)
+      .join('\n');
   }
 
   private get env(): Record<string, string> {
@@ -229,7 +271,9 @@ export class Site {
       'backup-keep': '10m',
     }).map(([name, value]) => `--${name}=${value}`);
     const child = [process.execPath, join(root, 'test/support/state-child.mjs')];
-    return startSequencer(this.home, [...flags, '--eager', '--apply', '--', ...child], { env: { ...this.env, ...env } });
+    return startSequencer(this.home, [...flags, '--eager', '--apply', '--', ...child], {
+      env: { ...this.env, ...env },
+    });
   }
 
   private startCommand(...args: string[]): void {

@@ -58,7 +58,12 @@ export async function s3Certificates(): Promise<CertificateSource[]> {
   const { hostname, port, host: source } = new URL(url);
   const host = hostname.replace(/[[\]]/g, '');
   const ca = await trustedAuthorities().catch(() => undefined);
-  const chain = await fetchChain({ host, port: Number(port || 443), ca, ...(isIP(host) === 0 && { servername: host }) });
+  const chain = await fetchChain({
+    host,
+    port: Number(port || 443),
+    ca,
+    ...(isIP(host) === 0 && { servername: host }),
+  });
   return [{ use: 'backup', source, chain }];
 }
 

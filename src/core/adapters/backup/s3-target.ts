@@ -23,7 +23,12 @@ import { fileArchived, targetFailed, type BackupTarget, type Doing } from '../..
 const PAUSES_MS = [250, 500, 1000, 2000, 4000, 8000, 15_000, 15_000, 15_000];
 
 /** S3 answers these with status 400. */
-const EXPIRED_CREDENTIALS = new Set(['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'CredentialsProviderError']);
+const EXPIRED_CREDENTIALS = new Set([
+  'ExpiredToken',
+  'InvalidToken',
+  'TokenRefreshRequired',
+  'CredentialsProviderError',
+]);
 
 interface Failure {
   name?: string;
@@ -82,7 +87,8 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
     await (reloading ??= s3Settings(abortSignal)
       .then((current) => {
         previous?.destroy();
-        [previous, client] = [client, new S3Client(current.client)];
+        previous = client;
+        client = new S3Client(current.client);
       })
       .catch(() => undefined)
       .finally(() => (reloading = undefined)));

@@ -47,14 +47,14 @@ export function clientOptions(endpoint: Endpoint, connectLimitMs: number, attemp
 /** Undefined: the endpoint has no TLS. */
 export function tlsOptions({ address, tls, sentinel }: Endpoint): ConnectionOptions | undefined {
   if (address.transport !== 'tls' && tls === undefined) return undefined;
-    // Node sends no SNI by itself. An IP address is not allowed there, and behind sentinels the host is not known yet.
-    const isNamed = sentinel === undefined && address.host !== '' && isIP(address.host) === 0;
-    const servername = tls?.serverName ?? (isNamed ? address.host.replace(/\.$/, '') : undefined);
-    return {
-      ...(tls?.ca === undefined ? {} : { ca: tls.ca }),
-      ...(tls?.cert === undefined ? {} : { cert: tls.cert }),
-      ...(tls?.key === undefined ? {} : { key: tls.key }),
-      ...(servername === undefined ? {} : { servername }),
-      rejectUnauthorized: tls?.verify !== false,
-    };
+  // Node sends no SNI by itself. An IP address is not allowed there, and behind sentinels the host is not known yet.
+  const isNamed = sentinel === undefined && address.host !== '' && isIP(address.host) === 0;
+  const servername = tls?.serverName ?? (isNamed ? address.host.replace(/\.$/, '') : undefined);
+  return {
+    ...(tls?.ca === undefined ? {} : { ca: tls.ca }),
+    ...(tls?.cert === undefined ? {} : { cert: tls.cert }),
+    ...(tls?.key === undefined ? {} : { key: tls.key }),
+    ...(servername === undefined ? {} : { servername }),
+    rejectUnauthorized: tls?.verify !== false,
+  };
 }

@@ -1,6 +1,13 @@
 // The certificates that a new connection to a node would use: the server's, its sentinels' and the client's.
 import { TLSSocket } from 'node:tls';
-import { certificatesIn, chainOf, fetchChain, validityOf, type CertificateSource, type Validity } from '../../base/certificates.js';
+import {
+  certificatesIn,
+  chainOf,
+  fetchChain,
+  validityOf,
+  type CertificateSource,
+  type Validity,
+} from '../../base/certificates.js';
 import { tlsOptions } from './client-options.js';
 import { Connection, renewed, socketOf, type ConnectionSettings, type ServerAccess } from './connection.js';
 import { connectionSettings } from './node.js';
@@ -16,13 +23,19 @@ export async function nodeCertificates(node: ServerAccess & { id: string; url: s
   const { host, port, path, transport } = settings.address;
   const sentinels = settings.sentinel ? sentinelAddresses(settings.sentinel) : [];
   const [server, ...ofSentinels] = await Promise.all([
-    settings.sentinel ? primaryChain(settings) : fetchChain({ ...tls, ...(transport === 'unix' ? { path } : { host, port }) }),
+    settings.sentinel
+      ? primaryChain(settings)
+      : fetchChain({ ...tls, ...(transport === 'unix' ? { path } : { host, port }) }),
     ...sentinels.map((sentinel) => fetchChain({ ...tls, ...sentinel })),
   ]);
   return [
     { use: 'node', source: node.id, chain: server },
     { use: 'node-client', source: node.id, chain: certificatesIn(settings.tls?.cert).map(validityOf) },
-    ...sentinels.map(({ host, port }, at) => ({ use: 'sentinel' as const, source: `${host}:${port}`, chain: ofSentinels[at] })),
+    ...sentinels.map(({ host, port }, at) => ({
+      use: 'sentinel' as const,
+      source: `${host}:${port}`,
+      chain: ofSentinels[at],
+    })),
   ];
 }
 

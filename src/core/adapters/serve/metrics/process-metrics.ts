@@ -65,8 +65,16 @@ export abstract class ProcessMetrics {
       'code',
     ]),
     feeds: this.gauge('feeds', 'Live feeds being served'),
-    expiry: this.gauge('certificate_expiry_timestamp_seconds', 'When this certificate expires, Unix time', CERTIFICATE_LABELS),
-    expiryWarning: this.gauge('certificate_warning_timestamp_seconds', 'When the warning of its expiry begins, Unix time', CERTIFICATE_LABELS),
+    expiry: this.gauge(
+      'certificate_expiry_timestamp_seconds',
+      'When this certificate expires, Unix time',
+      CERTIFICATE_LABELS,
+    ),
+    expiryWarning: this.gauge(
+      'certificate_warning_timestamp_seconds',
+      'When the warning of its expiry begins, Unix time',
+      CERTIFICATE_LABELS,
+    ),
     feedLimit: this.gauge('feeds_limit', 'Consumers that may read one lane at once'),
   };
   readonly #times = {
