@@ -13,11 +13,11 @@ import { fleetEvents, laneEvents, type ClusterEvent } from '../tui/event-feed.js
 export default class Events extends SeqCommand {
   static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
   static override description = [
-    'The first lines give the current verdict and leader. With --follow, the events of `seq watch` come after ' +
-      'them. An event is a difference between two probes, so a state that is shorter than --interval may be ' +
-      'missed. `seq history` has every term of the past.',
-    'With --follow it waits for nodes that do not answer. A line has time, lane, kind, level, subject and text, ' +
-      'separated by tabs; -o ndjson adds the verdict, leader and epoch after the event.',
+    'Prints the current verdict and leader. With --follow, it then prints the same events as `seq watch`, and keeps ' +
+      'running while nodes are unreachable. Events come from polling, so a state that is shorter than --interval ' +
+      'may be missed. For past leader changes, use `seq history`.',
+    'Each line has the time, lane, kind, level, subject and text, separated by tabs. -o ndjson adds the verdict, ' +
+      'leader and epoch after the event.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> events -c lab --follow',
@@ -27,8 +27,8 @@ export default class Events extends SeqCommand {
   static override flags = {
     ...LANES_FLAG,
     follow: Flags.boolean({ char: 'f', description: 'keep running, and print each new change' }),
-    interval: durationFlag({ description: 'pause between two probes (1s; 250ms to 60s)' }),
-    count: positiveFlag({ dependsOn: ['follow'], description: 'end after N probes' }),
+    interval: durationFlag({ description: 'polling interval, 250ms to 60s (default: 1s)' }),
+    count: positiveFlag({ dependsOn: ['follow'], description: 'exit after N polls' }),
   };
   protected readonly kind = 'events';
 
@@ -36,10 +36,10 @@ export default class Events extends SeqCommand {
     const { flags } = await this.parse(Events);
     const format = await this.format();
     if (flags.follow && (format === 'json' || format === 'yaml' || format === 'csv'))
-      throw usageError(`-o ${format} is one document and never ends with --follow`, [advice('-o ndjson')]);
+      throw usageError(`-o ${format} prints a single document, so it cannot be used with --follow`, [advice('-o ndjson')]);
     const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)
-      throw usageError(`--interval ${interval.value} ms is outside 250ms to 60s`, [advice('--interval 1s')]);
+      throw usageError(`--interval ${interval.value} ms is not between 250ms and 60s`, [advice('--interval 1s')]);
     const present: ClusterEvent[] = [];
     const emit = async (events: ClusterEvent[]): Promise<void> => {
       if (!flags.follow) for (const event of events) present.push(event);
@@ -49,7 +49,7 @@ export default class Events extends SeqCommand {
     const count = flags.follow ? flags.count : 1;
     const fleet = await this.namedLanes(flags.lanes);
     const cluster = fleet?.cluster ?? (await this.cluster());
-    this.step('asking every node');
+    this.step('reading the nodes');
     if (fleet === null) {
       const { signal } = this;
       const lane = watchedLane(cluster, {

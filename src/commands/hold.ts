@@ -8,10 +8,10 @@ import type { Result } from '../cli/present/result.js';
 import { holdPromotion } from '../core/change/operate/hold.js';
 
 export default class Hold extends ChangeCommand {
-  static override summary = 'Block promotions for a while (maintenance, flapping)';
+  static override summary = 'Pause failover for a limited time, for example during maintenance';
   static override description =
-    'The current leader continues; when it fails, nobody takes over until the hold ends. The hold ends by ' +
-    'itself after --for, or with seq resume. Running the command again restarts the time.';
+    'The current leader keeps producing blocks. If it fails, no other sequencer takes over until the hold ends. ' +
+    'The hold ends after --for, or with `seq resume`. Running the command again replaces the hold and its duration.';
   static override examples = [
     '<%= config.bin %> hold --for 10m --reason "moving r2"',
     '<%= config.bin %> hold --for 1h --reason "flapping, under investigation" --expect-leader seq-a',
@@ -25,14 +25,14 @@ export default class Hold extends ChangeCommand {
       required: true,
       helpGroup: 'CHANGE',
       helpValue: 'TEXT',
-      description: 'the reason, which seq status shows',
+      description: 'reason for the hold, shown by seq status',
     }),
   };
   protected readonly kind = 'hold';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Hold);
-    if (flags.for === 0) throw usageError('--for 0 holds nothing', [advice('seq resume ends a hold')]);
+    if (flags.for === 0) throw usageError('--for must be greater than 0', [advice('to end a hold, run seq resume')]);
     const cluster = await this.cluster();
     const done = await holdPromotion({ ...this.changeOptions(flags, cluster), forMs: flags.for });
     return holdResult(done, Boolean(flags['dry-run']), this.asGiven, flags.for);

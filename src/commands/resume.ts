@@ -5,10 +5,10 @@ import type { Result } from '../cli/present/result.js';
 import { resumePromotion } from '../core/change/operate/hold.js';
 
 export default class Resume extends ChangeCommand {
-  static override summary = 'End a hold: sequencers may promote again';
+  static override summary = 'End a hold, so that failover works again';
   static override description =
-    'Shows who set the hold, and why. Without a hold there is nothing to do, and the command succeeds. To undo ' +
-    'it: seq hold.';
+    'Removes the hold that `seq hold` has set, and shows who set it and why. ' +
+    'The command also succeeds if there is no hold.';
   static override examples = ['<%= config.bin %> resume -c lab'];
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],

@@ -1,5 +1,7 @@
-import { Flags } from '@oclif/core';
+import { Args, Flags } from '@oclif/core';
 import { ChangeCommand } from '../cli/command/change-command.js';
+import { usageError } from '../cli/support/failure.js';
+import { seq } from '../core/base/steps.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
 import { freedLocksResult, freeLocksEffect, stepdownEffect, stepdownResult } from '../cli/present/cluster/stepdown.js';
 import type { Result } from '../cli/present/result.js';
@@ -8,33 +10,42 @@ import { freeLocks } from '../core/change/operate/free-locks.js';
 import { stepDown } from '../core/change/operate/stepdown.js';
 
 export default class Stepdown extends ChangeCommand {
-  static override summary = 'Hand leadership over: ask the leader to step down, wait until a successor has committed';
+  static override summary = 'Hand leadership over to another sequencer';
   static override description = [
-    'Refuses a target that is unknown or not ready. Succeeds only when a successor has committed the next ' +
-      'height under a higher epoch, read by quorum; the gap is measured.',
-    '--timeout (10s) is for the hand-over itself; the time at the confirmation prompt does not count.',
-    'With --revoke the leader is not asked: its lock is deleted, but only if the leader does not write and the ' +
-      'lock still belongs to that term. Locks that no lease explains (LOCK_STUCK) are freed first, regardless of ' +
-      'their holder, even when nobody leads.',
+    'Asks the leader to step down, and waits until its successor has committed a block. ID names the successor, as ' +
+      'in `etcdctl move-leader` or `patronictl switchover --candidate`, and is the same as --to. Without it, the ' +
+      'ready follower with the most blocks takes over. To step down only if a certain sequencer leads, use ' +
+      '--expect-leader.',
+    'The command refuses a successor that is unknown or not ready. --timeout (10s) applies to the handover, and ' +
+      'does not include the time at the confirmation prompt.',
+    '--revoke is for a leader that hangs. It deletes the locks of that term without asking the leader, after ' +
+      'checking that the leader has stopped writing. It first deletes locks that never expire or outlast a lease ' +
+      '(LOCK_STUCK), even if there is no leader.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stepdown -c lab',
-    '<%= config.bin %> stepdown --to seq-b --yes --reason "kernel update"',
+    '<%= config.bin %> stepdown seq-b --yes --reason "kernel update"',
     '<%= config.bin %> stepdown --revoke --expect-leader seq-a --yes',
   ];
+  static override args = {
+    id: Args.string({ ignoreStdin: true, description: 'sequencer that should become the leader (same as --to)' }),
+  };
   static override ownTimeoutMs = 10_000;
   static override flags = {
     ...ACT_FLAGS,
     to: Flags.string({
       helpValue: 'ID',
-      description: 'the sequencer to hand over to (default: the one best able to take over)',
+      description: 'sequencer that should become the leader (default: the ready follower with the most blocks)',
     }),
-    revoke: Flags.boolean({ description: 'delete the lock of a leader that does not answer' }),
+    revoke: Flags.boolean({ description: 'delete the locks of a leader that does not respond' }),
   };
   protected kind = 'stepdown';
 
   protected async perform(): Promise<Result> {
-    const { flags } = await this.parse(Stepdown);
+    const { args, flags } = await this.parse(Stepdown);
+const to = flags.to ?? args.id;
+if (args.id !== undefined && args.id !== to)
+throw usageError(`two successors are named, ${args.id} and --to ${to}`, [seq('stepdown', { help: true })]);
     const { value: timeoutMs, origin } = await this.ownTimeout();
     const cluster = await this.cluster();
     const common = {
@@ -50,7 +61,7 @@ export default class Stepdown extends ChangeCommand {
             this.confirmed(
               {
                 level: 'disruptive',
-                what: `free the locks of ${[...new Set(plan.locks.map(({ holder }) => holder))].join(', ')}`,
+                what: `delete the locks of ${[...new Set(plan.locks.map(({ holder }) => holder))].join(', ')}`,
                 effect: freeLocksEffect(plan),
               },
               flags,
@@ -65,12 +76,12 @@ export default class Stepdown extends ChangeCommand {
       ...common,
       timeoutMs,
       revoke: Boolean(flags.revoke),
-      ...(flags.to === undefined ? {} : { to: flags.to }),
+      ...(to === undefined ? {} : { to }),
       confirm: (plan) =>
         this.confirmed(
           {
             level: 'disruptive',
-            what: `${flags.revoke ? 'take the lock of' : 'hand over from'} ${plan.leader.id} to ${plan.to}`,
+            what: flags.revoke ? `delete the locks of ${plan.leader.id} so that ${plan.to} can take over` : `hand over from ${plan.leader.id} to ${plan.to}`,
             effect: stepdownEffect(plan),
           },
           flags,

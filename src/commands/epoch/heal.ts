@@ -6,10 +6,11 @@ import type { Result } from '../../cli/present/result.js';
 import { healEpochs } from '../../core/change/operate/epoch.js';
 
 export default class EpochHeal extends ChangeCommand {
-  static override summary = "Raise nodes whose epoch lags to the leader's (or, without a leader, to the highest)";
+  static override summary = 'Raise the epoch on nodes where it is behind';
   static override description =
-    "An epoch is never lowered. --to raises it to a given value. A value above the leader's epoch deposes the " +
-    'leader, and needs --depose-leader as well.';
+    "Raises each node's epoch (its fencing token) to the leader's epoch, or to the highest epoch if there is no " +
+    "leader. An epoch is never lowered. --to sets another target. A target above the leader's epoch fences the " +
+    'leader, and therefore also needs --depose-leader.';
   static override examples = [
     '<%= config.bin %> epoch heal --dry-run',
     '<%= config.bin %> epoch heal --confirm 1a2b3c4d',
@@ -18,8 +19,8 @@ export default class EpochHeal extends ChangeCommand {
   static override deadline = false;
   static override flags = {
     ...ACT_FLAGS,
-    to: epochFlag({ description: 'raise to this epoch' }),
-    'depose-leader': Flags.boolean({ description: "allow an epoch above the current leader's, which deposes it" }),
+    to: epochFlag({ description: "target epoch (default: the leader's epoch, or else the highest)" }),
+    'depose-leader': Flags.boolean({ description: "allow a target above the leader's epoch, which ends its term" }),
   };
   protected readonly kind = 'epoch.heal';
 
@@ -41,7 +42,7 @@ export default class EpochHeal extends ChangeCommand {
             ...(plan.deposes
               ? {
                   against: {
-                    rule: `it is above the epoch of ${plan.leader?.id ?? 'the holder of the lock'}`,
+                    rule: `epoch ${plan.value} would fence ${plan.leader?.id ?? 'the lock holder'}`,
                     flag: 'depose-leader',
                     given: Boolean(flags['depose-leader']),
                   },

@@ -7,7 +7,11 @@ import { readEpochs } from '../../core/change/operate/epoch.js';
 
 export default class EpochShow extends SeqCommand {
   static override summary =
-    "Show the fencing epoch of every node, who claimed it, and how it compares with the leader's";
+    "Show each node's epoch and compare it with the leader's";
+  static override description =
+    'The epoch is the fencing token. It rises with every term, and a node rejects writes from a lower epoch. ' +
+    'CLAIMANT is the sequencer that last raised it, and HOLDER has the lock on that node. ' +
+    '`seq epoch heal` raises an epoch that is behind.';
   static override examples = [
     '<%= config.bin %> epoch show -c lab',
     '<%= config.bin %> epoch show -o json --fields nodes.id,nodes.epoch',

@@ -23,23 +23,23 @@ export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
       : known < view.quorum
         ? {
             verdict: 'UNKNOWN' as const,
-            reason: `only ${known} of ${view.configured} nodes say an epoch that counts`,
+            reason: `only ${known} of ${view.configured} nodes responded and are admitted`,
             reasonCode: 'NO_QUORUM',
           }
         : stray.length > 0 && leader !== null
           ? {
               verdict: 'WARN' as const,
               reason:
-                `no term has reached the epoch of ${stray.map((row) => row.id).join(', ')} (the leader's is ` +
-                `${reference}): somebody wrote it by hand; delete that key if the leader does not re-admit the node`,
+                `the epoch of ${stray.map((row) => row.id).join(', ')} is far above the leader's (${reference}) and was ` +
+                'probably set by hand; delete that key if the leader does not re-admit the node',
               reasonCode: 'NODE_FENCED',
             }
           : above.length > 0 && leader !== null
             ? {
                 verdict: 'WARN' as const,
                 reason:
-                  `the epoch of ${above.join(', ')} is above the leader's ${reference}: it refuses the leader ` +
-                  'until the term is renewed',
+                  `the epoch of ${above.join(', ')} is above the leader's (${reference}), so it rejects writes ` +
+                  'until the leader renews its term',
                 reasonCode: 'NODE_FENCED',
               }
             : below.length > 0
@@ -52,7 +52,7 @@ export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
                   verdict: 'OK' as const,
                   reason:
                     `${known} of ${view.configured} nodes are at epoch ` +
-                    `${reference}${leader === null ? ', nobody leads' : `, the epoch of ${leader.id}`}`,
+                    `${reference}${leader === null ? '; there is no leader' : `, the epoch of ${leader.id}`}`,
                   reasonCode: 'OK',
                 };
   const next =
@@ -84,11 +84,10 @@ export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
 export function healEffect(plan: HealPlan): string[] {
   return [
     ...plan.steps.map((step) => `  ${step.node}: epoch ${step.from} → ${plan.value}`),
-    ...plan.skipped.map((one) => `  ${one.node}: left alone (${one.why})`),
+    ...plan.skipped.map((one) => `  ${one.node}: skipped (${one.why})`),
     plan.deposes
-      ? `this is above the epoch of ${plan.leader?.id ?? 'the holder of the lock'}, which will be ` +
-        'refused by these nodes'
-      : 'nobody loses leadership; an epoch cannot be lowered again',
+      ? `these nodes will fence ${plan.leader?.id ?? 'the lock holder'}, whose epoch is lower`
+      : 'no leader is fenced; an epoch cannot be lowered afterwards',
     `digest ${plan.digest.slice(0, 16)}`,
   ];
 }
@@ -111,7 +110,7 @@ export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean,
       [
         nothing ? 'nothing to do' : dryRun ? 'would raise' : 'raised',
         nothing
-          ? 'no admitted node that answered is below it'
+          ? 'every reachable, admitted node already has this epoch or a higher one'
           : plan.steps.map((s) => `${s.node} from ${s.from}`).join(', '),
       ],
       ...(nothing ? [] : [['digest', plan.digest.slice(0, 16)] as [string, string]]),

@@ -12,19 +12,19 @@ export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, 
     warnings,
     facts: [
       dryRun
-        ? ['would hold', `promotion for ${seconds(forMs)}`]
+        ? ['would hold', `failover for ${seconds(forMs)}`]
         : [
             'hold',
             after === null
-              ? 'not there any more'
+              ? 'already ended'
               : `by ${after.by} for ${seconds(after.ttlMs)}, on ${after.nodes} nodes (${after.reason})`,
           ],
       ...(before === null ? [] : [['replaces', `hold by ${before.by} (${before.reason})`] as [string, string]]),
       [
         'meanwhile',
         leader === null
-          ? 'nobody leads, and nobody can begin to'
-          : `${leader} goes on leading; if it fails, nobody takes over`,
+          ? 'there is no leader, and no sequencer can become one'
+          : `${leader} remains the leader; if it fails, no other sequencer takes over`,
       ],
     ],
     next: [dryRun ? command : undo],
@@ -33,11 +33,11 @@ export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, 
 
 export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep): Result {
   const { before, after, leader, nodes, warnings } = done;
-  const rest = `the rest of a hold, on ${done.heldOn.join(', ')}`;
+  const rest = `a partial hold on ${done.heldOn.join(', ')}`;
   const none = done.heldOn.length === 0 ? 'there was none' : dryRun ? rest : `ended (${rest})`;
   const missed = nodes.filter(({ outcome }) => outcome !== 'accepted').map(({ id }) => id);
   const again =
-    missed.length === 0 ? [] : [advice(`a hold may be left on ${missed.join(', ')}: resume again when it is back`)];
+    missed.length === 0 ? [] : [advice(`the hold may remain on ${missed.join(', ')}; run seq resume again when every node is reachable`)];
   return {
     data: { released: before, hold: after, leader, nodes, dryRun },
     warnings,

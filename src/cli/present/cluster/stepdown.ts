@@ -7,17 +7,14 @@ import type { Result, Table } from '../result.js';
 import type { FreedLocks, FreeLocksPlan } from '../../../core/change/operate/free-locks.js';
 
 export function stepdownEffect(plan: StepdownPlan): string[] {
-  const ready = plan.candidates.filter((one) => one.ready);
   return [
-    `${plan.leader.id} leads under epoch ${plan.leader.epoch}, height ${plan.height} is committed`,
+    `${plan.leader.id} is the leader in epoch ${plan.leader.epoch}, at height ${plan.height}`,
     ...plan.candidates.map(
       (one) =>
         `  ${one.id}: ` +
         `${one.ready ? 'ready' : `not ready, ${one.why}`}${one.lag ? `, ${one.lag} blocks behind` : ''}`,
     ),
-    `the nodes' margin stays ${plan.margin}; ` +
-      `${ready.length === 1 ? 'one sequencer' : `${ready.length} sequencers`} can take over, and no ` +
-      'block is made until one has',
+    `block production pauses until ${plan.to} has taken over`,
   ];
 }
 
@@ -58,7 +55,7 @@ export function stepdownResult({ plan, done, warnings }: StepdownDone, command: 
       [
         'gap',
         `${done.gapMs} ms` +
-          (done.gapBy === 'timestamps' ? " by the blocks' timestamps" : '') +
+          (done.gapBy === 'timestamps' ? " according to the block timestamps" : '') +
           (done.gapBy === 'request' ? ' from the request to the first block' : '') +
           (plan.blockTimeMs === null || done.gapBy === 'request'
             ? ''
@@ -95,9 +92,9 @@ function candidateTable(candidates: StepdownPlan['candidates']): Table {
 export function freeLocksEffect({ locks, candidates }: FreeLocksPlan): string[] {
   return [
     ...locks.map((lock) => `  ${lock.node}: ${lock.why}`),
-    'a holder that comes back is refused by these nodes and follows; nothing that is committed changes',
+    'if a lock holder comes back, these nodes reject it and it becomes a follower; committed blocks do not change',
     candidates.length === 0
-      ? 'no sequencer announces itself: start one afterwards'
+      ? 'no sequencer is running, so start one afterwards'
       : `${candidates.join(', ')} can lead afterwards`,
   ];
 }

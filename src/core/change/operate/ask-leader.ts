@@ -64,10 +64,10 @@ export function notTaken(replies: Replies, leader: Leader, what: string, next: N
   return new SeqError({
     code: moved ? 'EXPECTATION' : 'REQUEST_REFUSED',
     exit: moved ? EXIT.precondition : EXIT.tryAgain,
-    message: `no node took the ${what}: ${describeReplies(replies, replies.length, 'took it')}`,
+    message: `every node rejected the ${what} (${describeReplies(replies, replies.length)})`,
     why: moved
-      ? `${leader.id} no longer leads under epoch ${leader.epoch}`
-      : 'every node refused before anything was written',
+      ? `${leader.id} is no longer the leader in epoch ${leader.epoch}`
+      : 'the nodes rejected it before anything was written',
     changed: 'nothing',
     next: [next],
     retryable: true,
@@ -164,7 +164,7 @@ export async function unlessRefused<Result>(
   throw new SeqError({
     code: 'REQUEST_REFUSED',
     message: `${leader} ${first}`,
-    why: 'only the leader can do this, and it says no',
+    why: 'only the leader can make this change',
     changed: done.length === 0 ? 'nothing' : 'some',
     changedNodes: done,
     next: [seq('status')],

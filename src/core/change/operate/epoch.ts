@@ -38,8 +38,8 @@ function planHeal(epochs: EpochView, to: Epoch | undefined): HealPlan {
   if (leader === null && !view.leaderKnown && to === undefined) {
     throw new SeqError({
       code: 'LEADER_UNKNOWN',
-      message: `to which epoch the nodes should be raised cannot be told: ${view.reason}`,
-      why: 'a node that did not answer may hold the lock of a leader',
+      message: `the target epoch cannot be determined (${view.reason})`,
+      why: 'a node that did not respond may hold the lock of a leader',
       changed: 'nothing',
       next: view.next,
       retryable: true,
@@ -142,13 +142,13 @@ function failUnlessAll(changes: readonly NodeChange[], plan: HealPlan): void {
             : 'CHANGE_REFUSED',
     exit: raised.length > 0 ? EXIT.partial : open ? EXIT.outcomeUnknown : deposing ? EXIT.safety : EXIT.precondition,
     message:
-      `epoch ${plan.value}: ${raised.length} of ${changes.length} nodes raised; ` +
+      `${raised.length} of ${changes.length} nodes were raised to epoch ${plan.value}; ` +
       `${failed.map((change) => `${change.id}: ${change.why}`).join('; ')}`,
     why: open
-      ? 'a node did not answer: it may have been raised'
+      ? 'a node did not respond, so its epoch may or may not have been raised'
       : deposing
-        ? 'a lock appeared on the node after the plan was made'
-        : 'a node refused',
+        ? 'a sequencer took the lock on the node after the plan was made'
+        : 'a node rejected the change',
     changed: open ? 'unknown' : raised.length > 0 ? 'some' : 'nothing',
     changedNodes: raised,
     retryable: true,

@@ -55,20 +55,20 @@ async function mark(
     refuseNoAnswer(view);
     return view;
   };
-  options.step('asking every node who leads and whether there is a hold');
+  options.step('reading the leader and the current hold');
   const before = await probe();
   const leader = before.leader?.id ?? null;
   const { heldOn } = before;
   if (options.dryRun) return { leader, heldOn, before: before.hold, after: before.hold, nodes: [], warnings: [] };
-  options.step(`${what} on every node`);
+  options.step(`${what === 'hold' ? 'setting' : 'removing'} the hold on every node`);
   options.changing('unknown', []);
   const changes = await changeNodes(nodes, call, limitMs, clock);
   requireAccepted(changes, quorumOf(nodes.length), `the ${what}`, [seq('status'), seq('resume')]);
   const after = await probe();
   const missing = changes
     .filter((change) => change.outcome !== 'accepted')
-    .map((change) => `${change.id} did not take the ${what}: ${change.why}`);
-  const outcome = after.hold === null ? 'no hold stands' : `held by ${after.hold.by} on ${after.hold.nodes} nodes`;
+    .map((change) => `${change.id} did not accept the ${what}: ${change.why}`);
+  const outcome = after.hold === null ? 'no hold' : `held by ${after.hold.by} on ${after.hold.nodes} nodes`;
   const unrecorded = await auditChange(options, {
     what,
     before: before.hold === null ? 'no hold' : `held by ${before.hold.by}: ${before.hold.reason}`,

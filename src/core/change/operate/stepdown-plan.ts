@@ -95,9 +95,9 @@ function leaderOf(view: ClusterView, wish: StepdownWish): LeaderRow {
   const { expect = {} } = wish;
   if (leader === null) throw nobodyLeads(view);
   if (expect.leader !== undefined && expect.leader !== leader.id)
-    throw refused('EXPECTATION', `${leader.id} leads, not ${expect.leader}`, '--expect-leader does not fit');
+    throw refused('EXPECTATION', `the leader is ${leader.id}, not ${expect.leader}`, '--expect-leader does not match');
   if (expect.epoch !== undefined && expect.epoch !== leader.epoch)
-    throw refused('EXPECTATION', `the epoch is ${leader.epoch}, not ${expect.epoch}`, '--expect-epoch does not fit');
+    throw refused('EXPECTATION', `the epoch is ${leader.epoch}, not ${expect.epoch}`, '--expect-epoch does not match');
   return leader;
 }
 
@@ -106,16 +106,16 @@ function nobodyLeads(view: ClusterView): SeqError {
   if (!view.leaderKnown || view.verdict === 'UNKNOWN' || admitted < view.quorum)
     return new SeqError({
       code: view.leaderKnown ? 'NO_QUORUM' : 'LEADER_UNKNOWN',
-      message: `who leads cannot be told: ${view.reason}`,
-      why: `${view.answered} of ${view.configured} nodes answered, ${view.quorum} are needed`,
+      message: `the leader cannot be determined (${view.reason})`,
+      why: `${view.answered} of ${view.configured} nodes responded, and the quorum is ${view.quorum}`,
       changed: 'nothing',
       next: view.next,
       retryable: true,
     });
   return refused(
     'NO_LEADER',
-    `there is no leader to step down: ${view.reason}`,
-    'leadership is free, or moving right now',
+    'there is no leader to step down',
+    view.reason,
     view.next.length > 0 ? view.next : [seq('status')],
   );
 }
@@ -124,8 +124,8 @@ function refuseHeld({ hold }: ClusterView): void {
   if (hold === null) return;
   throw refused(
     'HELD',
-    `promotion is on hold by ${hold.by} (${hold.reason}): nobody could take over`,
-    'a hold keeps every sequencer from promoting',
+    `no sequencer can take over, because ${hold.by} has set a hold (${hold.reason})`,
+    'a hold prevents every sequencer from becoming the leader',
     [seq('resume')],
   );
 }
@@ -135,9 +135,9 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
   if (to === leader.id)
     throw refused(
       'CANDIDATE_NOT_READY',
-      `${to} cannot take over: it leads already`,
-      'a hand-over needs another sequencer',
-      [seq('status')],
+      `${to} is already the leader`,
+      `the ID names the successor; to make ${to} step down, name another sequencer or none`,
+      [seq('stepdown', { 'expect-leader': to })],
     );
   const chosen = candidates.find((one) => one.id === to);
   if (chosen === undefined) {
@@ -145,8 +145,8 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     throw new SeqError({
       code: 'CANDIDATE_NOT_FOUND',
       message:
-        `there is no sequencer ${to}: ` + (known === '' ? 'no other one shows itself' : `${known} could be named`),
-      why: 'no node has a presence record of it',
+        `there is no sequencer ${to} ` + (known === '' ? '(no follower is running)' : `(followers: ${known})`),
+      why: 'no node has a heartbeat from a sequencer with this id',
       changed: 'nothing',
       next: [seq('status')],
     });
@@ -155,7 +155,7 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
   throw refused(
     'CANDIDATE_NOT_READY',
     `${to} cannot take over: ${chosen.why}`,
-    'a target must be ready before anything is released',
+    'the leader steps down only for a successor that is ready',
     [seq('status', { o: 'wide' })],
   );
 }
@@ -176,9 +176,9 @@ function requireSuccessor(
   );
   throw refused(
     'NO_SUCCESSOR',
-    `nobody could take over from ${leader.id}` +
-      (reasons === '' ? ': no other sequencer shows itself' : ` (${reasons})`),
-    'stepping down now would only stop the chain',
+    `no sequencer can take over from ${leader.id}` +
+      (reasons === '' ? ' (no follower is running)' : ` (${reasons})`),
+    'a stepdown would stop block production',
     [
       seq('status', { o: 'wide' }),
       ...(lagging ? [seq('wait', { for: `follower=${lagging.id}`, timeout: '10m' })] : another),
@@ -197,12 +197,12 @@ function candidatesOf(view: ClusterView, probes: readonly NodeProbe[], leader: L
         s.role === 'stopping'
           ? 'it is stopping'
           : leftMs < SILENT_BELOW_MS
-            ? 'it has not shown itself lately'
+            ? 'it has sent no recent heartbeat'
             : configDrift
-              ? 'it runs with another list of nodes than the leader'
+              ? 'its node list differs from that of the leader'
               : s.ready
                 ? ''
-                : s.why || 'it says that it is not ready';
+                : s.why || 'it reports that it is not ready';
       return {
         id: s.id,
         role: s.role,

@@ -47,7 +47,7 @@ const BUSY_POLL_MS = 100;
 
 export async function stepDown(options: StepdownOptions): Promise<StepdownDone> {
   const { nodes, limitMs, clock } = options;
-  options.step('asking every node who leads');
+  options.step('finding the leader');
   const plan = await settledPlan(options);
   if (options.revoke) await refuseAliveLeader(options, plan);
   if (options.dryRun) return { plan, done: null, warnings: [] };
@@ -60,13 +60,13 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
   try {
     if (plan.rests) watch.measureFromNow();
     else {
-      options.step(`waiting for a block of ${plan.leader.id} to measure the gap from`);
+      options.step(`waiting for the next block of ${plan.leader.id}, to measure the gap`);
       await Promise.race([
         watch.started,
         sleep(options, options.revoke ? WATCH_SLACK_MS : 2 * (plan.blockTimeMs ?? 1000) + WATCH_SLACK_MS),
       ]);
     }
-    options.step(options.revoke ? `taking the lock of ${plan.leader.id}` : `asking ${plan.leader.id} to step down`);
+    options.step(options.revoke ? `deleting the locks of ${plan.leader.id}` : `asking ${plan.leader.id} to step down`);
     options.changing('unknown', []);
     const { id, replies } = await send(options, plan);
     const refusal = notTaken(replies, plan.leader, options.revoke ? 'release' : 'request', seq('status'));
@@ -92,15 +92,15 @@ async function settledPlan(options: StepdownOptions): Promise<StepdownPlan> {
     refuseNoAnswer(view);
     const plan = planStepdown(view, probes, options);
     if (revoke || dryRun || !isBusy(view, plan.to)) return plan;
-    if (awaited !== plan.to) options.step(`waiting for the child of ${plan.to} to catch up`);
+    if (awaited !== plan.to) options.step(`waiting for the child process of ${plan.to} to catch up`);
     awaited = plan.to;
     return undefined;
   });
   if (settled !== undefined) return settled;
   throw refused(
     'CANDIDATE_NOT_READY',
-    `${awaited} cannot take over: its child has not caught up within ${Math.round(timeoutMs)} ms`,
-    'receipts would wait for that child',
+    `${awaited} cannot take over: its child process did not catch up within ${Math.round(timeoutMs)} ms`,
+    'receipts would be delayed until that child process has caught up',
     [seq('status', { o: 'wide' })],
   );
 }
@@ -122,7 +122,7 @@ function probe({ nodes, limitMs, clock, expectedCluster }: StepdownOptions): Ret
 async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): Promise<void> {
   const { leader } = plan;
   const watchMs = requireTimeToWatch(plan.watchMs, options);
-  options.step(`watching whether ${leader.id} still writes`);
+  options.step(`checking whether ${leader.id} is still writing`);
   const startedAt = options.clock.now();
   await sleep(options, watchMs);
   const { view } = await probe(options);
@@ -131,9 +131,9 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
     throw new SeqError({
       code: 'EXPECTATION',
       message:
-        `${leader.id} no longer holds the lock of epoch ${leader.epoch}: ` +
-        `${now === null ? 'nobody leads' : `${now.id} leads under epoch ${now.epoch}`}`,
-      why: 'its lease ended meanwhile, or it was renewed',
+        `${leader.id} no longer holds the lease of epoch ${leader.epoch}; ` +
+        `${now === null ? 'there is no leader' : `${now.id} leads in epoch ${now.epoch}`}`,
+      why: 'its lease has expired or its term was renewed while this command was running',
       changed: 'nothing',
       next: [seq('status')],
     });
@@ -144,10 +144,10 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
   throw new SeqError({
     code: 'LEADER_ANSWERS',
     message:
-      `${leader.id} is alive: ` +
-      `${renewed ? 'its lease was renewed' : `it committed height ${view.committed?.height}`} within ` +
+      `${leader.id} is alive; ` +
+      `${renewed ? 'it renewed its lease' : `it committed height ${view.committed?.height}`} within ` +
       `${Math.round(watchMs)} ms`,
-    why: '--revoke is for a leader that does not answer; this one can hand over in order',
+    why: '--revoke is only for a leader that does not respond, and this one can hand over normally',
     changed: 'nothing',
     next: [seq('stepdown', { to: plan.to })],
   });
@@ -163,16 +163,16 @@ async function settle(
   const successor = await writerOf(options, succession.height, succession.hash, succession.epoch);
   const by = successor ?? 'an unknown sequencer';
   if (successor === leader.id) throw await cameBack(options, plan, id, succession);
-  const outcome = `${by} committed height ${succession.height} under epoch ${succession.epoch}`;
+  const outcome = `${by} committed height ${succession.height} in epoch ${succession.epoch}`;
   const warnings = await audit(options, plan, succession.epoch, outcome);
   if (successor === null || (plan.named && successor !== to)) {
     throw new SeqError({
       code: 'WRONG_SUCCESSOR',
-      message: `${leader.id} stepped down, and ${outcome}${plan.named ? `, not ${to}` : ''}`,
+      message: `${leader.id} stepped down, but ${outcome}${plan.named ? ` instead of ${to}` : ''}`,
       why:
         successor === null
-          ? 'no node gave the entry that names its writer'
-          : `${to} did not promote within the time that was kept for it`,
+          ? 'no node returned that block, so the new leader is unknown'
+          : `${to} did not take over within the time reserved for it`,
       changed: 'some',
       next: [seq('status'), ...(plan.named ? [seq('stepdown', { to })] : [])],
     });
@@ -202,7 +202,7 @@ async function explainSilence(
   if (withdrawn && view.leader?.owner === leader.owner && (view.committed?.height ?? 0) > before + 1) {
     return new SeqError({
       code: 'REQUEST_UNANSWERED',
-      message: `${leader.id} did not take the request ${limit}: it still leads under epoch ${leader.epoch} and commits`,
+      message: `${leader.id} did not act on the request ${limit}, and is still the leader in epoch ${leader.epoch}`,
       why: 'the request was withdrawn from every node',
       changed: 'nothing',
       next: [seq('stepdown'), seq('status')],
@@ -212,20 +212,20 @@ async function explainSilence(
   const moved =
     view.leader === null
       ? view.leaderKnown
-        ? 'nobody leads'
-        : 'who leads is not known'
-      : `${view.leader.id} leads under epoch ${view.leader.epoch}`;
+        ? 'there is no leader'
+        : 'the leader is unknown'
+      : `${view.leader.id} leads in epoch ${view.leader.epoch}`;
   await audit(options, plan, view.leader?.epoch ?? leader.epoch, `unknown: ${moved}`);
   return new SeqError({
     code: 'HANDOVER_UNKNOWN',
     message:
-      `no successor of ${leader.id} was seen to commit ${limit}: ${moved}, height ` +
-      `${view.committed?.height ?? 'unknown'} is committed`,
+      `no successor of ${leader.id} committed a block ${limit} (${moved}; the committed height is ` +
+      `${view.committed?.height ?? 'unknown'})`,
     why:
       view.hold === null
-        ? 'the request was sent, and its effect could not be established'
-        : `the request was sent; meanwhile ${view.hold.by} holds promotion (${view.hold.reason}), and ` +
-          'nobody takes over before that ends',
+        ? 'the request was sent, but its outcome is unknown'
+        : `the request was sent, but ${view.hold.by} has since set a hold (${view.hold.reason}), and ` +
+          'no sequencer takes over until it ends',
     changed: 'unknown',
     next: [...(view.hold === null ? [] : [seq('resume')]), seq('status'), seq('history')],
     retryable: true,
@@ -248,21 +248,20 @@ async function cameBack(
   if (!options.revoke && waiting && (await withdraw(options, id))) {
     return new SeqError({
       code: 'EXPECTATION',
-      message: `${leader.id} renewed its term meanwhile: it leads under epoch ${succession.epoch}, not ${leader.epoch}`,
-      why: 'a request is meant for one epoch, and void under another',
+      message: `${leader.id} renewed its term from epoch ${leader.epoch} to ${succession.epoch} before it saw the request`,
+      why: 'a request is valid only in the epoch for which it was made',
       changed: 'nothing',
       next: [seq('stepdown')],
       retryable: true,
     });
   }
-  await audit(options, plan, succession.epoch, `${leader.id} came back under epoch ${succession.epoch}`);
+  await audit(options, plan, succession.epoch, `${leader.id} became leader again in epoch ${succession.epoch}`);
   return new SeqError({
     code: 'NO_SUCCESSOR',
     exit: EXIT.partial,
     message:
-      `${leader.id} gave up epoch ${leader.epoch} and leads again under epoch ${succession.epoch}: ` +
-      'nobody else took over',
-    why: `${plan.to} did not promote in the time that was kept for it`,
+`${leader.id} stepped down, but became leader again in epoch ${succession.epoch}`,
+    why: `${plan.to} did not take over within the time reserved for it`,
     changed: 'some',
     next: [seq('status', { o: 'wide' })],
     retryable: true,
@@ -297,7 +296,7 @@ function audit(options: StepdownOptions, plan: StepdownPlan, epoch: Epoch, outco
     what: options.revoke ? 'stepdown --revoke' : 'stepdown',
     outcome,
     epoch: String(plan.leader.epoch),
-    before: `${plan.leader.id} under epoch ${plan.leader.epoch}, height ${plan.height}`,
+    before: `${plan.leader.id} in epoch ${plan.leader.epoch}, height ${plan.height}`,
     after: `epoch ${epoch}`,
   });
 }
