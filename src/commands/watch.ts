@@ -28,13 +28,14 @@ interface Pace {
 }
 
 export default class Watch extends SeqCommand {
-  static override summary =
-    'The cluster on one screen, live: is it writing, who leads, how many nodes may be lost, what to do next';
+  static override summary = 'Show a live dashboard of the leader, the nodes and recent events';
   static override description = [
-    'Shows what `seq status` shows, and refreshes it continuously. No key changes the cluster; y copies the ' +
-      'suggested command.',
-    'Without a terminal on stdin and stdout it is `seq status --watch -o ndjson`. --once prints one frame as text.',
-    '--lanes shows a fleet: a map of all lanes, who leads how many, and the worst lanes. Enter opens one lane.',
+    'Shows the same verdict and findings as `seq status`, and refreshes them continuously. No key changes the ' +
+      'cluster. Press ? for the keys, f for all findings, y to copy the suggested command, and q to quit.',
+    '--once prints one frame as text. Without a terminal on stdin and stdout, the command behaves like ' +
+      '`seq status --watch -o ndjson`.',
+    '--lanes shows a map of all matching lanes, the number of lanes per leader, and the lanes with problems. ' +
+      'Enter opens one lane.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> watch -c lab',
@@ -53,16 +54,16 @@ export default class Watch extends SeqCommand {
       multipleNonGreedy: true,
       helpGroup: 'CLUSTER',
       helpValue: 'LANE[,LANE]',
-      description: 'lane of the cluster; several become tabs (an empty name is the default lane: --lane ,orders)',
+      description: 'lanes to show as tabs (an empty name is the default lane, as in --lane ,orders)',
     }),
     ...LANES_FLAG,
-    once: Flags.boolean({ helpGroup: 'WATCH', description: 'print one frame as text and end' }),
-    interval: durationFlag({ helpGroup: 'WATCH', description: 'pause between two probes (1s; 250ms to 60s)' }),
+    once: Flags.boolean({ helpGroup: 'WATCH', description: 'print one frame as text and exit' }),
+    interval: durationFlag({ helpGroup: 'WATCH', description: 'polling interval, 250ms to 60s (default: 1s)' }),
     bell: Flags.boolean({
       helpGroup: 'WATCH',
       description: "ring the terminal's bell when the verdict of a lane gets worse",
     }),
-    count: positiveFlag({ helpGroup: 'WATCH', description: 'end after N probes' }),
+    count: positiveFlag({ helpGroup: 'WATCH', description: 'exit after N polls' }),
   };
   protected readonly kind = 'status';
 
@@ -70,13 +71,13 @@ export default class Watch extends SeqCommand {
     const { flags } = await this.parse(Watch);
     const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)
-      throw usageError(`--interval ${interval.value} ms is outside 250ms to 60s`, [advice('--interval 1s')]);
+      throw usageError(`--interval ${interval.value} ms is not between 250ms and 60s`, [advice('--interval 1s')]);
     const lanes = lanesOf(flags.lane as readonly string[] | undefined);
     const way = wayOf(flags);
     if (way === 'data') {
       if (lanes.length > 1)
         throw usageError(
-          'several lanes are for the screen: data is of one',
+          'several lanes can only be shown on a terminal; machine-readable output covers one lane',
           lanes.map((lane) => ({ ...seq('status', { watch: true, o: 'ndjson' }), lane })),
         );
       await this.asStatus(flags);

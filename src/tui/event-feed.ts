@@ -90,7 +90,7 @@ function nodeChanges(before: readonly NodeShare[], after: readonly NodeShare[]):
     if (was === is) return [];
     if (was === '' || is === '')
       return [{ kind: 'membership', level: 'info', subject: id, text: `${id} is ${is ? 'a' : 'no longer a'} member` }];
-    return [{ kind: 'node', level: is === 'OK' ? 'ok' : 'warn', subject: id, text: `${id} is ${is}, was ${was}` }];
+    return [{ kind: 'node', level: is === 'OK' ? 'ok' : 'warn', subject: id, text: `${id} is ${is} (was ${was})` }];
   });
 }
 
@@ -102,14 +102,14 @@ const NEEDS_NO_LEADER: Change = {
   kind: 'leader',
   level: 'info',
   subject: '',
-  text: 'nobody leads, and locks need nobody',
+  text: 'there is no leader, and locks do not need one',
 };
 
 function leaderChange({ leader, epoch }: Pick<ClusterEvent, 'leader' | 'epoch'>, isKnown: boolean): Change {
   if (leader !== null)
-    return { kind: 'leader', level: 'ok', subject: leader, text: `${leader} leads under epoch ${epoch}` };
-  if (isKnown) return { kind: 'leader', level: 'crit', subject: '', text: 'nobody leads' };
-  return { kind: 'leader', level: 'warn', subject: '', text: 'who leads cannot be said' };
+    return { kind: 'leader', level: 'ok', subject: leader, text: `${leader} leads in epoch ${epoch}` };
+  if (isKnown) return { kind: 'leader', level: 'crit', subject: '', text: 'there is no leader' };
+  return { kind: 'leader', level: 'warn', subject: '', text: 'the leader is unknown' };
 }
 
 function dated(events: readonly Undated[], wall: number): ClusterEvent[] {

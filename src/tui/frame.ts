@@ -1,7 +1,7 @@
 // Draws the bands of the layout as rows of text. Pure, so that `--once`, the live screen and the soak test draw the
 // same. A frame has one row less than the terminal, and each row is exactly as wide as the terminal. There is never a
 // "too small" message: on a small screen the most important bands remain.
-import { agreementHeight, bands, type Band } from './layout.js';
+import { bands, tablesHeight, type Band } from './layout.js';
 import { banner, nextLine } from './panels/banner.js';
 import { beside, box } from './panels/box.js';
 import { chainRows } from './panels/chain.js';
@@ -12,6 +12,8 @@ import { nodeRows, plainNodeRows } from './panels/nodes.js';
 import { tabsLine } from './panels/tabs.js';
 import type { Theme } from './theme.js';
 import type { WatchState } from './model-state.js';
+
+const LOW_BOX_ROWS = 6;
 
 function bandRows(band: Band, state: WatchState, theme: Theme): string[] {
   const width = state.size.columns;
@@ -32,7 +34,7 @@ function bandRows(band: Band, state: WatchState, theme: Theme): string[] {
   const sequencersWide = width >= 120 ? left : Math.floor(width * 0.48);
   switch (band.kind) {
     case 'banner':
-      return banner(state, theme, width, height > 1);
+      return banner(state, theme, width, height);
     case 'tabs':
       return [tabsLine(state, theme, width)];
     case 'next':
@@ -51,18 +53,19 @@ function bandRows(band: Band, state: WatchState, theme: Theme): string[] {
     case 'plain-nodes':
       return plainNodeRows(state, theme, width, height);
     case 'bottom': {
-      const below = agreementHeight(state, height);
-      const wide = sequencersWide;
-      const above = height - below;
-      return beside(
-        [
-          ...boxed('SEQUENCERS', panel === 'sequencers', wide, (w, h) => sequencerRows(state, theme, w, h), above),
-          ...(below === 0
-            ? []
-            : boxed('AGREEMENT', panel === 'agreement', wide, (w, h) => agreementRows(state, theme, w, h), below)),
-        ],
-        boxed('EVENTS', panel === 'events', width - wide, (w, h) => eventRows(state, theme, w, h)),
-      );
+      const events = (outer: number, tall: number): string[] =>
+        boxed('EVENTS', panel === 'events', outer, (w, h) => eventRows(state, theme, w, h), tall);
+      const sequencers = (tall: number): string[] =>
+        boxed('SEQUENCERS', panel === 'sequencers', sequencersWide, (w, h) => sequencerRows(state, theme, w, h), tall);
+      // While the operator scrolls through the events, they take the whole band.
+      if (panel === 'events') return events(width, height);
+      const tables = tablesHeight(state, height);
+      const right = width - sequencersWide;
+      if (tables === 0) return beside(sequencers(height), events(right, height));
+      const agreement = boxed('AGREEMENT', panel === 'agreement', right, (w, h) => agreementRows(state, theme, w, h), tables);
+      // A low box drops its bottom border for one more event.
+      const rest = height - tables;
+      return [...beside(sequencers(tables), agreement), ...events(width, rest < LOW_BOX_ROWS ? rest + 1 : rest)];
     }
     case 'detail':
       return boxed(state.ui.detail === null ? '' : detailTitle(state.ui.detail), true, width, (w, h) =>

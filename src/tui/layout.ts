@@ -1,5 +1,4 @@
-// What is where on the screen: state and size → bands of rows, top to bottom. Pure. Rows that one panel does not need
-// go to another: below few SEQUENCERS there is room for AGREEMENT.
+// Divides the screen into bands of rows, top to bottom. Pure.
 import { banner } from './panels/banner.js';
 import { PANELS, sizeClass, type Panel } from './size.js';
 import type { WatchState } from './model-state.js';
@@ -21,8 +20,10 @@ export interface Band {
   height: number;
 }
 
-/** A frame, a heading and one height. */
-const AGREEMENT_LEAST = 4;
+/** A frame, a heading and one row. */
+const MIN_TABLE_HEIGHT = 4;
+/** A title and two events. */
+const MIN_EVENTS_HEIGHT = 3;
 
 /** Whether what is shown needs the newest entries to be read. */
 export function wantsEntries(state: WatchState): boolean {
@@ -35,15 +36,18 @@ export function panelsOf(state: WatchState): readonly Panel[] {
   if (kind === 'tiny' || kind === 'line') return ['nodes'];
   if (kind === 'small') return ['lease', 'nodes', 'events'];
   const bottom = panelBands(state).find((band) => band.kind === 'bottom')?.height ?? 0;
-  return PANELS.filter((panel) => panel !== 'agreement' || agreementHeight(state, bottom) > 0);
+  return PANELS.filter((panel) => panel !== 'agreement' || tablesHeight(state, bottom) > 0);
 }
 
-/** How many rows of the last band AGREEMENT gets, below SEQUENCERS: those that are not needed there. */
-export function agreementHeight(state: WatchState, height: number): number {
-  const sequencers = Math.max(1, state.data.view?.sequencers.length ?? 0) + 3;
-  const spare = height - sequencers;
-  const least = sizeClass(state.size) === 'full' ? Math.max(AGREEMENT_LEAST, Math.floor(height / 3)) : 0;
-  return Math.max(spare, least) < AGREEMENT_LEAST ? 0 : Math.max(spare, least);
+/**
+ * The rows of the last band that go to SEQUENCERS and AGREEMENT. EVENTS gets the rest, at full width. 0: the band is too
+ * low for that, so SEQUENCERS and EVENTS are side by side.
+ */
+export function tablesHeight(state: WatchState, height: number): number {
+  if (height < MIN_TABLE_HEIGHT + MIN_EVENTS_HEIGHT) return 0;
+  const { sequencers = [], absent = [] } = state.data.view ?? {};
+  const wanted = Math.max(sequencers.length + absent.length + 3, Math.floor(height / 2));
+  return Math.max(MIN_TABLE_HEIGHT, Math.min(wanted, height - MIN_EVENTS_HEIGHT - 1));
 }
 
 export function bands(state: WatchState): Band[] {
@@ -56,8 +60,9 @@ export function bands(state: WatchState): Band[] {
 
 function headOf(state: WatchState): Band[] {
   const { rows, columns } = state.size;
+  const maxRows = rows >= 30 ? 6 : rows >= 24 ? 4 : rows >= 16 ? 2 : 1;
   const height =
-    sizeClass(state.size) === 'tiny' ? 1 : banner(state, { colour: false, unicode: false }, columns, rows >= 16).length;
+    sizeClass(state.size) === 'tiny' ? 1 : banner(state, { colour: false, unicode: false }, columns, maxRows).length;
   return [...(state.tabs.length > 1 ? [{ kind: 'tabs', height: 1 } as const] : []), { kind: 'banner', height }];
 }
 
@@ -87,7 +92,7 @@ function panelBands(state: WatchState): Band[] {
     ];
   }
   const top = kind === 'normal' ? 5 : 8;
-  const least = kind === 'normal' ? 4 : kind === 'large' ? 6 : 2 * AGREEMENT_LEAST;
+  const least = kind === 'normal' ? 4 : kind === 'large' ? 6 : 2 * MIN_TABLE_HEIGHT;
   const middle = Math.max(4, Math.min(nodes + 3, body - top - least));
   return [
     ...head,

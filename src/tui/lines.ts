@@ -23,7 +23,7 @@ export async function watchLines(
     if (now !== summary)
       lines.push(
         `${clockOf(state.wall)} ${view.verdict}: ${view.reason}; ` +
-          `${view.margin < 0 ? `${-view.margin} missing` : `may lose ${view.margin}`}; next: ` +
+          `${view.margin < 0 ? 'no quorum' : `${view.margin} of the nodes can fail`}; next: ` +
           `${stepTexts(view.next, state.options.aim)[0] ?? 'nothing to do'}`,
       );
     summary = now;

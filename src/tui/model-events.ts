@@ -1,6 +1,8 @@
 // What changed between two probes, as sentences that an operator would write down: leadership, fencing, admissions,
 // nodes that went and came back, blocks that do not fit the chain, holds. Pure. The events are in the model and not on
 // a connection, so that they survive every reconnect.
+import { describeNodeProblem } from '../core/format/node-problems.js';
+import { activeLeader, connectionProblem } from '../core/inspect/view/leader-view.js';
 import { serverOf } from '../core/protocol/types.js';
 import type { ClusterView, NodeRow } from '../core/inspect/view/cluster-view.js';
 import { age } from './text.js';
@@ -44,6 +46,7 @@ export function changes(
       const old = before.nodes.find((one) => one.id === node.id);
       return old === undefined ? [] : nodeChanges(old, node, now, downSince.get(node.id));
     }),
+    ...leaderConnections(before, after),
     ...fencing(before, after),
     ...chain(before, after),
     ...sequencers(before, after),
@@ -58,7 +61,7 @@ export function levelOf(verdict: ClusterView['verdict']): EventLevel {
 
 function opening(view: ClusterView): Change[] {
   const level = levelOf(view.verdict);
-  return [{ level, kind: 'verdict', subject: '', text: `watch begins: ${view.verdict}, ${view.reason}` }];
+  return [{ level, kind: 'verdict', subject: '', text: `watch started; the verdict is ${view.verdict}` }];
 }
 
 function leadership(before: ClusterView, after: ClusterView): Change[] {
@@ -72,13 +75,13 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
             level: 'crit',
             kind: 'leader',
             subject: was?.id ?? '',
-            text: `${was?.id} no longer leads (epoch ${was?.epoch}); nobody does`,
+            text: `${was?.id} is no longer the leader (epoch ${was?.epoch}); there is no leader`,
           }
         : {
             level: 'warn',
             kind: 'leader',
             subject: was?.id ?? '',
-            text: `whether ${was?.id} still leads cannot be said`,
+            text: `it is unknown whether ${was?.id} is still the leader`,
           },
     ];
   }
@@ -88,7 +91,7 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
         level: 'info',
         kind: 'leader',
         subject: is.id,
-        text: `${is.id} renewed its term: epoch ${was.epoch} to ${is.epoch}`,
+        text: `${is.id} renewed its term from epoch ${was.epoch} to ${is.epoch}`,
       },
     ];
   return [
@@ -97,7 +100,7 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
       kind: 'leader',
       subject: is.id,
       also: was?.id,
-      text: `${is.id} leads under epoch ${is.epoch}${was === null ? '' : ` (${was.id} did, under ${was.epoch})`}`,
+      text: was === null ? `${is.id} leads in epoch ${is.epoch}` : `${is.id} took over from ${was.id} in epoch ${is.epoch}`,
     },
   ];
 }
@@ -109,25 +112,39 @@ function nodeChanges(old: NodeRow, node: NodeRow, now: number, downSince: number
   const say = (level: EventLevel, kind: EventKind, text: string) =>
     found.push({ level, kind, subject: node.id, text: `${node.id} ${text}` });
   if (answers(old) && !answers(node)) {
-    say('warn', 'node', `${node.state === 'DOWN' ? 'gone' : 'refuses'}: ${node.note}`);
+    say('warn', 'node', `${node.state === 'DOWN' ? 'is unreachable' : 'rejects requests'} (${node.note})`);
     return found;
   }
   if (!answers(old) && answers(node))
-    say('ok', 'node', `back${downSince === undefined ? '' : ` after ${age(now - downSince)}`}`);
+    say('ok', 'node', `is back${downSince === undefined ? '' : ` after ${age(now - downSince)}`}`);
   if (old.runId !== '' && node.runId !== '' && serverOf(old.runId) !== serverOf(node.runId))
-    say('warn', 'node', 'is another server process than before (restarted)');
+    say('warn', 'node', 'has restarted');
   if (node.admission !== null && old.admission !== null && node.admission !== old.admission) {
-    if (node.admitted) say('ok', 'admission', 'admitted');
-    else if (node.state !== 'FOREIGN') say('warn', 'admission', `not admitted: ${node.note}`);
+    if (node.admitted) say('ok', 'admission', 'is admitted');
+    else if (node.state !== 'FOREIGN') say('warn', 'admission', `is not admitted; ${node.note}`);
   } else if (answers(node) && !answers(old) && !node.admitted && node.state !== 'FOREIGN') {
-    say('warn', 'admission', `not admitted: ${node.note}`);
+    say('warn', 'admission', `is not admitted; ${node.note}`);
   }
-  if (old.state !== 'FOREIGN' && node.state === 'FOREIGN') say('crit', 'admission', `is foreign: ${node.note}`);
+  if (old.state !== 'FOREIGN' && node.state === 'FOREIGN') say('crit', 'admission', `is not this cluster's node; ${node.note}`);
   const wasBehind = (old.lag ?? 0) > 0;
   const isBehind = (node.lag ?? 0) > 0;
-  if (isBehind && !wasBehind) say('warn', 'chain', `${node.lag} behind`);
-  if (wasBehind && !isBehind && node.lag !== null) say('ok', 'chain', 'caught up');
+  if (isBehind && !wasBehind) say('warn', 'chain', `is ${node.lag} ${node.lag === 1 ? 'block' : 'blocks'} behind`);
+  if (wasBehind && !isBehind && node.lag !== null) say('ok', 'chain', 'has caught up');
   return found;
+}
+
+/** Only for nodes that respond to this command. The others have their own event. */
+function leaderConnections(before: ClusterView, after: ClusterView): Change[] {
+  const { leader } = after;
+  if (leader === null || activeLeader(after) === undefined) return [];
+  return after.nodes.filter(answers).flatMap((node): Change[] => {
+    const old = before.nodes.find((one) => one.id === node.id && answers(one));
+    const was = before.leader?.id === leader.id && old ? connectionProblem(before, old) : undefined;
+    const is = connectionProblem(after, node);
+    if (was?.kind === is?.kind) return [];
+    const text = is ? describeNodeProblem(leader.id, is) : `${leader.id} can write to ${node.id} again`;
+    return [{ level: is ? 'warn' : 'ok', kind: 'node', subject: node.id, also: leader.id, text }];
+  });
 }
 
 function fencing(before: ClusterView, after: ClusterView): Change[] {
@@ -143,10 +160,14 @@ function fencing(before: ClusterView, after: ClusterView): Change[] {
         kind: 'fence',
         subject: node.id,
         also: after.leader?.id,
-        text: `${node.id} fences ${after.leader?.id}: its epoch ${node.epoch} is above ${after.leader?.epoch}`,
+        text: `${node.id} fences ${after.leader?.id} (epoch ${node.epoch} is above ${after.leader?.epoch})`,
       },
     ];
   });
+}
+
+export function divergenceFindings({ findings }: ClusterView): ClusterView['findings'] {
+  return findings.filter(({ code }) => code === 'NODE_ORPHAN' || code === 'DIVERGED');
 }
 
 function chain(before: ClusterView, after: ClusterView): Change[] {
@@ -166,7 +187,7 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
       level: 'warn',
       kind: 'chain',
       subject: String(pending.height),
-      text: `height ${pending.height} is pending: on ${pending.nodes.join(', ')} only`,
+      text: `block ${pending.height} is uncommitted and only on ${pending.nodes.join(', ')}`,
     });
   }
   if (before.pending !== null && pending === null) {
@@ -177,19 +198,17 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
         level: made ? 'ok' : 'info',
         kind: 'chain',
         subject: String(before.pending.height),
-        text: `height ${before.pending.height} is no longer pending${made ? '' : ' (its copies are gone)'}`,
+        text: made ? `height ${before.pending.height} is now committed` : `the uncommitted block ${before.pending.height} is gone`,
       });
   }
-  const orphaned = (view: ClusterView) =>
-    new Set(view.findings.filter((one) => one.code === 'NODE_ORPHAN').flatMap((one) => one.nodes));
-  const were = orphaned(before);
-  const are = orphaned(after);
-  for (const id of are)
-    if (!were.has(id)) found.push({ level: 'warn', kind: 'chain', subject: id, text: `${id} holds an orphan` });
+  const were = divergenceFindings(before).flatMap(({ nodes }) => nodes);
+  const are = divergenceFindings(after).flatMap(({ nodes }) => nodes);
+  for (const { nodes: [id = ''], reason } of divergenceFindings(after))
+    if (!were.includes(id)) found.push({ level: 'warn', kind: 'chain', subject: id, text: reason });
   const answering = new Set(after.nodes.filter((node) => node.admitted).map((node) => node.id));
   for (const id of were)
-    if (!are.has(id) && answering.has(id) && after.conflicts.length === 0)
-      found.push({ level: 'ok', kind: 'chain', subject: id, text: `${id}: its orphan was repaired` });
+    if (!are.includes(id) && answering.has(id) && after.conflicts.length === 0)
+      found.push({ level: 'ok', kind: 'chain', subject: id, text: `${id} no longer diverges` });
   // While a node is silent less can be proven. That does not mean that something was lost.
   if (
     before.committed !== null &&
@@ -202,7 +221,7 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
       level: 'crit',
       kind: 'chain',
       subject: String(after.committed.height),
-      text: `less is provably committed than before: ${after.committed.height}, was ${before.committed.height}`,
+      text: `the committed height fell from ${before.committed.height} to ${after.committed.height}`,
     });
   }
   return found;
@@ -221,14 +240,15 @@ function sequencers(before: ClusterView, after: ClusterView): Change[] {
         level: 'info',
         kind: 'sequencer',
         subject: one.id,
-        text: `${one.id} was started again (pid ${one.pid})`,
+        text: `${one.id} has restarted (pid ${one.pid})`,
       });
     else if (old.ready && !one.ready && one.why !== '')
-      found.push({ level: 'warn', kind: 'sequencer', subject: one.id, text: `${one.id} could not lead: ${one.why}` });
+      found.push({ level: 'warn', kind: 'sequencer', subject: one.id, text: `${one.id} is not ready to lead; ${one.why}` });
   }
-  for (const old of before.sequencers) {
-    if (!after.sequencers.some((one) => one.id === old.id))
-      found.push({ level: 'warn', kind: 'sequencer', subject: old.id, text: `${old.id} is no longer heard of` });
+  for (const { id } of before.sequencers) {
+    if (after.sequencers.some((one) => one.id === id)) continue;
+    const failure = after.absent.find((one) => one.id === id)?.lastWord;
+    found.push({ level: 'warn', kind: 'sequencer', subject: id, text: `${id} is gone (${failure ?? 'no heartbeat'})` });
   }
   return found;
 }
@@ -237,10 +257,10 @@ function holds(before: ClusterView, after: ClusterView): Change[] {
   if (after.answered < after.quorum) return [];
   if (before.hold === null && after.hold !== null)
     return [
-      { level: 'warn', kind: 'hold', subject: '', text: `${after.hold.by} holds promotion (${after.hold.reason})` },
+      { level: 'warn', kind: 'hold', subject: '', text: `${after.hold.by} has paused failover (${after.hold.reason})` },
     ];
   if (before.hold !== null && after.hold === null)
-    return [{ level: 'info', kind: 'hold', subject: '', text: 'promotion is free again' }];
+    return [{ level: 'info', kind: 'hold', subject: '', text: 'the hold has ended' }];
   return [];
 }
 
@@ -248,7 +268,7 @@ function verdict(before: ClusterView, after: ClusterView): Change[] {
   if (before.verdict === after.verdict) return [];
   const level = levelOf(after.verdict);
   return [
-    { level, kind: 'verdict', subject: '', text: `verdict ${after.verdict}, was ${before.verdict}: ${after.reason}` },
+    { level, kind: 'verdict', subject: '', text: `verdict ${after.verdict} (was ${before.verdict}): ${after.reason}` },
   ];
 }
 
@@ -258,7 +278,7 @@ export function steppedDown({ id, epoch }: { id: string; epoch: number }): Chang
     level: 'info',
     kind: 'leader',
     subject: id,
-    text: `${id} stepped down${epoch === 0 ? '' : ` from epoch ${epoch}`} and goes on as a follower`,
+    text: `${id} stepped down${epoch === 0 ? '' : ` from epoch ${epoch}`} and is now a follower`,
   };
 }
 

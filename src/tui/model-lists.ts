@@ -1,7 +1,7 @@
 // What does each panel list, after filter and sort, and what does Enter open there? One place, so that cursor and
 // screen never disagree. Pure.
 import type { NodeRow } from '../core/inspect/view/cluster-view.js';
-import type { SequencerRow } from '../core/inspect/view/presence.js';
+import type { AbsentSequencer, SequencerRow } from '../core/inspect/view/presence.js';
 import { agreement, type AgreementRow } from './model-agreement.js';
 import type { WatchEvent } from './model-events.js';
 import type { Panel } from './size.js';
@@ -50,15 +50,24 @@ export function nodeList(state: WatchState): Listed<NodeLine>[] {
     .map((value) => ({ value, detail: { of: 'node', id: value.track.id } }));
 }
 
-export function sequencerList(state: WatchState): Listed<SequencerRow>[] {
+/** Running sequencers, followed by those that have stopped within the last day. */
+export function sequencerList(state: WatchState): Listed<SequencerRow | AbsentSequencer>[] {
   const sort = SEQUENCER_SORTS[state.ui.sorts.sequencers % SEQUENCER_SORTS.length];
   const roles = { leader: 0, promoting: 1, follower: 2, stopping: 3 };
-  return (shown(state).view?.sequencers ?? [])
-    .filter((one) => matches(filterOf(state, 'sequencers'), one.id, one.role, one.version, one.why))
+  const filter = filterOf(state, 'sequencers');
+  const { sequencers = [], absent = [] } = shown(state).view ?? {};
+  const running = sequencers
+    .filter((one) => matches(filter, one.id, one.role, one.version, one.why))
     .sort((a, b) =>
       sort === 'role' ? roles[a.role] - roles[b.role] : sort === 'lag' ? (b.lag ?? 0) - (a.lag ?? 0) : 0,
-    )
-    .map((value) => ({ value, detail: { of: 'sequencer', id: value.id } }));
+    );
+  const stopped = absent.filter((one) => matches(filter, one.id, absentRole(one), one.lastWord ?? ''));
+  return [...running, ...stopped].map((value) => ({ value, detail: { of: 'sequencer', id: value.id } }));
+}
+
+/** As `seq status` names it. */
+export function absentRole({ waiting }: AbsentSequencer): string {
+  return waiting ? 'waiting' : 'gone';
 }
 
 export function eventList(state: WatchState): Listed<WatchEvent>[] {

@@ -29,8 +29,8 @@ export function since(mark: Data, now: Data): Since {
   return {
     forMs: now.at - mark.at,
     facts: names.flatMap((what) => {
-      const was = were.get(what) ?? 'not there';
-      const is = are.get(what) ?? 'not there';
+      const was = were.get(what) ?? 'absent';
+      const is = are.get(what) ?? 'absent';
       return was === is ? [] : [{ what, was, is }];
     }),
     events,
@@ -45,7 +45,7 @@ function factsOf(data: Data): Map<string, string> {
   return new Map([
     ['verdict', `${view.verdict}${view.reasonCode === view.verdict ? '' : ` ${view.reasonCode}`}`],
     ['leader', leaderOf(view)],
-    ['may lose', view.margin < 0 ? `${-view.margin} missing` : String(view.margin)],
+    ['can fail', view.margin < 0 ? 'no quorum' : String(view.margin)],
     ['committed', data.committed === null ? 'unknown' : String(data.committed.height)],
     ['cluster', view.cluster],
     ['elections', String(data.elections)],
@@ -59,7 +59,7 @@ function factsOf(data: Data): Map<string, string> {
 }
 
 function leaderOf({ leader, leaderKnown }: ClusterView): string {
-  return leader === null ? (leaderKnown ? 'nobody' : 'unknown') : `${leader.id}, epoch ${leader.epoch}`;
+  return leader === null ? (leaderKnown ? 'none' : 'unknown') : `${leader.id}, epoch ${leader.epoch}`;
 }
 
 const SEVERITY = ['OK', 'WARN', 'UNKNOWN', 'CRIT'];

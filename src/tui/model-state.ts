@@ -12,6 +12,9 @@ import type { Panel } from './size.js';
 /** How the answers are judged, and how the next steps name the cluster. */
 export type Judging = SummarizeOptions & { aim?: Aim };
 
+/** See extra-facts.ts. */
+export type ExtraFacts = Partial<SummarizeOptions>;
+
 export interface NodeTrack {
   id: string;
   url: string;
@@ -89,6 +92,7 @@ export interface WatchState {
   /** The screen shows a recorded state (a bundle) that does not change. */
   still: boolean;
   options: Judging;
+  extraFacts: ExtraFacts;
   size: { columns: number; rows: number };
   now: number;
   wall: number;
@@ -101,6 +105,7 @@ export type Detail =
   | { of: 'height'; height: number }
   | { of: 'sequencer'; id: string }
   | { of: 'event'; seq: number }
+  | { of: 'findings' }
   | { of: 'history' }
   | { of: 'since' };
 

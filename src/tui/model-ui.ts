@@ -77,7 +77,7 @@ export function press(state: WatchState, key: Key): Pressed {
     case '6': {
       const panel = PANELS[Number(key) - 1] as Panel;
       if (!panelsOf(state).includes(panel))
-        return to({ told: { text: `${panel.toUpperCase()} is shown from ${roomFor(panel)}`, at: state.now } });
+        return to({ told: { text: `${panel.toUpperCase()} needs ${roomFor(panel)}`, at: state.now } });
       return to({ panel, detail: null, scroll: 0 });
     }
     case '[':
@@ -104,6 +104,8 @@ export function press(state: WatchState, key: Key): Pressed {
       return moved(state, Infinity, to);
     case 'enter':
       return ui.detail !== null || ui.help ? to({}) : to({ detail: detailAt(state), scroll: 0 });
+    case 'f':
+      return to({ detail: ui.detail?.of === 'findings' ? null : { of: 'findings' }, help: false, scroll: 0 });
     case 'h':
       return to({ detail: ui.detail?.of === 'history' ? null : { of: 'history' }, help: false, scroll: 0 });
     case 'm':
@@ -126,7 +128,7 @@ export function press(state: WatchState, key: Key): Pressed {
     case 'y': {
       const [command] = stepFields((ui.frozen ?? state.data).view?.next ?? [], state.options.aim).next;
       return command === undefined
-        ? to({ told: { text: 'there is nothing to do, so nothing to copy', at: state.now } })
+        ? to({ told: { text: 'there is no command to copy', at: state.now } })
         : to({}, { do: 'copy', text: command });
     }
     default:
@@ -138,7 +140,7 @@ export function press(state: WatchState, key: Key): Pressed {
 function markOrShow(state: WatchState, to: To): Pressed {
   const { ui } = state;
   if (ui.mark !== null && ui.detail?.of !== 'since') return to({ detail: { of: 'since' }, help: false, scroll: 0 });
-  const told = { text: `marked ${clockOf(state.wall)}: m shows what changes from here`, at: state.now };
+  const told = { text: `marked ${clockOf(state.wall)}; press m again to see what has changed`, at: state.now };
   return to({ mark: shown(state), detail: ui.detail?.of === 'since' ? null : ui.detail, scroll: 0, told });
 }
 
@@ -186,7 +188,7 @@ function rate(state: WatchState, by: 1 | -1, to: To): Pressed {
       ? (INTERVALS_MS.findLast((one) => one < intervalMs) ?? intervalMs)
       : (INTERVALS_MS.find((one) => one > intervalMs) ?? intervalMs);
   return to(
-    { intervalMs: ms, told: { text: `a probe every ${ms < 1000 ? `${ms} ms` : `${ms / 1000} s`}`, at: state.now } },
+    { intervalMs: ms, told: { text: `polling every ${ms < 1000 ? `${ms} ms` : `${ms / 1000} s`}`, at: state.now } },
     { do: 'interval', ms },
   );
 }

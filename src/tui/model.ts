@@ -12,13 +12,14 @@ import { addEntries, checked, NO_ENTRIES } from './model-entries.js';
 import { push, slope, type Sample } from './model-series.js';
 import { panelsOf } from './layout.js';
 import type { Size } from './size.js';
-import { INITIAL_UI, type Ceased, type Data, type NodeTrack, type WatchState, type Judging } from './model-state.js';
+import { INITIAL_UI, type Ceased, type Data, type ExtraFacts, type NodeTrack, type WatchState, type Judging } from './model-state.js';
 import { stepLines } from '../core/base/step-lines.js';
 
 export type WatchInput =
   | { type: 'probed'; probe: NodeProbe; askedAt: number; at: number }
   | { type: 'entries'; id: string; range: { from: Height; to: Height }; read: NodeReply<EntriesRead>; pinned?: boolean }
   | { type: 'chain-at-head'; id: string; height: Height; read: NodeReply<EntriesRead> }
+  | { type: 'extra-facts'; facts: ExtraFacts }
   /** A probe is complete, or its time is over. */
   | { type: 'settled'; at: number; wall: number }
   | { type: 'clock'; at: number; wall: number }
@@ -47,6 +48,7 @@ export function initialState(options: {
     now: at,
     wall,
     options: options.summarize,
+    extraFacts: {},
     data: {
       at,
       wall,
@@ -95,12 +97,14 @@ export function reduce(state: WatchState, input: WatchInput): WatchState {
       return { ...state, data: withEntries(state.data, input) };
     case 'chain-at-head':
       return { ...state, data: withChainAtHead(state.data, input) };
+    case 'extra-facts':
+      return { ...state, extraFacts: input.facts };
     case 'settled':
       return onVisiblePanel({
         ...state,
         now: input.at,
         wall: input.wall,
-        data: settled(state.data, state.options, input),
+        data: settled(state.data, { ...state.options, ...state.extraFacts }, input),
       });
     case 'clock':
       return { ...state, now: input.at, wall: input.wall };
@@ -127,13 +131,14 @@ function renamed(state: WatchState, input: Extract<WatchInput, { type: 'nodes' }
   const gone = state.data.nodes.filter(({ id }) => !nodes.some((node) => node.id === id)).map(({ id }) => id);
   const text =
     later === ''
-      ? `the members have changed${added.length > 0 ? `, new: ${added.join(', ')}` : ''}` +
+      ? `the membership has changed${added.length > 0 ? `, new: ${added.join(', ')}` : ''}` +
         (gone.length > 0 ? `, removed: ${gone.join(', ')}` : '')
       : `the cluster was recovered: following ${later}`;
   const event = { level: later === '' ? 'info' : 'warn', kind: 'membership', subject: '', text } as const;
   return {
     ...state,
     options: later === '' ? state.options : { ...state.options, expectedCluster: '' },
+    extraFacts: {},
     data: {
       ...data,
       events: addEvents(data.events, [event], { at, wall: state.wall }, factsOf(data.view, state.options)),
@@ -162,7 +167,7 @@ function probed(data: Data, { probe, askedAt, at }: Extract<WatchInput, { type: 
             level: 'info',
             kind: 'node',
             subject: probe.id,
-            text: `${probe.id} answered at the second try: ${firstTry}`,
+            text: `${probe.id} responded at the second attempt (${firstTry})`,
           },
         ];
   const facts = data.view === null ? [] : factsOf(data.view, options);
@@ -381,7 +386,7 @@ function withHead(node: NodeTrack): NodeProbe {
  */
 function lastAnswer(node: NodeTrack, data: Data): number {
   const gone = data.events.find(
-    (event) => event.kind === 'node' && event.subject === node.id && event.level === 'warn',
+    (event) => event.kind === 'node' && event.subject === node.id && !event.also && event.level === 'warn',
   );
   return gone?.at ?? node.answeredAt;
 }
@@ -391,7 +396,7 @@ function factsOf(view: ClusterView, { aim }: Judging): string[] {
   return [
     `verdict ${view.verdict}: ${view.reason}`,
     leader === null
-      ? `leader ${view.leaderKnown ? 'nobody' : 'unknown'}`
+      ? `leader ${view.leaderKnown ? 'none' : 'unknown'}`
       : `leader ${leader.id}, epoch ${leader.epoch}, on ${leader.nodes.join(', ')}`,
     `committed ${committed === null ? 'unknown' : committed.height}`,
     `nodes ${view.nodes.map((node) => `${node.id} ${node.state}`).join(', ')}`,

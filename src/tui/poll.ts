@@ -1,4 +1,4 @@
-// Probes every node at its own pace, so that a node that hangs delays only its own row. At most five commands per
+// Probes every node at its own pace, so that a node that hangs delays only its own row. At most five probes and reads per
 // second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
 import { familyOf, generationOf } from '../core/format/generation.js';
 import { bounded } from '../core/nodes/ask-all.js';
@@ -6,6 +6,7 @@ import type { NodeProbe } from '../core/nodes/node-probe.js';
 import { bothTries, headsBehind } from '../core/inspect/view/inspect.js';
 import type { Clock, NodePort } from '../core/base/ports.js';
 import type { NodeView } from '../core/protocol/types.js';
+import { readExtraFacts } from './extra-facts.js';
 import { wantedEntries, wantedPinned } from './model-entries.js';
 import type { WatchInput } from './model.js';
 import { wantsEntries } from './layout.js';
@@ -41,6 +42,8 @@ export interface PollOptions {
 /** A probe is shown when all nodes have answered, or after this time. A later answer is shown with the next probe. */
 const SETTLE_MS = 150;
 const REDISCOVER_MS = 2000;
+/** The extra facts are read this often, and whenever the reason of the verdict changes. */
+const EXTRA_FACTS_MS = 5000;
 
 const COMMANDS_PER_SECOND = 5;
 
@@ -74,6 +77,8 @@ export class Poller {
   /** Nodes that were no members when the nodes were opened. Null: not known yet. */
   private strangers: ReadonlySet<string> | null = null;
   private triedAt = -Infinity;
+  /** The last reading of the extra facts. */
+  private extra = { at: -Infinity, reasonCode: '', done: Promise.resolve(), isRunning: false };
 
   constructor(private readonly options: PollOptions) {
     this.nodes = options.nodes;
@@ -89,7 +94,25 @@ export class Poller {
     await this.settle(calls, SETTLE_MS);
     // The second try decides whether a node is down. That is known soon, and not only with the next probe.
     if (this.retrying.size > 0) await this.settle(calls, limitMs);
-    if (!this.stopped) dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
+    if (this.stopped) return;
+    dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
+    this.refreshExtraFacts();
+  }
+
+  /** No probe waits for this. The next one uses the result. */
+  private refreshExtraFacts(): void {
+    const { clock, limitMs, state, dispatch, onError } = this.options;
+    const { nodes, extra } = this;
+    const reasonCode = state().data.view?.reasonCode;
+    const isDue = reasonCode !== extra.reasonCode || clock.now() - extra.at >= EXTRA_FACTS_MS;
+    if (reasonCode === undefined || extra.isRunning || !isDue) return;
+    const done = readExtraFacts(state(), { nodes, limitMs, clock })
+      .then((facts) => {
+        if (!this.stopped && nodes === this.nodes) dispatch({ type: 'extra-facts', facts });
+      })
+      .catch((error: unknown) => onError?.(error))
+      .finally(() => (this.extra.isRunning = false));
+    this.extra = { at: clock.now(), reasonCode, done, isRunning: true };
   }
 
   private async settle(calls: readonly Promise<void>[], limitMs: number): Promise<void> {
@@ -122,6 +145,9 @@ export class Poller {
     if (state().data.polls === 0 && !this.stopped)
       this.options.dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
     await this.poll();
+    await this.extra.done;
+    if (Object.keys(state().extraFacts).length > 0 && !this.stopped)
+      this.options.dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
   }
 
   start(): void {

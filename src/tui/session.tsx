@@ -232,9 +232,9 @@ class Session {
       entries: entries.entries,
     }));
     try {
-      return `written: ${await this.options.snapshot({ view, events, polls, nodes: known })}`;
+      return `saved to ${await this.options.snapshot({ view, events, polls, nodes: known })}`;
     } catch (error) {
-      return `could not write it: ${error instanceof Error ? error.message : String(error)}`;
+      return `could not save the file: ${error instanceof Error ? error.message : String(error)}`;
     }
   }
 }

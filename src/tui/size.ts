@@ -16,8 +16,8 @@ export function sizeClass({ columns, rows }: Size): SizeClass {
   return columns >= 40 && rows >= 8 ? 'tiny' : 'line';
 }
 
-/** From where on this panel is shown. Below 140x40, AGREEMENT gets the rows that SEQUENCERS does not need. */
+/** The terminal size that this panel needs. */
 export function roomFor(panel: Panel): string {
-  if (panel === 'agreement') return '80x24 on, if few sequencers run';
-  return panel === 'lease' || panel === 'events' ? '60x16 on' : '80x24 on';
+  if (panel === 'agreement') return 'a larger terminal';
+  return panel === 'lease' || panel === 'events' ? 'at least 60x16' : 'at least 80x24';
 }

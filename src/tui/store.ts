@@ -8,7 +8,7 @@ import { verdictOf } from './panels/banner.js';
 import type { Theme } from './theme.js';
 import type { Tab, WatchState } from './model-state.js';
 
-const QUIET: ReadonlySet<WatchInput['type']> = new Set(['probed', 'entries']);
+const QUIET: ReadonlySet<WatchInput['type']> = new Set(['probed', 'entries', 'extra-facts']);
 
 export class WatchStore {
   private readonly listeners = new Set<() => void>();

@@ -119,7 +119,7 @@ test('watch: lanes as tabs → ] and [ and the arrows change the lane, its chain
     'its last words',
     (s) =>
       terminal.fact('alternate_on') === '0' &&
-      s.some((row) => /^lanes: \(default\) \S+ \(the one above\), orders \S+$/.test(row)),
+      s.some((row) => /^lanes: \(default\) \S+ \(shown above\), orders \S+$/.test(row)),
   );
 }, 300_000);
 

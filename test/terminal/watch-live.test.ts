@@ -122,12 +122,12 @@ const rows: Row[] = [
     state: 'all is well',
     change: async () => undefined,
     code: 'OK',
-    shows: [/may lose 1/, /r3 +OK/, /next: nothing to do/],
+    shows: [/1 can fail/, /r3 +OK/, /next: nothing to do/],
   },
   {
     state: 'r3 is 500 blocks behind',
     code: 'NODE_LAGGING',
-    shows: [/r3 is 500 blocks behind/, /may lose 0/, /r3 +WARN/, /next: seq stream diff --on r3/],
+    shows: [/r3 is 500 blocks behind/, /0 can fail/, /r3 +WARN/, /next: seq stream diff --on r3/],
     change: async () => {
       for (let more = 0; more < 500; more += 1) early.push(await writer.write([], only('r1', 'r2')));
     },
@@ -138,7 +138,7 @@ const rows: Row[] = [
       for (const block of early) await writer.put(block, only('r3'));
     },
     code: 'OK',
-    shows: [/r3 caught up/, /may lose 1/],
+    shows: [/r3 has caught up/, /1 can fail/],
   },
   {
     state: 'a block on r3 alone',
@@ -151,7 +151,7 @@ const rows: Row[] = [
     code: 'NODE_ORPHAN',
     shows: [
       /r3 holds another block at height 504 than the committed one/,
-      /orphan 1/,
+      /diverged 1/,
       /epoch 2/,
       /504 .*A +A +B/,
       /next: seq stream diff --on r3/,
@@ -178,7 +178,7 @@ const rows: Row[] = [
       await release();
     },
     code: 'NO_LEADER',
-    shows: [/CRIT {3}there is no leader; seq-. is ready/, /holder nobody/, /next: seq status --watch/],
+    shows: [/CRIT {3}there is no leader; seq-. is ready/, /leader none/, /next: seq status --watch/],
   },
   { state: 'a leader again', change: () => newTerm(nodes), code: 'OK', shows: [/seq-a leads in epoch 2/] },
   {
@@ -188,7 +188,7 @@ const rows: Row[] = [
     shows: [
       /r3 is unreachable \(no response/,
       /r3 +DOWN +seq-a\?/,
-      /may lose 0/,
+      /0 can fail/,
       /next: seq node list --on r3 --node-timeout 5s/,
     ],
   },
@@ -198,7 +198,7 @@ const rows: Row[] = [
     code: 'NO_QUORUM',
     shows: [
       /CRIT {3}there is no quorum \(1 of 3 nodes can vote, 2 needed\)/,
-      /1 missing/,
+      /1\/3 voting, no quorum/,
       /committed 3\?/,
       /pending \?/,
     ],
@@ -210,13 +210,13 @@ const rows: Row[] = [
       servers[2]!.unpause();
     },
     code: 'OK',
-    shows: [/r3 back after/, /may lose 1/],
+    shows: [/r3 is back after/, /1 can fail/],
   },
   {
     state: 'r3 is wiped',
     change: () => servers[2]!.restart({ wipe: true }),
     code: 'NODE_NOT_ADMITTED',
-    shows: [/r3 +EMPTY/, /may lose 0/, /next: seq node admit --on r3/],
+    shows: [/r3 +EMPTY/, /0 can fail/, /next: seq node admit --on r3/],
   },
   {
     state: 'r3 is a node of another cluster',
@@ -230,7 +230,7 @@ const rows: Row[] = [
       for (const server of servers) await server.kill();
     },
     code: 'NO_QUORUM',
-    shows: [/CRIT {3}0 of 3 nodes can vote/, /2 missing/, /r1 +DOWN/],
+    shows: [/CRIT {3}0 of 3 nodes can vote/, /0\/3 voting, no quorum/, /r1 +DOWN/],
   },
 ];
 
@@ -254,7 +254,7 @@ async function agrees(state: string, code: string): Promise<void> {
     const text = screen.join(' ').replace(/\s+/g, ' ');
     const said = [
       `${data.verdict} `,
-      data.margin < 0 ? `${-data.margin} missing` : `may lose ${data.margin}`,
+      data.margin < 0 ? 'no quorum' : `${data.margin} can fail`,
       `next: ${data.next[0] ?? 'nothing to do'}`.slice(0, 120),
     ];
     const missing = said.filter((one) => !text.includes(one));

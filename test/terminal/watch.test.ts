@@ -37,7 +37,7 @@ async function open(columns: number, rows: number, more: NodeJS.ProcessEnv = {})
   return terminal;
 }
 const verdict = (screen: string[]) => /^ \[.*?\]\s+(OK|WARN|CRIT|UNKNOWN)\s/.exec(screen[0] ?? '')?.[1];
-const holder = (screen: string[]) => /holder (\S+) +epoch (\d+)/.exec(screen.join('\n'))?.slice(1, 3).join(' ');
+const holder = (screen: string[]) => /leader (\S+) +epoch (\d+)/.exec(screen.join('\n'))?.slice(1, 3).join(' ');
 
 /** Screen and status must come to agree: each changes on its own between two readings. */
 async function agrees(t: Terminal, expected: string): Promise<void> {
@@ -66,14 +66,14 @@ describe('watch: a real terminal', () => {
         (s) =>
           verdict(s) === 'WARN' &&
           s.some((row) => /r3 +DOWN/.test(row)) &&
-          s.some((row) => row.includes('may lose 0')) &&
+          s.some((row) => row.includes('0 can fail')) &&
           s.some((row) => /^ next: seq node list/.test(row)),
       );
       await agrees(t, 'WARN');
       // Nobody asked for the bell.
       expect(t.bells()).toBe(0);
       lab.unpause('r3');
-      await t.until('r3 back', (s) => s.some((row) => row.includes('r3 back after')));
+      await t.until('r3 back', (s) => s.some((row) => row.includes('r3 is back after')));
       await agrees(t, 'OK');
       const leader = (await status()).leader.id as string;
       await lab.kill(leader);
@@ -87,7 +87,7 @@ describe('watch: a real terminal', () => {
       t.keys('Escape');
       await t.until('and closed', (s) => s.some((row) => row.includes('SEQUENCERS')));
       t.keys('o');
-      await t.until('a snapshot', (s) => s.some((row) => row.includes('written: seq-watch-')));
+      await t.until('a snapshot', (s) => s.some((row) => row.includes('saved to seq-watch-')));
       const written = readdirSync(home).find((name) => name.startsWith('seq-watch-'))!;
       expect(JSON.parse(readFileSync(join(home, written), 'utf8'))).toMatchObject({
         apiVersion: 'seq/v1',
@@ -104,7 +104,7 @@ describe('watch: a real terminal', () => {
     t.type(command('--bell'));
     await agrees(t, 'OK');
     t.keys('m');
-    await t.until('marked', (s) => s.some((row) => row.includes('m shows what changes from here')));
+    await t.until('marked', (s) => s.some((row) => row.includes('press m again')));
     // The watch may have seen the cluster while it started. From here on it is well.
     const rung = t.bells();
     await lab.pause('r3');
@@ -113,7 +113,7 @@ describe('watch: a real terminal', () => {
     t.keys('m');
     await t.until('what changed', (s) => s.some((row) => /node r3 +OK, now DOWN/.test(row)));
     lab.unpause('r3');
-    await t.until('nothing but events', (s) => s.some((row) => /r3 back after/.test(row)));
+    await t.until('nothing but events', (s) => s.some((row) => /r3 is back after/.test(row)));
     t.keys('m');
     await t.until('marked anew', (s) => s.some((row) => row.includes('SEQUENCERS')));
     t.keys('q');

@@ -133,7 +133,7 @@ describe('the screen', () => {
       null as FleetState['reading'],
     );
     expect(fleetFrame({ ...shown(fleet(2)), reading, now: 9000 }, PLAIN).join('\n')).toMatch(
-      /data 5.0s old.*2.5 blocks\/s in 1 of 2 lanes.*tile-0001 o\..*1 move seen/s,
+      /data 5.0s old.*2.5 blocks\/s in 1 of 2 lanes.*tile-0001 o\..*1 leader change/s,
     );
   });
 });

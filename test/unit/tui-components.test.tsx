@@ -162,7 +162,7 @@ describe('tui: lanes', () => {
         'the other lane',
         () => /\(default\) {2}OK +> orders {2}CRIT/.test(lastFrame()!) && lastFrame()!.includes(' [lab]  CRIT'),
       );
-      expect(lastWords(store.state, store.theme).at(-1)).toBe('lanes: (default) OK, orders CRIT (the one above)');
+      expect(lastWords(store.state, store.theme).at(-1)).toBe('lanes: (default) OK, orders CRIT (shown above)');
       stdin.write('\u001b[D');
       await until('and back', () => lastFrame()!.includes(' [lab]  OK '));
       for (const [columns, rows] of [

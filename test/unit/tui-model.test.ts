@@ -141,7 +141,7 @@ describe('tui: what the looks add up to', () => {
   test('watch: one look alone → no verdict yet; the second gives it', () => {
     const first = probe(start(3), 'x9@3 x9@3 x9@3');
     expect(first.data.view).toBeNull();
-    expect(screen(first)).toContain('asking 3 nodes');
+    expect(screen(first)).toContain('connecting to 3 nodes');
     expect(probe(first, 'x9@3 x9@3 x9@3').data.view?.verdict).toBe('OK');
   });
 
@@ -149,29 +149,29 @@ describe('tui: what the looks add up to', () => {
     [
       'a node goes and comes back',
       ['x9@3 x9@3 x9@3', 'x9@3 x9@3 ?', 'x9@3 x9@3 x9@3'],
-      ['r3 back after', 'r3 gone: request failed'],
+      ['r3 is back after', 'r3 is unreachable (request failed'],
     ],
     [
       'the leader changes',
       ['x9@3 x9@3 x9@3', '-x9@3 -x9@3 -x9@3', 'b:x9@4 b:x9@4 b:x9@4'],
-      ['seq-b leads under epoch 4', 'seq-a no longer leads (epoch 3); nobody does'],
+      ['seq-b leads in epoch 4', 'seq-a is no longer the leader (epoch 3); there is no leader'],
     ],
     [
       'a node falls behind and catches up',
       ['x9@3 x9@3 x9@3', 'x9@3 x9@3 x5@3', 'x9@3 x9@3 x9@3'],
-      ['r3 caught up', 'r3 4 behind'],
+      ['r3 has caught up', 'r3 is 4 blocks behind'],
     ],
     [
       'a node restarts and is admitted',
       ['x9@3 x9@3 x9@3', 'x9@3 x9@3 x9@3r', 'x9@3 x9@3 x9@3'],
-      ['r3 admitted', 'r3 not admitted'],
+      ['r3 is admitted', 'r3 is not admitted'],
     ],
-    ['a node fences the leader', ['x9@3 x9@3 x9@3', 'x9@3 x9@3 -x9@3e7'], ['r3 fences seq-a: its epoch 7 is above 3']],
+    ['a node fences the leader', ['x9@3 x9@3 x9@3', 'x9@3 x9@3 -x9@3e7'], ['r3 fences seq-a (epoch 7 is above 3)']],
     ['two blocks under one epoch', ['x9@3 x9@3 x9@3', 'x10@3 y10@3 x9@3'], ['CONFLICT at height 10']],
     [
       'an orphan is repaired',
       ['x9@3 x9@3 x9@3', 'x9@3 x9@3 y9@2e3', 'x9@3 x9@3 x9@3'],
-      ['r3: its orphan was repaired', 'r3 holds an orphan'],
+      ['r3 no longer diverges', 'r3 diverged at height 9'],
     ],
   ])('events: %s → %j', (_name, probes, expected) => {
     let state = probe(start(3), probes[0]!);
@@ -187,7 +187,7 @@ describe('tui: what the looks add up to', () => {
   test('events: the same flapping → counted, not repeated; never more than 1000', () => {
     let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
     for (let i = 0; i < 6; i++) state = probe(probe(state, 'x9@3 x9@3 x5@3'), 'x9@3 x9@3 x9@3');
-    expect(state.data.events.filter((event) => event.text === 'r3 caught up')).toMatchObject([{ count: 6 }]);
+    expect(state.data.events.filter((event) => event.text === 'r3 has caught up')).toMatchObject([{ count: 6 }]);
     expect(state.data.events.length).toBeLessThanOrEqual(1000);
   });
 
@@ -202,19 +202,19 @@ describe('tui: what the looks add up to', () => {
   });
 
   test.each([
-    ['a word from before only', { role: 'leader', seenAtMs: '900000' }, [1, 0, 0], /seq-b leads under epoch 4/],
+    ['a word from before only', { role: 'leader', seenAtMs: '900000' }, [1, 0, 0], /seq-b leads in epoch 4/],
     [
       'a follower now, same process',
       { role: 'follower', seenAtMs: '999900' },
       [1, 1, 0],
-      /seq-a stepped down from epoch 3 and goes on as a follower/,
+      /seq-a stepped down from epoch 3 and is now a follower/,
     ],
-    ['no longer heard of', null, [1, 0, 1], /seq-a is no longer heard of/],
+    ['no longer heard of', null, [1, 0, 1], /seq-a is gone \(no heartbeat\)/],
     [
       'started again',
       { role: 'follower', seenAtMs: '999900', pid: 77 },
       [1, 0, 1],
-      /seq-a was started again \(pid 77\)/,
+      /seq-a has restarted \(pid 77\)/,
     ],
   ] as const)(
     'watch: another leads; the one before: %s → elections, stepdowns, leaders gone',
@@ -256,7 +256,7 @@ describe('tui: what the looks add up to', () => {
     () => {
       let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
       state = reduce(probe(probe(state, 'x9@3 x9@3 ?'), 'x9@3 x9@3 ?'), { type: 'resized', columns: 60, rows: 16 });
-      expect(screen(state)).toMatch(/r3 +DOWN .*\d+s call: no reply/);
+      expect(screen(state)).toMatch(/r3 +DOWN .*\d+s request failed/);
       expect(screen(state).split('\n').slice(0, 2).join(' ').replace(/ +/g, ' ')).toContain(
         state.data.view!.reason.split(' ').at(-1),
       );
@@ -286,7 +286,7 @@ describe('tui: what the looks add up to', () => {
         'nodes',
       ]);
       const at60 = reduce(at80, { type: 'resized', columns: 60, rows: 16 });
-      expect(screen(keys(at60, '5'))).toContain('AGREEMENT is shown from 80x24 on, if few sequencers run');
+      expect(screen(keys(at60, '5'))).toContain('AGREEMENT needs a larger terminal');
       const at140 = keys(reduce(at80, { type: 'resized', columns: 140, rows: 40 }), '5');
       expect(at140.ui.panel).toBe('agreement');
       expect(reduce(at140, { type: 'resized', columns: 80, rows: 24 }).ui.panel).toBe('agreement');
@@ -406,15 +406,15 @@ describe('tui: since, and the bell', () => {
     [
       'a node gone',
       ['x9@3 x9@3 ?'],
-      ['verdict: OK, now WARN NODE_DOWN', 'may lose: 1, now 0', 'node r3: OK, now DOWN'],
-      [/^r3 gone: /, /^verdict WARN, was OK: /],
+      ['verdict: OK, now WARN NODE_DOWN', 'can fail: 1, now 0', 'node r3: OK, now DOWN'],
+      [/^r3 is unreachable /, /^verdict WARN \(was OK\): /],
     ],
-    ['a node gone and back', ['x9@3 x9@3 ?', 'x9@3 x9@3 x9@3'], [], [/^r3 gone: /, /^r3 back after /]],
+    ['a node gone and back', ['x9@3 x9@3 ?', 'x9@3 x9@3 x9@3'], [], [/^r3 is unreachable /, /^r3 is back after /]],
     [
       'another leader',
       ['-x9@3 -x9@3 -x9@3', 'b:x9@4 b:x9@4 b:x9@4'],
       ['leader: seq-a, epoch 3, now seq-b, epoch 4', 'elections: 0, now 1', 'seq seq-b: follower, pid 11, now LEADER'],
-      [/^seq-a no longer leads/, /^seq-b leads under epoch 4/],
+      [/^seq-a is no longer the leader/, /^seq-b leads in epoch 4/],
     ],
   ] as [string, string[], string[], RegExp[]][])('since: m, then %s → %j is told', (_, looks, facts, events) => {
     const state = looks.reduce((s, words) => probe(s, words), marked());
@@ -431,12 +431,12 @@ describe('tui: since, and the bell', () => {
     const seen = screen(keys(state, 'm'));
     expect(seen).toMatch(/SINCE[\s\S]* since 22:13:22Z, \d\.0s ago/);
     for (const fact of facts) expect(seen).toContain(fact.replace(': ', ' '.repeat(14 - fact.indexOf(':'))));
-    if (facts.length === 0) expect(seen).toContain('every fact is as it was');
-    if (events.length === 0) expect(seen).toContain('nothing happened');
+    if (facts.length === 0) expect(seen).toContain('the state is unchanged');
+    if (events.length === 0) expect(seen).toContain('no events');
   });
 
   test('since: m marks, m shows, m there marks anew; Esc keeps the mark; EVENTS counts', () => {
-    expect(screen(marked())).toContain('marked 22:13:22Z: m shows what changes from here');
+    expect(screen(marked())).toContain('marked 22:13:22Z; press m again to see what has changed');
     const later = probe(marked(), 'x9@3 x9@3 ?');
     expect(screen(later)).toMatch(/EVENTS \(2 since 22:13:22Z/);
     const open = keys(later, 'm');
@@ -453,7 +453,7 @@ describe('tui: since, and the bell', () => {
     const events = addEvents(state.data.events, many, { at: state.now, wall: state.wall }, []);
     state = { ...state, data: { ...state.data, events } };
     expect(since(state.ui.mark!, state.data)).toMatchObject({ forgotten: true });
-    expect(screen(keys(state, 'm', 'G'))).toContain('what happened before that is no longer kept');
+    expect(screen(keys(state, 'm', 'G'))).toContain('earlier events are no longer kept');
   });
 
   test.each([
@@ -518,11 +518,11 @@ describe('tui: sizes', () => {
 
   test.each([
     [80, 24, 2, 'lease chain nodes sequencers agreement events', 2],
-    [80, 24, 20, 'lease chain nodes sequencers events', 0],
-    [100, 30, 2, 'lease chain nodes sequencers agreement events', 5],
-    [100, 30, 20, 'lease chain nodes sequencers events', 0],
-    [140, 40, 2, 'lease chain nodes sequencers agreement events', 15],
-    [140, 40, 20, 'lease chain nodes sequencers agreement events', 4],
+    [80, 24, 20, 'lease chain nodes sequencers agreement events', 3],
+    [100, 30, 2, 'lease chain nodes sequencers agreement events', 3],
+    [100, 30, 20, 'lease chain nodes sequencers agreement events', 6],
+    [140, 40, 2, 'lease chain nodes sequencers agreement events', 8],
+    [140, 40, 20, 'lease chain nodes sequencers agreement events', 16],
     [60, 16, 2, 'lease nodes events', 0],
   ])('frame: %d×%d, %d sequencers → %s; AGREEMENT has %d heights', (columns, rows, sequencers, panels, heights) => {
     const words = 'x99@3 x99@3 x99@3';
@@ -534,14 +534,15 @@ describe('tui: sizes', () => {
     expect(panelsOf(state).join(' ')).toBe(panels);
     const drawn = frame(state, PLAIN);
     expect(drawn.some((row) => row.includes(' AGREEMENT '))).toBe(heights > 0);
-    expect(drawn.filter((row) => /^. +\d+ [A?.] +[A?.] +[A?.] /.test(row)).length).toBe(heights);
-    expect(drawn.filter((row) => /^. +HEIGHT r1 r2 r3 CLASS /.test(row)).length).toBe(heights > 0 ? 1 : 0);
+    expect(drawn.filter((row) => /\|\| +\d+ [A?.] +[A?.] +[A?.] /.test(row)).length).toBe(heights);
+    expect(drawn.filter((row) => /\|\| +HEIGHT r1 r2 r3 CLASS /.test(row)).length).toBe(heights > 0 ? 1 : 0);
   });
 
-  test('frame: more sequencers than before → the keys leave AGREEMENT with it', () => {
-    const words = 'x99@3 x99@3 x99@3';
-    const on = press(probe(probe(start(3), words), words), '5').state;
-    expect([on.ui.panel, probe(on, words, 20).ui.panel]).toEqual(['agreement', 'nodes']);
+  test('frame: many nodes need the rows of AGREEMENT → the keys leave it', () => {
+    const words = Array(9).fill('x99@3').join(' ');
+    const large = reduce(probe(probe(start(9), words), words), { type: 'resized', columns: 140, rows: 40 });
+    const on = press(large, '5').state;
+    expect([on.ui.panel, reduce(on, { type: 'resized', columns: 80, rows: 24 }).ui.panel]).toEqual(['agreement', 'nodes']);
   });
 
   test('frame: 9 nodes, 20 sequencers, names of 60 characters, CJK and emoji → still aligned, nothing lost', () => {
@@ -577,14 +578,14 @@ describe('tui: what is not known is not made up', () => {
       const state = probe(probe(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), 'x9@3 ? ?'), 'x9@3 ? ?');
       const drawn = screen(state);
       expect(drawn).toMatch(/committed 9\?/);
-      expect(drawn).toMatch(/pending \? +orphan \? +conflict \?/);
-      expect(drawn).toMatch(/owns +\?\/3/);
-      expect(state.data.events.map((one) => one.text).join('\n')).not.toContain('less is provably committed');
+      expect(drawn).toMatch(/pending \? +diverged \? +conflict \?/);
+      expect(drawn).toMatch(/locks +\?\/3/);
+      expect(state.data.events.map((one) => one.text).join('\n')).not.toContain('the committed height fell');
     },
   );
   test('watch: every node answers and shows less than before → an alarm', () => {
     const state = probe(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), 'x7@3 x7@3 x7@3');
-    expect(state.data.events.map((one) => one.text)).toContain('less is provably committed than before: 7, was 9');
+    expect(state.data.events.map((one) => one.text)).toContain('the committed height fell from 9 to 7');
     expect(screen(state)).toMatch(/committed 7 /);
   });
   test('watch: two blocks under one epoch → a conflict, never called an orphan that is replaced', () => {
@@ -592,7 +593,7 @@ describe('tui: what is not known is not made up', () => {
     expect(state.data.view).toMatchObject({ verdict: 'CRIT', reasonCode: 'CONFLICT' });
     expect(state.data.view?.findings.map((one) => one.code)).not.toContain('NODE_ORPHAN');
     expect(state.data.view?.nodes[2]?.note).toContain('conflicts with another node at height 10');
-    expect(screen(state)).toMatch(/orphan 0 +conflict 1/);
+    expect(screen(state)).toMatch(/diverged 0 +conflict 1/);
   });
 });
 
@@ -605,7 +606,7 @@ describe('tui: history', () => {
     expect(drawn).toContain('HISTORY');
     expect(drawn).toMatch(/commit latency +now 1\.5ms +p50 1\.5ms +p99 1\.5ms +max 1\.5ms/);
     expect(drawn).toMatch(/blocks per second +now 1\.0 /);
-    expect(drawn).toMatch(/greatest lag, blocks +now [12] /);
+    expect(drawn).toMatch(/maximum lag in blocks +now [12] /);
     expect(drawn).toMatch(/29s ago +now/);
     expect(press(state, 'h').state.ui.detail).toBeNull();
     for (const [columns, rows] of [

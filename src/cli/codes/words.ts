@@ -99,7 +99,7 @@ export const WORDS: Record<string, Term[]> = {
       'seq check all',
     ),
     term(
-      'margin, may lose, fault tolerance',
+      'margin, can fail, may lose, fault tolerance',
       'The number of additional nodes that can fail before the cluster loses its quorum.',
       'seq check quorum',
     ),

@@ -65,19 +65,19 @@ function freshness({ frozen, reading, now, intervalMs }: FleetState): Span[] {
 }
 
 function marginOf(margin: number | null): Span {
-  if (margin !== null && margin < 0) return { text: ` ${-margin} missing `, tone: 'crit' };
-  return { text: ` may lose ${margin ?? '?'} `, tone: margin === 0 ? 'warn' : 'plain' };
+  if (margin !== null && margin < 0) return { text: ' no quorum ', tone: 'crit' };
+  return { text: ` ${margin ?? '?'} can fail `, tone: margin === 0 ? 'warn' : 'plain' };
 }
 
 /** The worst trouble; without one, how much is written. */
 function headline(reading: Reading | null): Span {
-  if (reading === null) return { text: 'asking the nodes', tone: 'dim' };
+  if (reading === null) return { text: 'connecting to the nodes', tone: 'dim' };
   const { whole, lanes } = reading.survey;
   const [worst] = whole.troubles;
   if (worst?.verdict === whole.verdict)
     return { text: `${whichLanes(worst)}: ${worst.reason}`, tone: worst.verdict === 'CRIT' ? 'crit' : 'plain' };
   if (whole.verdict !== 'OK') return { text: whole.reason };
-  if (lanes.length === 0) return { text: 'no lane fits any more' };
+  if (lanes.length === 0) return { text: 'no lane matches the pattern' };
   if (lanes.every(({ rate }) => rate === null)) return { text: 'measuring the rates', tone: 'dim' };
   const rates = lanes.flatMap(({ rate }) => rate || []);
   return {
@@ -89,7 +89,7 @@ function footer(state: FleetState, theme: Theme): string {
   const { columns } = state.size;
   const [step] = stepsOf(state);
   const text = state.typing ? `filter: ${state.filter}_` : state.told || (state.reading ? stepText(step) : '');
-  const choices = state.typing ? ['Enter keeps  Esc drops '] : KEYS;
+  const choices = state.typing ? ['Enter apply  Esc clear '] : KEYS;
   const keys = choices.find((one) => widthOf(text) + one.length + 3 <= columns) ?? '';
   return ends(theme, [{ text: ` ${text}`, tone: 'accent' }], [{ text: keys, tone: 'dim' }], columns);
 }
@@ -100,12 +100,12 @@ function stepText(step: StepLine | undefined): string {
 
 /** What stays on the normal screen: verdict, who leads how many lanes, next command. */
 export function fleetWords(reading: Reading | null, theme: Theme): string[] {
-  if (reading === null) return ['?  the nodes were not read yet'];
+  if (reading === null) return ['?  the nodes have not been read yet'];
   const { whole, sequencers } = reading.survey;
   const shares = sequencers.flatMap(({ id, led }) => (led > 0 ? [`${id} ${led}`] : []));
   return [
     `${paint(theme, badgeTone(whole.verdict), whole.verdict)}  ${clean(whole.reason)}`,
-    clean(`leaders: ${shares.join(', ') || 'none is known'}`),
+    clean(`leaders: ${shares.join(', ') || 'none known'}`),
     clean(stepText(stepLines(whole.next, reading.aim)[0])),
   ];
 }

@@ -36,7 +36,7 @@ export function laneMap(
     return ends(theme, spans, bad === 0 ? [] : [{ text: `${bad} not OK`, tone: 'bold' }], width);
   });
   const scale = each === 1 ? 'a lane' : `worst of ${each}`;
-  return { rows, legend: `a cell: ${scale}  X CRIT  ? UNKNOWN  ! WARN  o writes  ${restOf(theme)} rests` };
+  return { rows, legend: `per cell: ${scale}  X CRIT  ? UNKNOWN  ! WARN  o active  ${restOf(theme)} idle` };
 }
 
 function cellOf(lanes: LaneRow[], theme: Theme): Span {

@@ -15,11 +15,11 @@ export interface Room {
 
 const TONES = { OK: 'ok', WARN: 'warn', CRIT: 'crit', UNKNOWN: 'unknown' } as const;
 const KEYS = [
-  ['Enter, Esc', 'open the lane under the cursor, come back'],
+  ['Enter, Esc', 'open the selected lane, go back'],
   ['j k g G', 'move; at the top the cursor follows the worst lane'],
-  ['/', 'filter by name, leader, verdict or code; Esc drops it'],
-  ['s', 'sort by trouble, name or rate'],
-  ['Space, r', 'freeze the screen, read now'],
+  ['/', 'filter by name, leader, verdict or code; Esc clears it'],
+  ['s', 'sort by severity, name or rate'],
+  ['Space, r', 'freeze the screen, poll now'],
   ['y', 'copy the next command'],
   ['q, Ctrl-Z', 'quit, suspend'],
 ] as const;
@@ -41,7 +41,7 @@ export function sequencerBox({ survey, moves }: Reading, room: Room): string[] {
       { text: bar(room.theme, led / lanes.length, barWidth), tone: alive ? 'accent' : 'dim' },
       alive ? { text: ` standby ${standby}`, tone: 'dim' } : { text: ' GONE', tone: led > 0 ? 'crit' : 'warn' },
     ]);
-  return listBox('SEQUENCERS', rows, room, moves === 0 ? [] : [`${moves} ${moves === 1 ? 'move' : 'moves'} seen`]);
+  return listBox('SEQUENCERS', rows, room, moves === 0 ? [] : [`${moves} ${moves === 1 ? 'leader change' : 'leader changes'}`]);
 }
 
 export function nodeBox({ survey: { nodes } }: Reading, room: Room): string[] {

@@ -7,6 +7,8 @@ import { ends, line, type Span } from './box.js';
 import { shown, type Data, type Tab, type WatchState } from '../model-state.js';
 import { stepLines } from '../../core/base/step-lines.js';
 
+const ALSO = ' also: ';
+
 export function badgeTone(verdict: string): Tone {
   return verdict === 'OK'
     ? 'badge-ok'
@@ -30,22 +32,26 @@ export function verdictOf(data: Data): { verdict: string; reason: string } {
     verdict: '?',
     reason:
       silent > 0
-        ? `asking ${data.nodes.length} nodes, ${silent} did not answer yet`
-        : `asking ${data.nodes.length} nodes`,
+        ? `connecting to ${data.nodes.length} nodes; ${silent} did not respond yet`
+        : `connecting to ${data.nodes.length} nodes`,
   };
 }
 
-/** `write 3/3 need 2  may lose 1`. */
-function marginOf(data: Data): { votes: string; margin: string; tone: Tone } {
-  const { view } = data;
-  if (view === null) return { votes: `?/${data.nodes.length}`, margin: 'may lose ?', tone: 'dim' };
-  const votes = `${Math.max(0, view.margin + view.quorum)}/${view.configured} need ${view.quorum}`;
-  if (view.margin < 0) return { votes, margin: `${-view.margin} missing`, tone: 'crit' };
-  return { votes, margin: `may lose ${view.margin}`, tone: view.margin === 0 ? 'warn' : 'plain' };
+/** How many more nodes can fail before the quorum is lost. */
+export function marginText(margin: number): string {
+  return margin < 0 ? 'no quorum' : `${margin} can fail`;
 }
 
-/** One row. Two when the reason does not fit and there is room. */
-export function banner(state: WatchState, theme: Theme, width: number, mayWrap: boolean): string[] {
+/** For example `3/3 voting` and `1 can fail`. */
+function marginOf({ view, nodes }: Data): { votes: string; margin: string; tone: Tone } {
+  if (view === null) return { votes: `?/${nodes.length}`, margin: '? can fail', tone: 'dim' };
+  const votes = `${Math.max(0, view.margin + view.quorum)}/${view.configured}`;
+  const tone = view.margin < 0 ? 'crit' : view.margin === 0 ? 'warn' : 'plain';
+  return { votes, margin: marginText(view.margin), tone };
+}
+
+/** The verdict, followed by the findings of `seq status` as far as they fit into `maxRows`. */
+export function banner(state: WatchState, theme: Theme, width: number, maxRows: number): string[] {
   const data = shown(state);
   const { verdict, reason } = verdictOf(data);
   const { votes, margin, tone } = marginOf(data);
@@ -61,11 +67,11 @@ export function banner(state: WatchState, theme: Theme, width: number, mayWrap: 
   const clock: Span = { text: `  ${clockOf(state.wall)} `, tone: 'dim' };
   const right: Span[] =
     width >= 76
-      ? [{ text: ` write ${votes}  ` }, { text: margin, tone }, ...state_, clock]
+      ? [{ text: ` ${votes} voting, ` }, { text: margin, tone }, ...state_, clock]
       : width >= 56
-        ? [{ text: ` ${votes.split(' ')[0]} ` }, { text: margin, tone }, ...state_, clock]
+        ? [{ text: ` ${votes} ` }, { text: margin, tone }, ...state_, clock]
         : width >= 36
-          ? [{ text: ` ${votes.split(' ')[0]} ` }, { text: margin.replace('may ', ''), tone }, ...state_]
+          ? [{ text: ` ${votes} ` }, { text: margin, tone }, ...state_]
           : state_;
   const title = width >= 56 ? ` [${cut(titleOf(state), Math.max(8, Math.floor(width / 6)))}]` : '';
   const left: Span[] = [
@@ -76,17 +82,27 @@ export function banner(state: WatchState, theme: Theme, width: number, mayWrap: 
   const lead = widthOf(title) + verdict.length + 5;
   const room = width - lead - right.reduce((sum, span) => sum + widthOf(span.text), 0);
   const text = verdict === 'OK' ? shortened(reason, room) : reason;
-  if (widthOf(text) <= room || !mayWrap)
-    return [ends(theme, [...left, { text, tone: verdict === 'CRIT' ? 'crit' : 'plain' }], right, width)];
-  const [first = '', ...rest] = wrap(text, Math.max(10, room));
-  return [
-    ends(theme, [...left, { text: first, tone: verdict === 'CRIT' ? 'crit' : 'plain' }], right, width),
-    line(
-      theme,
-      [{ text: ' '.repeat(lead) }, { text: rest.join(' '), tone: verdict === 'CRIT' ? 'crit' : 'plain' }],
-      width,
+  const reasonTone = verdict === 'CRIT' ? 'crit' : 'plain';
+  const head = (shownText: string): string => ends(theme, [...left, { text: shownText, tone: reasonTone }], right, width);
+  if (maxRows === 1 || verdict === 'OK') return [head(text)];
+  const [first = ''] = widthOf(text) <= room ? [text] : wrap(text, Math.max(10, room));
+  const continued = wrap(clean(text).slice(first.length).trim(), width - 2).filter((part) => part !== '');
+  const others = (data.view?.findings ?? []).slice(1).map((one) => one.reason);
+  const rows = [
+    ...continued.map((part): Span[] => [{ text: ` ${part}`, tone: reasonTone }]),
+    ...others.flatMap((one) =>
+      wrap(one, width - ALSO.length - 1).map((part, at): Span[] => [
+        { text: at === 0 ? ALSO : ' '.repeat(ALSO.length), tone: 'warn' },
+        { text: part },
+      ]),
     ),
   ];
+  const more: Span[] = [{ text: '  f: more ', tone: 'accent' }];
+  const below = rows.slice(0, maxRows - 1).map((spans, at) => {
+    const isCut = at === maxRows - 2 && rows.length >= maxRows;
+    return isCut ? ends(theme, spans, more, width) : line(theme, spans, width);
+  });
+  return [head(first), ...below];
 }
 
 /** When tabs are shown, they name the lane. */
@@ -99,14 +115,14 @@ function titleOf({ title, tabs, tab, size }: WatchState): string {
 
 /** A good verdict is kept short: as many of its clauses as fit. */
 function shortened(reason: string, room: number): string {
-  const clauses = reason.split(', ');
-  while (clauses.length > 1 && widthOf(clauses.join(', ')) > room) clauses.pop();
-  return clauses.join(', ');
+  const clauses = reason.split(/(?=[,;] )/);
+  while (clauses.length > 1 && widthOf(clauses.join('')) > room) clauses.pop();
+  return clauses.join('');
 }
 
 const KEYS: [width: number, text: string][] = [
-  [100, 'Tab panel  Enter detail  / filter  Space freeze  y copies  q quit  ? help '],
-  [70, 'y copies   q quit  ? help '],
+  [100, 'Tab panel  Enter detail  / filter  Space freeze  y copy  q quit  ? help '],
+  [70, 'y copy   q quit  ? help '],
   [46, 'q quit  ? help '],
 ];
 
@@ -116,7 +132,7 @@ export function nextLine(state: WatchState, theme: Theme, width: number): string
     return ends(
       theme,
       [{ text: ` filter ${ui.panel}: `, tone: 'accent' }, { text: `${ui.typing}_` }],
-      [{ text: 'Enter keeps  Esc drops ', tone: 'dim' }],
+      [{ text: 'Enter apply  Esc clear ', tone: 'dim' }],
       width,
     );
   const { view } = shown(state);
@@ -158,7 +174,7 @@ export function lastWords(state: WatchState, theme: Theme): string[] {
       ? 'unknown'
       : view.leader === null
         ? view.leaderKnown
-          ? 'nobody'
+          ? 'none'
           : 'unknown'
         : `${view.leader.id}, epoch ${view.leader.epoch}`;
   const old = dataAge(state, data);
@@ -175,5 +191,5 @@ export function lastWords(state: WatchState, theme: Theme): string[] {
 }
 
 function laneText({ name, verdict }: Tab, shownAbove: boolean): string {
-  return `${name === DEFAULT_LANE ? '(default)' : clean(name)} ${verdict}${shownAbove ? ' (the one above)' : ''}`;
+  return `${name === DEFAULT_LANE ? '(default)' : clean(name)} ${verdict}${shownAbove ? ' (shown above)' : ''}`;
 }

@@ -88,7 +88,7 @@ export function table<T>(
     empty: string;
     tone?: (value: T) => Tone | undefined;
   },
-): { rows: string[]; hidden: number } {
+): { rows: string[]; shown: readonly T[]; hidden: number } {
   const { width, height, cursor, heading } = options;
   const g = glyphsOf(theme);
   const room = Math.max(0, height - (heading ? 1 : 0));
@@ -117,5 +117,5 @@ export function table<T>(
     rows.push(line(theme, spans, width));
   }
   if (values.length === 0 && room > 0) rows.push(line(theme, [{ text: `  ${options.empty}`, tone: 'dim' }], width));
-  return { rows, hidden: values.length - seen.length };
+  return { rows, shown: seen, hidden: values.length - seen.length };
 }

@@ -1,32 +1,17 @@
 // What is committed, how fast does it grow, and what is out of order?
-import { AGREEMENT_ROWS } from '../model-lists.js';
-import { agreement } from '../model-agreement.js';
+import { divergenceFindings } from '../model-events.js';
 import { age, duration } from '../text.js';
 import { sparkline, type Theme, type Tone } from '../theme.js';
 import { line, type Span } from './box.js';
 import { shown, type Data, type WatchState } from '../model-state.js';
 
-interface ChainCounts {
-  pending: number;
-  orphan: number;
-  conflict: number;
-  missing: number;
-}
-
-/** From the verdict and, where entries were read, from the ledger of the newest heights. */
-function chainCounts(data: Data): ChainCounts {
-  const { view } = data;
-  const ledger = agreement(data, AGREEMENT_ROWS).map((row) => row.verdict);
-  const orphans = new Set([
-    ...(view?.findings ?? []).filter((one) => one.code === 'NODE_ORPHAN').flatMap((one) => one.nodes),
-    ...ledger.flatMap((one) => one.orphans.map((orphan) => orphan.node)),
-  ]);
-  const missing = new Set(ledger.flatMap((one) => one.missing.map((id) => `${id} ${one.height}`)));
-  const conflicts = new Set([
-    ...(view?.conflicts ?? []).map((one) => one.height),
-    ...ledger.filter((one) => one.verdict === 'conflict').map((one) => one.height),
-  ]);
-  return { pending: view?.pending ? 1 : 0, orphan: orphans.size, conflict: conflicts.size, missing: missing.size };
+/** Counted from the diagnosis that `seq status` shows. */
+function chainCounts({ view }: Data): Record<'pending' | 'diverged' | 'conflict', number> {
+  return {
+    pending: view?.pending ? 1 : 0,
+    diverged: view === null ? 0 : divergenceFindings(view).length,
+    conflict: view?.conflicts.length ?? 0,
+  };
 }
 
 export function chainRows(state: WatchState, theme: Theme, width: number, height: number): string[] {
@@ -73,9 +58,8 @@ export function chainRows(state: WatchState, theme: Theme, width: number, height
     rate,
     [
       count('pending', counts.pending, 'warn'),
-      count('orphan', counts.orphan, 'warn'),
+      count('diverged', counts.diverged, 'warn'),
       count('conflict', counts.conflict, 'crit'),
-      ...(height < 4 ? [] : [count('missing', counts.missing, 'crit')]),
     ],
     series('commit', data.commits, duration, 'accent'),
     series('lag', data.lags, String, lagging ? 'warn' : 'dim'),

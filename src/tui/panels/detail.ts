@@ -1,5 +1,8 @@
 // All that is known about one node, height, sequencer or event. Enter opens it, Esc closes it.
 import { serverName } from '../../core/base/server-name.js';
+import { stepLines } from '../../core/base/step-lines.js';
+import { describeNodeProblem } from '../../core/format/node-problems.js';
+import { leaderProblem } from '../../core/inspect/view/leader-view.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import { describeVerdict, shortHash } from '../../core/protocol/describe.js';
 import { agreementOf, entryAt } from '../model-agreement.js';
@@ -33,6 +36,8 @@ export function detailTitle(detail: Detail): string {
       return `SEQUENCER ${detail.id}`;
     case 'event':
       return `EVENT ${detail.seq}`;
+    case 'findings':
+      return 'FINDINGS';
     case 'history':
       return 'HISTORY';
     case 'since':
@@ -49,6 +54,7 @@ export function detailRows(
   const { detail } = state.ui;
   const data = shown(state);
   if (detail?.of === 'history') return historyRows(state, theme, width, height);
+  if (detail?.of === 'findings') return scrolled(findingLines(state, width), state.ui.scroll, theme, width, height);
   const lines =
     detail === null
       ? []
@@ -80,7 +86,7 @@ function scrolled(
 function nodeLines(data: Data, id: string, theme: Theme, width: number): Line[] {
   const track = data.nodes.find((one) => one.id === id);
   const row = data.view?.nodes.find((one) => one.id === id);
-  if (track === undefined) return [[{ text: 'this node is not among those watched' }]];
+  if (track === undefined) return [[{ text: 'this node is no longer watched' }]];
   const view = track.good?.view;
   const old = row === undefined || row.state === 'DOWN' || row.state === 'REFUSED';
   const lines: Line[] = [
@@ -89,15 +95,17 @@ function nodeLines(data: Data, id: string, theme: Theme, width: number): Line[] 
   ];
   for (const [at, text] of wrap(row?.note ?? '', Math.max(10, width - NAME)).entries())
     if (text !== '') lines.push(fact(at === 0 ? 'why' : '', text));
+  const problem = data.view && leaderProblem(data.view, id);
+  if (problem) lines.push(...long('leader', describeNodeProblem(data.view!.leader!.id, problem), width));
   if (view === undefined)
     return [
       ...lines,
-      fact('facts', 'none yet: it has not answered since the watch began'),
+      fact('last response', 'none since the watch started'),
       EMPTY,
       ...latency(track, theme, width),
     ];
   const facts: [string, string][] = [
-    ['facts', `${age(data.at - (track.good?.at ?? data.at))} old${old ? ', from before it fell silent' : ''}`],
+    ['last response', `${age(data.at - (track.good?.at ?? data.at))} ago${old ? '; the values below are from then' : ''}`],
     ['admission', `${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}`],
     ['cluster', `${view.cluster} as node ${view.node}`],
     ['incarnation', view.incarnation],
@@ -107,7 +115,7 @@ function nodeLines(data: Data, id: string, theme: Theme, width: number): Line[] 
     ],
     ...(view.pending === '' ? [] : [['pending', view.pending] as [string, string]]),
     ['lock', view.lock === null ? 'free' : `${view.lock.owner}, ${leftText(view.lock.pttlMs)}`],
-    ['epoch', `${view.epoch}, claimed by ${view.claimant || 'nobody'}`],
+    ['epoch', `${view.epoch}${view.claimant && `, raised by ${view.claimant}`}`],
     ['head', `${view.head}  ${shortHash(view.headHash)}  epoch ${view.headEpoch}`],
     ['floor', `${view.floor}  ${shortHash(view.floorHash)}`],
     ['entries', String(view.length)],
@@ -134,10 +142,10 @@ function nodeLines(data: Data, id: string, theme: Theme, width: number): Line[] 
         `${view.info['maxmemory_policy'] ?? '?'}`,
     ],
     ...persistenceFacts(view),
-    ['clock', `${clockOf(view.timeMs)} there`],
+    ['clock', clockOf(view.timeMs)],
   ];
   lines.push(
-    ...facts.map(([name, text]) => fact(old ? `${name}?` : name, text)),
+    ...facts.map(([name, text]) => fact(old && name !== 'last response' ? `${name}?` : name, text)),
     EMPTY,
     ...latency(track, theme, width),
   );
@@ -228,12 +236,12 @@ function heightLines(data: Data, height: number, width: number): Line[] {
     const told =
       entry === undefined
         ? mark === '?'
-          ? 'no answer, or not read'
+          ? 'unknown'
           : mark === '.'
-            ? 'not there'
+            ? 'no block'
             : mark === '-'
               ? 'trimmed'
-              : (damaged ?? 'nothing read')
+              : (damaged ?? 'not read')
         : `${String(entry.epoch).padEnd(9)} ${entry.hash.slice(0, digits)}  ` +
           `${entry.parent.slice(0, digits)}  ${bytes(String(entry.size)).padEnd(8)}  ` +
           `${clockOf(entry.timestamp)}${damaged === undefined ? '' : `  ${damaged}`}`;
@@ -258,30 +266,37 @@ function sequencerLines(data: Data, id: string, width: number): Line[] {
   const one = data.view?.sequencers.find((other) => other.id === id);
   const leads = data.view?.leader?.id === id;
   if (one === undefined)
-    return [
-      [{ text: leads ? 'it holds the locks and has not announced itself' : 'it is no longer heard of', tone: 'warn' }],
-      ...own(data, id),
-    ];
+    return [...absentLines(data, id, leads, width), EMPTY, ...own(data, id)];
   return [
     fact(
       'role',
       leads
-        ? `LEADER under epoch ${data.view?.leader?.epoch}, lock on ${data.view?.leader?.nodes.join(', ')}`
+        ? `LEADER in epoch ${data.view?.leader?.epoch}, lock on ${data.view?.leader?.nodes.join(', ')}`
         : one.role,
       leads ? 'ok' : undefined,
     ),
     ...(leads ? [fact('owner', data.view?.leader?.owner ?? '')] : []),
     fact('height', `${one.height}, ${one.lag ?? '?'} behind the committed head`),
-    ...wrap(one.ready ? 'yes' : `no: ${one.why || 'it does not say why'}`, Math.max(10, width - NAME)).map((text, at) =>
-      fact(at === 0 ? 'could lead' : '', text, one.ready ? undefined : 'warn'),
+    ...wrap(one.ready ? 'yes' : `no: ${one.why || 'no reason given'}`, Math.max(10, width - NAME)).map((text, at) =>
+      fact(at === 0 ? 'ready to lead' : '', text, one.ready ? undefined : 'warn'),
     ),
-    fact('last heard', `${age(one.seenMs)} ago`),
+    fact('heartbeat', `${age(one.seenMs)} ago`),
     fact('address', one.url),
     fact('host', `${one.host || '?'}, pid ${one.pid}`),
     fact('version', one.version),
     fact('config digest', one.configDigest),
     EMPTY,
     ...own(data, id),
+  ];
+}
+
+function absentLines(data: Data, id: string, leads: boolean, width: number): Line[] {
+  const absent = data.view?.absent.find((one) => one.id === id);
+  const state = leads ? 'holds the lease, but sends no heartbeat' : absent?.waiting ? 'waiting to open the lane' : 'gone';
+  return [
+    fact('role', state, 'warn'),
+    ...(absent ? [fact('heartbeat', `${age(absent.seenMs)} ago`)] : []),
+    ...(absent?.lastWord ? long('failure', absent.lastWord, width) : []),
   ];
 }
 
@@ -294,7 +309,7 @@ function own(data: Data, id: string): Line[] {
 
 function eventLines(data: Data, seq: number, width: number): Line[] {
   const event = data.events.find((one) => one.seq === seq);
-  if (event === undefined) return [[{ text: 'older than what is kept' }]];
+  if (event === undefined) return [[{ text: 'this event is no longer kept' }]];
   return [
     ...wrap(event.text, Math.max(10, width)).map((text): Line => [{ text, tone: 'bold' }]),
     EMPTY,
@@ -309,42 +324,54 @@ function eventLines(data: Data, seq: number, width: number): Line[] {
   ];
 }
 
+/** The findings of `seq status`, each with its next steps. */
+function findingLines(state: WatchState, width: number): Line[] {
+  const { view } = shown(state);
+  if (view === null) return [];
+  if (view.findings.length === 0) return long(view.verdict, view.reason, width);
+  return view.findings.flatMap(({ code, reason, next }) => [
+    [{ text: code, tone: 'bold' } as const],
+    ...wrap(reason, Math.max(10, width)).map((text): Line => [{ text }]),
+    ...stepLines(next, state.options.aim).flatMap(({ label, text }) => long(label, text, width)),
+    EMPTY,
+  ]);
+}
+
 /** What changed since the mark: first the facts that are others now, then the events. */
 function sinceLines(mark: Data | null, data: Data, width: number): Line[] {
-  if (mark === null) return [[{ text: 'no moment is marked: m marks this one' }]];
+  if (mark === null) return [[{ text: 'no mark is set; press m to set one' }]];
   const { facts, events, forgotten, forMs } = since(mark, data);
   return [
     [
       { text: `since ${clockOf(mark.wall)}, ${age(forMs)} ago`, tone: 'bold' },
-      { text: '   m marks this moment anew, Esc goes back', tone: 'dim' },
+      { text: '   m sets a new mark, Esc goes back', tone: 'dim' },
     ],
     EMPTY,
-    ...(facts.length === 0 ? [[{ text: 'every fact is as it was', tone: 'ok' } as const]] : []),
+    ...(facts.length === 0 ? [[{ text: 'the state is unchanged', tone: 'ok' } as const]] : []),
     ...facts.flatMap(({ what, was, is }) => long(what, `${was}, now ${is}`, width)),
     EMPTY,
-    ...(events.length === 0 ? [[{ text: 'nothing happened', tone: 'dim' } as const]] : []),
+    ...(events.length === 0 ? [[{ text: 'no events', tone: 'dim' } as const]] : []),
     ...events.flatMap((one) => long(clockOf(one.wall), `${one.text}${one.count > 1 ? ` (x${one.count})` : ''}`, width)),
-    ...(forgotten ? [[{ text: 'what happened before that is no longer kept', tone: 'warn' } as const]] : []),
+    ...(forgotten ? [[{ text: 'earlier events are no longer kept', tone: 'warn' } as const]] : []),
   ];
 }
 
 const HELP: [string, string][] = [
-  ['q', 'quit; three lines stay on the screen'],
-  ['?', 'this help, and back'],
-  ['Tab, 1-6', 'next panel; lease chain nodes sequencers agreement events'],
+  ['q, ?', 'quit; show or hide this help'],
+  ['Tab, 1-6', 'select a panel: lease chain nodes sequencers agreement events'],
   ['j k g G', 'down, up, first, last'],
-  ['Enter, Esc', 'open what the cursor is on, go back'],
-  ['[ ], arrows', 'the lane before, the next one, where several are watched'],
-  ['h', 'history: commit latency, blocks per second, lag'],
-  ['m', 'mark this moment; then: what changed since it; there: mark anew'],
-  ['/', 'filter the panel; Enter keeps, Esc drops'],
-  ['s', 'sort the panel another way'],
-  ['Space', 'freeze the screen; probing goes on behind it'],
-  ['+ -', 'probe more or less often, 250 ms to 60 s'],
-  ['r', 'probe now'],
-  ['y', 'copy the command after next: (OSC 52)'],
-  ['o', 'write what is known to a JSON file here'],
-  ['Ctrl-L Ctrl-Z', 'draw the screen anew; suspend, and fg brings it back'],
+  ['Enter, Esc', 'open the selected row, go back'],
+  ['[ ], arrows', 'previous or next lane, if several are watched'],
+  ['f', 'list all findings with their next steps'],
+  ['h', 'chart commit latency, blocks per second and lag'],
+  ['m', 'set a mark; press again to see what has changed since'],
+  ['/', 'filter the panel; Enter applies the filter, Esc clears it'],
+  ['s', 'change the sort order'],
+  ['Space', 'freeze the screen; polling continues'],
+  ['+ - r', 'poll more often, less often (250 ms to 60 s), or now'],
+  ['y', 'copy the suggested command to the clipboard (OSC 52)'],
+  ['o', 'save the current state to a JSON file in this directory'],
+  ['Ctrl-L Ctrl-Z', 'redraw; suspend (resume with fg)'],
 ];
 
 export function helpRows(
@@ -357,9 +384,9 @@ export function helpRows(
     ...HELP.map(([keys, text]) => fact(keys, text)),
     EMPTY,
     ...wrap(
-      'No key changes the cluster. Values marked ? are the last ones of a node that does not answer ' +
-        'now; SEEN is their age. In AGREEMENT the same letter is the same block, A the one that is ' +
-        'committed or nearest to it; . not there, - trimmed, _ hole, ! damaged, ? no answer.',
+      'No key changes the cluster. A value with ? is the last one from an unreachable node, ' +
+        'and SEEN is its age. In AGREEMENT, equal letters are the same block, and A is the committed ' +
+        'or leading one. The other signs are . no block, - trimmed, _ hole, ! damaged and ? unknown.',
       Math.max(10, width),
     ).map((text): Line => [{ text }]),
   ];

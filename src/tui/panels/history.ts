@@ -27,7 +27,7 @@ function seriesOf(data: Data): Series[] {
       text: duration,
       least: 0,
       tone: 'accent',
-      missing: 'the leader does not say',
+      missing: 'not reported by a leader',
     },
     {
       name: 'blocks per second',
@@ -35,15 +35,15 @@ function seriesOf(data: Data): Series[] {
       text: (value) => value.toFixed(value < 100 ? 1 : 0),
       least: 1,
       tone: 'accent',
-      missing: 'not known',
+      missing: 'unknown',
     },
     {
-      name: 'greatest lag, blocks',
+      name: 'maximum lag in blocks',
       values: data.lags,
       text: (value) => String(Math.round(value)),
       least: 1,
       tone: lagging ? 'warn' : 'ok',
-      missing: 'not known',
+      missing: 'unknown',
     },
   ];
 }

@@ -22,18 +22,18 @@ export function leaseRows(state: WatchState, theme: Theme, width: number, height
   const { view, term } = data;
   const rows: Span[][] = [];
   if (view === null) {
-    rows.push([{ text: 'holder ?', tone: 'dim' }]);
+    rows.push([{ text: 'leader ?', tone: 'dim' }]);
   } else if (view.leader === null) {
     const was = term === null ? '' : ` (last: ${sequencerOf(term.owner)})`;
     rows.push(
       [
-        { text: 'holder ' },
+        { text: 'leader ' },
         {
-          text: view.leaderKnown ? 'nobody' : `?${was}`,
+          text: view.leaderKnown ? 'none' : `?${was}`,
           tone: view.locksOnly ? 'dim' : view.leaderKnown ? 'crit' : 'unknown',
         },
       ],
-      [{ text: `owns   ${view.leaderKnown ? 0 : '?'}/${view.configured}` }],
+      [{ text: `locks  ${view.leaderKnown ? 0 : '?'}/${view.configured}` }],
       [{ text: `ttl    ${view.leaderKnown ? '-' : '?'}` }],
     );
   } else {
@@ -44,9 +44,9 @@ export function leaseRows(state: WatchState, theme: Theme, width: number, height
     const barWidth = Math.max(4, Math.min(30, width - label.length - 2));
     const held = term === null ? '' : `held ${term.sinceStart ? '>' : ''}${age(data.at - term.at)}`;
     rows.push(
-      [{ text: 'holder ' }, { text: leader.id, tone: 'bold' }, { text: `   epoch ${leader.epoch}` }],
+      [{ text: 'leader ' }, { text: leader.id, tone: 'bold' }, { text: `   epoch ${leader.epoch}` }],
       [
-        { text: `${held}   owns ` },
+        { text: `${held}   locks ` },
         {
           text: `${leader.nodes.length}/${view.configured}`,
           tone: leader.nodes.length < view.configured ? 'warn' : 'plain',
@@ -61,11 +61,11 @@ export function leaseRows(state: WatchState, theme: Theme, width: number, height
       ],
     );
   }
-  const gone = data.gone === 0 ? '' : `, ${data.gone} ${data.gone === 1 ? 'leader' : 'leaders'} gone`;
+  const gone = data.gone === 0 ? '' : `, ${data.gone} ${data.gone === 1 ? 'leader' : 'leaders'} lost`;
   rows.push([
     {
       text:
-        `seen ${data.elections} ${data.elections === 1 ? 'election' : 'elections'}, ${data.stepdowns} ` +
+        `${data.elections} ${data.elections === 1 ? 'election' : 'elections'}, ${data.stepdowns} ` +
         `${data.stepdowns === 1 ? 'stepdown' : 'stepdowns'}${gone}`,
       tone: 'dim',
     },

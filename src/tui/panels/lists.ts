@@ -1,10 +1,10 @@
 // Sequencers, agreement, events: lists with a cursor.
-import { agreementList, EVENT_SORTS, eventList, SEQUENCER_SORTS, sequencerList } from '../model-lists.js';
+import { absentRole, agreementList, EVENT_SORTS, eventList, SEQUENCER_SORTS, sequencerList } from '../model-lists.js';
 import type { AgreementRow } from '../model-agreement.js';
 import type { WatchEvent } from '../model-events.js';
 import { since } from '../model-since.js';
-import type { SequencerRow } from '../../core/inspect/view/presence.js';
-import { clockOf, shortAge, widthOf } from '../text.js';
+import type { AbsentSequencer, SequencerRow } from '../../core/inspect/view/presence.js';
+import { clockOf, shortAge, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { table, type Column } from './box.js';
 import { noteText } from './nodes.js';
@@ -15,6 +15,8 @@ export interface Rows {
   note: string;
 }
 
+const isRunning = (one: SequencerRow | AbsentSequencer): one is SequencerRow => 'role' in one;
+
 export function sequencerRows(state: WatchState, theme: Theme, width: number, height: number): Rows {
   const list = sequencerList(state).map((one) => one.value);
   const data = shown(state);
@@ -24,10 +26,10 @@ export function sequencerRows(state: WatchState, theme: Theme, width: number, he
   const usual = [...digests].sort((a, b) => b[1] - a[1])[0]?.[0];
   const leader = data.view?.leader?.id;
   const sinceProbe = Math.max(0, state.ui.frozen === null ? state.now - data.at : 0);
-  const digits = Math.max(6, ...list.map((one) => String(one.height).length));
+  const digits = Math.max(6, ...list.filter(isRunning).map((one) => String(one.height).length));
   // Names are cut before numbers are.
   const most = Math.max(5, Math.min(width >= 60 ? 24 : 10, width - 2 - 9 - (1 + digits) - 4 - 5));
-  const columns: Column<SequencerRow>[] = [
+  const columns: Column<SequencerRow | AbsentSequencer>[] = [
     {
       head: 'ID',
       width: Math.min(most, Math.max(5, ...list.map((one) => widthOf(one.id)))),
@@ -38,16 +40,20 @@ export function sequencerRows(state: WatchState, theme: Theme, width: number, he
     {
       head: 'ROLE',
       width: 8,
-      text: (one) => (one.id === leader ? 'LEADER' : one.role === 'leader' ? 'leader?' : one.role),
-      tone: (one) => (one.id === leader ? 'ok' : 'plain'),
+      text: (one) => {
+ if (one.id === leader) return 'LEADER';
+ if (!isRunning(one)) return absentRole(one);
+ return one.role === 'leader' ? 'leader?' : one.role;
+ },
+      tone: (one) => (!isRunning(one) || !one.alive ? 'warn' : one.id === leader ? 'ok' : 'plain'),
     },
-    { head: 'HEIGHT', width: digits, align: 'right', text: (one) => String(one.height) },
+    { head: 'HEIGHT', width: digits, align: 'right', text: (one) => (isRunning(one) ? String(one.height) : '-') },
     {
       head: 'LAG',
       width: 3,
       align: 'right',
-      text: (one) => (one.lag === null ? '?' : String(one.lag)),
-      tone: (one) => ((one.lag ?? 0) > 5 ? 'warn' : 'plain'),
+      text: (one) => (isRunning(one) ? String(one.lag ?? '?') : '-'),
+      tone: (one) => (isRunning(one) && (one.lag ?? 0) > 5 ? 'warn' : 'plain'),
     },
     {
       head: 'SEEN',
@@ -61,8 +67,9 @@ export function sequencerRows(state: WatchState, theme: Theme, width: number, he
     columns.push({
       head: 'VERSION',
       width: width - used,
-      tone: (one) => (!one.ready || one.configDigest !== usual ? 'warn' : 'dim'),
+      tone: (one) => (!isRunning(one) || !one.ready || one.configDigest !== usual ? 'warn' : 'dim'),
       text: (one) => {
+        if (!isRunning(one)) return one.lastWord ?? '';
         const drift = one.configDigest !== usual && one.configDigest !== '' ? 'CONFIG DRIFT ' : '';
         return drift + (one.ready ? one.version : one.why || 'not ready');
       },
@@ -77,8 +84,8 @@ export function sequencerRows(state: WatchState, theme: Theme, width: number, he
       data.view === null
         ? ''
         : data.view.answered < data.view.quorum
-          ? 'unknown: too few nodes answer'
-          : 'none has announced itself',
+          ? 'unknown (too few nodes respond)'
+          : 'no sequencer is running',
   });
   const sort = state.ui.sorts.sequencers % SEQUENCER_SORTS.length;
   return { rows, note: noteText(state.ui.filters.sequencers, hidden, sort === 0 ? '' : (SEQUENCER_SORTS[sort] ?? '')) };
@@ -92,20 +99,38 @@ function marked({ ui, data }: WatchState): string[] {
 const LEVEL_TONE: Record<WatchEvent['level'], Tone> = { ok: 'ok', info: 'plain', warn: 'warn', crit: 'crit' };
 const LEVEL_WORD: Record<WatchEvent['level'], string> = { ok: 'ok', info: '-', warn: 'WARN', crit: 'CRIT' };
 
+/** The cursor, the time and the level, with their gaps. */
+const EVENT_PREFIX_WIDTH = 16;
+
+/** A long event continues on further rows. */
 export function eventRows(state: WatchState, theme: Theme, width: number, height: number): Rows {
   const list = eventList(state).map((one) => one.value);
-  const columns: Column<WatchEvent>[] = [
-    { head: 'TIME', width: 8, text: (one) => clockOf(one.wall).slice(0, 8), tone: () => 'dim' },
-    { head: '', width: 4, text: (one) => LEVEL_WORD[one.level], tone: (one) => LEVEL_TONE[one.level] },
-    { head: 'EVENT', width: width - 16, text: (one) => `${one.text}${one.count > 1 ? ` (x${one.count})` : ''}` },
+  const textWidth = Math.max(1, width - EVENT_PREFIX_WIDTH);
+  const cursor = state.ui.panel === 'events' ? Math.min(state.ui.cursors.events, list.length - 1) : null;
+  // Only the events that can be on the screen are wrapped.
+  const from = Math.max(0, (cursor ?? 0) - height);
+  const lines = list.slice(from, (cursor ?? 0) + height).flatMap((event, at) => {
+    const parts = wrap(`${event.text}${event.count > 1 ? ` (x${event.count})` : ''}`, textWidth);
+    return parts.map((text, part) => ({ event, text, isFirst: part === 0, index: from + at }));
+  });
+  const columns: Column<(typeof lines)[number]>[] = [
+    { head: 'TIME', width: 8, text: (one) => (one.isFirst ? clockOf(one.event.wall).slice(0, 8) : ''), tone: () => 'dim' },
+    {
+      head: '',
+      width: 4,
+      text: (one) => (one.isFirst ? LEVEL_WORD[one.event.level] : ''),
+      tone: (one) => LEVEL_TONE[one.event.level],
+    },
+    { head: 'EVENT', width: textWidth, text: (one) => one.text },
   ];
-  const { rows, hidden } = table(theme, list, columns, {
+  const { rows, shown: visible } = table(theme, lines, columns, {
     width,
     height,
-    cursor: state.ui.panel === 'events' ? state.ui.cursors.events : null,
+    cursor: cursor === null ? null : Math.max(0, lines.findIndex((one) => one.index === cursor)),
     heading: false,
-    empty: 'nothing has changed yet',
+    empty: 'no events yet',
   });
+  const hidden = list.length - new Set(visible.map(({ index }) => index)).size;
   const sort = state.ui.sorts.events % EVENT_SORTS.length;
   const note = noteText(state.ui.filters.events, hidden, sort === 0 ? '' : (EVENT_SORTS[sort] ?? ''));
   return { rows, note: [...marked(state), ...(note === '' ? [] : [note])].join(', ') };
@@ -173,7 +198,7 @@ export function agreementRows(state: WatchState, theme: Theme, width: number, he
     height,
     cursor: state.ui.panel === 'agreement' ? state.ui.cursors.agreement : null,
     heading: true,
-    empty: shown(state).view?.answered === 0 ? 'unknown: no node answers' : 'no entry was read yet',
+    empty: shown(state).view?.answered === 0 ? 'unknown (no node responds)' : 'no block has been read yet',
   });
   return { rows, note: noteText(state.ui.filters.agreement, hidden, '') };
 }

@@ -1,4 +1,7 @@
 // One row per node. When a node falls silent its last facts stay, marked with `?` and their age.
+import { describeNodeProblem } from '../../core/format/node-problems.js';
+import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import { connectionProblem } from '../../core/inspect/view/leader-view.js';
 import type { NodeView } from '../../core/protocol/types.js';
 import { sequencerOf } from '../../core/protocol/types.js';
 import { nodeList, NODE_SORTS, type NodeLine } from '../model-lists.js';
@@ -26,25 +29,21 @@ function fact(lineOf: NodeLine, read: (view: NodeView) => string): string {
 }
 
 /** `uptimeShown`: another column already shows a restart. */
-function noteOf(lineOf: NodeLine, now: number, uptimeShown = false): string {
+function noteOf(lineOf: NodeLine, view: ClusterView | null, uptimeShown = false): string {
   const { row, track } = lineOf;
-  if (row === null) return '';
-  if (row.state === 'DOWN')
-    return (
-      `${row.error?.step ?? 'call'}: ` +
-      (track.probe?.reply.outcome === 'unknown' ? track.probe.reply.cause : 'no answer') +
-      (track.good === null ? '' : `, facts ${shortAge(now - track.good.at)} old`)
-    );
-  if (row.diverged !== null) return row.note;
+  if (row === null || view === null) return '';
+  const problem = silent(lineOf) ? undefined : connectionProblem(view, row);
+  if (problem) return describeNodeProblem(view.leader!.id, problem);
+  if (row.state === 'DOWN' || row.firstDivergentHeight !== null) return row.note;
   if ((row.lag ?? 0) > 0) {
     const speed = slope(track.lags, 6000);
     return speed === null || Math.abs(speed) < 0.5
       ? row.note
-      : `${speed < 0 ? 'closing' : 'growing'} ${Math.round(Math.abs(speed))}/s`;
+      : `${speed < 0 ? 'lag -' : 'lag +'}${Math.round(Math.abs(speed))}/s`;
   }
   if (row.note !== '') return row.note;
   return !uptimeShown && restarted(row.info['uptime_in_seconds'])
-    ? `up ${shortAge(Number(row.info['uptime_in_seconds']) * 1000)} only`
+    ? `started ${shortAge(Number(row.info['uptime_in_seconds']) * 1000)} ago`
     : '';
 }
 
@@ -191,7 +190,7 @@ function withRoomForNote(columns: readonly Column<NodeLine>[], width: number): C
 }
 
 function nodeColumns(state: WatchState, width: number, lines: readonly NodeLine[]): Column<NodeLine>[] {
-  const { at } = shown(state);
+  const { at, view } = shown(state);
   const wide = width >= 130;
   const columns = withRoomForNote(
     [
@@ -207,7 +206,7 @@ function nodeColumns(state: WatchState, width: number, lines: readonly NodeLine[
   const note: Column<NodeLine> = {
     head: 'NOTE',
     width: left,
-    text: (one) => noteOf(one, at, wide),
+    text: (one) => noteOf(one, view, wide),
     tone: (one) => (one.row?.state === 'OK' ? 'dim' : 'plain'),
   };
   return [...columns, note];

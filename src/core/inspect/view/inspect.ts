@@ -72,7 +72,7 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
 }
 
 /** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */
-async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
+export async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
   const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   const configuration = newest(...views.map(({ config }) => config));
   const isPossible = configuration?.settings.autoRecover || views.every(({ admission }) => admission !== 'admitted');
