@@ -36,7 +36,9 @@ export default class Events extends SeqCommand {
     const { flags } = await this.parse(Events);
     const format = await this.format();
     if (flags.follow && (format === 'json' || format === 'yaml' || format === 'csv'))
-      throw usageError(`-o ${format} prints a single document, so it cannot be used with --follow`, [advice('-o ndjson')]);
+      throw usageError(`-o ${format} prints a single document, so it cannot be used with --follow`, [
+        advice('-o ndjson'),
+      ]);
     const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)
       throw usageError(`--interval ${interval.value} ms is not between 250ms and 60s`, [advice('--interval 1s')]);

@@ -43,9 +43,9 @@ export default class Stepdown extends ChangeCommand {
 
   protected async perform(): Promise<Result> {
     const { args, flags } = await this.parse(Stepdown);
-const to = flags.to ?? args.id;
-if (args.id !== undefined && args.id !== to)
-throw usageError(`two successors are named, ${args.id} and --to ${to}`, [seq('stepdown', { help: true })]);
+    const to = flags.to ?? args.id;
+    if (args.id !== undefined && args.id !== to)
+      throw usageError(`two successors are named, ${args.id} and --to ${to}`, [seq('stepdown', { help: true })]);
     const { value: timeoutMs, origin } = await this.ownTimeout();
     const cluster = await this.cluster();
     const common = {
@@ -81,7 +81,9 @@ throw usageError(`two successors are named, ${args.id} and --to ${to}`, [seq('st
         this.confirmed(
           {
             level: 'disruptive',
-            what: flags.revoke ? `delete the locks of ${plan.leader.id} so that ${plan.to} can take over` : `hand over from ${plan.leader.id} to ${plan.to}`,
+            what: flags.revoke
+              ? `delete the locks of ${plan.leader.id} so that ${plan.to} can take over`
+              : `hand over from ${plan.leader.id} to ${plan.to}`,
             effect: stepdownEffect(plan),
           },
           flags,

@@ -16,7 +16,11 @@ export async function readExtraFacts(
   const probes = data.nodes.flatMap(({ probe }) => probe ?? []);
   // The view may still list a node that is no longer open, after a membership change.
   const isOpen = (id: string): boolean => access.nodes.some((node) => node.id === id);
-  if (view === null || probes.length < data.nodes.length || view.nodes.some(({ id, admitted }) => admitted && !isOpen(id)))
+  if (
+    view === null ||
+    probes.length < data.nodes.length ||
+    view.nodes.some(({ id, admitted }) => admitted && !isOpen(id))
+  )
     return {};
   const asking = { ...options, ...access, lane: options.lane ?? DEFAULT_LANE };
   const [roster, ofFleet, forks] = await Promise.all([

@@ -62,7 +62,13 @@ function bandRows(band: Band, state: WatchState, theme: Theme): string[] {
       const tables = tablesHeight(state, height);
       const right = width - sequencersWide;
       if (tables === 0) return beside(sequencers(height), events(right, height));
-      const agreement = boxed('AGREEMENT', panel === 'agreement', right, (w, h) => agreementRows(state, theme, w, h), tables);
+      const agreement = boxed(
+        'AGREEMENT',
+        panel === 'agreement',
+        right,
+        (w, h) => agreementRows(state, theme, w, h),
+        tables,
+      );
       // A low box drops its bottom border for one more event.
       const rest = height - tables;
       return [...beside(sequencers(tables), agreement), ...events(width, rest < LOW_BOX_ROWS ? rest + 1 : rest)];

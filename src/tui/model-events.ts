@@ -100,7 +100,8 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
       kind: 'leader',
       subject: is.id,
       also: was?.id,
-      text: was === null ? `${is.id} leads in epoch ${is.epoch}` : `${is.id} took over from ${was.id} in epoch ${is.epoch}`,
+      text:
+        was === null ? `${is.id} leads in epoch ${is.epoch}` : `${is.id} took over from ${was.id} in epoch ${is.epoch}`,
     },
   ];
 }
@@ -125,7 +126,8 @@ function nodeChanges(old: NodeRow, node: NodeRow, now: number, downSince: number
   } else if (answers(node) && !answers(old) && !node.admitted && node.state !== 'FOREIGN') {
     say('warn', 'admission', `is not admitted; ${node.note}`);
   }
-  if (old.state !== 'FOREIGN' && node.state === 'FOREIGN') say('crit', 'admission', `is not this cluster's node; ${node.note}`);
+  if (old.state !== 'FOREIGN' && node.state === 'FOREIGN')
+    say('crit', 'admission', `is not this cluster's node; ${node.note}`);
   const wasBehind = (old.lag ?? 0) > 0;
   const isBehind = (node.lag ?? 0) > 0;
   if (isBehind && !wasBehind) say('warn', 'chain', `is ${node.lag} ${node.lag === 1 ? 'block' : 'blocks'} behind`);
@@ -198,12 +200,17 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
         level: made ? 'ok' : 'info',
         kind: 'chain',
         subject: String(before.pending.height),
-        text: made ? `height ${before.pending.height} is now committed` : `the uncommitted block ${before.pending.height} is gone`,
+        text: made
+          ? `height ${before.pending.height} is now committed`
+          : `the uncommitted block ${before.pending.height} is gone`,
       });
   }
   const were = divergenceFindings(before).flatMap(({ nodes }) => nodes);
   const are = divergenceFindings(after).flatMap(({ nodes }) => nodes);
-  for (const { nodes: [id = ''], reason } of divergenceFindings(after))
+  for (const {
+    nodes: [id = ''],
+    reason,
+  } of divergenceFindings(after))
     if (!were.includes(id)) found.push({ level: 'warn', kind: 'chain', subject: id, text: reason });
   const answering = new Set(after.nodes.filter((node) => node.admitted).map((node) => node.id));
   for (const id of were)
@@ -243,7 +250,12 @@ function sequencers(before: ClusterView, after: ClusterView): Change[] {
         text: `${one.id} has restarted (pid ${one.pid})`,
       });
     else if (old.ready && !one.ready && one.why !== '')
-      found.push({ level: 'warn', kind: 'sequencer', subject: one.id, text: `${one.id} is not ready to lead; ${one.why}` });
+      found.push({
+        level: 'warn',
+        kind: 'sequencer',
+        subject: one.id,
+        text: `${one.id} is not ready to lead; ${one.why}`,
+      });
   }
   for (const { id } of before.sequencers) {
     if (after.sequencers.some((one) => one.id === id)) continue;

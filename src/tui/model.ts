@@ -12,7 +12,15 @@ import { addEntries, checked, NO_ENTRIES } from './model-entries.js';
 import { push, slope, type Sample } from './model-series.js';
 import { panelsOf } from './layout.js';
 import type { Size } from './size.js';
-import { INITIAL_UI, type Ceased, type Data, type ExtraFacts, type NodeTrack, type WatchState, type Judging } from './model-state.js';
+import {
+  INITIAL_UI,
+  type Ceased,
+  type Data,
+  type ExtraFacts,
+  type NodeTrack,
+  type WatchState,
+  type Judging,
+} from './model-state.js';
 import { stepLines } from '../core/base/step-lines.js';
 
 export type WatchInput =

@@ -84,7 +84,7 @@ test.each([`${END}.0`, `${CEILING}.999999`, '1.9999999'])(
     for (const words of [['status'], ['doctor'], ['repair', 'plan']]) {
       const ran = await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '2s', '--json']);
       expect(ran.stdout, words.join(' ')).toContain(way);
-      expect(ran.stdout, words.join(' ')).toContain(`its configuration is ${version}`);
+      expect(ran.stdout, words.join(' ')).toContain(`its membership record has version ${version}`);
       expect(ran.stdout, 'what a leader cannot do').not.toContain('repair apply');
     }
     // Another term is not stopped by it, and does not take it over.

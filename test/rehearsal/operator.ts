@@ -234,7 +234,7 @@ export class Operator {
     const refused =
       named(abandoned).find(({ running }) => !running) ??
       services.find(({ running, last }) => !running && last?.steps.some((step) => step.text === text));
-    if (refused !== undefined && text.startsWith('leave the setting out'))
+    if (refused !== undefined && text.startsWith('omit the setting'))
       return async () => {
         site.window = undefined;
         return this.start([refused]);

@@ -184,7 +184,7 @@ describe('damaged entry', () => {
       expect(cluster.servers[0]!.state.epoch! - epoch, 'epochs burnt in 30 s').toBeLessThan(20);
       expect(b.sequencer.status()).toMatchObject({
         ready: false,
-        why: expect.stringContaining('back-off') as string,
+        why: expect.stringContaining('backing off') as string,
       });
       const again = cluster.start('seq-a', a.store);
       await cluster.until(() => cluster.leader() === again, 7000, 'the one that has the block leads');

@@ -74,7 +74,7 @@ describe('the producer of a lane', () => {
       expect(batch.sequencer.status().epoch, 'it is noted once').toBe(epoch);
       const exec = lane.run('exec-b');
       expect(await ended(lane, exec)).toBe(
-        'SETTINGS_DIFFER: the producer of this lane is batch (seq/items/1), and this one is exec (seq/exec/1)',
+        'SETTINGS_DIFFER: the producer of this lane is batch (seq/items/1), but this sequencer runs exec (seq/exec/1)',
       );
       expect(led(exec)).toBe(false);
     },
@@ -91,7 +91,7 @@ describe('the producer of a lane', () => {
       void old.sequencer.stop('STOPPED', 'an older version');
       await former.until(() => former.leader() === undefined, 3000, 'its end');
       const batch = former.run('batch-a');
-      expect(await ended(former, batch)).toContain('the blocks of this lane are of exec (seq/exec/1)');
+      expect(await ended(former, batch)).toContain('the blocks of this lane were made by exec (seq/exec/1)');
       expect(led(batch)).toBe(false);
       expect(former.agreed).toEqual(['', '', '']);
       former.run('exec-b');

@@ -424,7 +424,7 @@ describe('resize', () => {
     const nodes = withAudit(ports(cluster, [...cluster.servers, server]));
     const remove = (): Promise<void> => cluster.remove('r3', 'r1 r2 r4');
     expect(await replaceR3(cluster, nodes, remove)).toMatch(
-      /^NOT_ADMITTED_YET: .*pristine.*; seq-[ab] refused: r3 is no member of the cluster$/,
+      /^NOT_ADMITTED_YET: .*pristine.*; seq-[ab] refused: r3 is not a member of the cluster$/,
     );
   });
 
@@ -449,7 +449,8 @@ describe('resize', () => {
     command(cluster, withAudit(ports(cluster)), { kind: 'add', server: ports(cluster, [r4])[0]! });
     await cluster.until(() => r4.state.record !== null, 3000, 'r4 to be filled');
     r3!.apply({ script: 'retire_node', expect: r3!.state.record!.incarnation, movedTo: '-' }, identity, 'r3');
-    const waits = 'taken, and waits: 4 nodes must count, by the margin of 1 that was confirmed, and 3 do';
+    const waits =
+      'taken, and waits: 4 healthy nodes are needed (a quorum and 1 spare, as confirmed), but the leader has 3';
     await cluster.until(() => r1!.state.audit.some(({ outcome }) => outcome === waits), 10_000, waits);
     expect(cluster.members).toBe('r1 r2 r3');
   });
@@ -530,17 +531,17 @@ describe('resize', () => {
       );
     cluster.ask('teleport', 'r5', {});
     await cluster.until(() => outcomes().length === 1, 2000, 'an answer');
-    expect(outcomes()).toEqual(['refused: this version of seq does not carry out requests of kind teleport']);
+    expect(outcomes()).toEqual(['refused: this version of seq does not support requests of kind teleport']);
     cluster.ask('resize', 'r5', {});
     await cluster.until(() => outcomes().length === 2, 2000, 'an answer');
     const leader = cluster.leader()!;
     leader.nodes[2]!.setCut(true);
-    await cluster.until(() => leader.sequencer.status().nodes[2]!.why.includes('no answer'), 3000, 'r3 silent');
+    await cluster.until(() => leader.sequencer.status().nodes[2]!.why.includes('no response'), 3000, 'r3 silent');
     cluster.ask('resize', 'r1', { remove: true });
     await cluster.until(() => outcomes().length === 3, 3000, 'an answer');
     expect(outcomes().slice(1)).toEqual([
-      'refused: the request does not say what is to change',
-      'refused: without r1 only 1 of the 2 nodes needed count',
+      'refused: the request does not name a change',
+      'refused: without r1, 2 healthy nodes are needed, but the leader has 1',
     ]);
     expect(cluster.members).toBe('r1 r2 r3');
   });

@@ -44,7 +44,7 @@ describe('nodes that were set back in time', () => {
     await cluster.until(() => led(again), 5000, 'it leads');
     const heads = () => cluster.servers.map(({ state }) => state.entries.at(-1)?.height ?? 0);
     await cluster.until(() => heads().every((head) => head > height), 5000, 'the nodes have it again');
-    expect(alarms(again)).toEqual([expect.stringMatching(/^this store has block \d+, and no node that answers/)]);
+    expect(alarms(again)).toEqual([expect.stringMatching(/^this store has block \d+, but no reachable node/)]);
     expect(hashAt(again, height)).toBe(hash);
     for (const server of cluster.servers) expect(cluster.chainOf(server).get(height) ?? hash).toBe(hash);
   });
@@ -90,7 +90,7 @@ describe('nodes that were set back in time', () => {
     await cluster.clock.advance(300); // a announces itself again
     const b = cluster.start('b');
     await cluster.until(() => alarms(b).length > 0, 8000, 'b sees it');
-    expect(alarms(b)[0]).toMatch(/^a has announced block \d+, and no node that answers has a block above \d+/);
+    expect(alarms(b)[0]).toMatch(/^a reports block \d+, but no reachable node has a block above \d+/);
     await cluster.clock.advance(3000);
     expect(led(b), 'nobody leads without the blocks').toBe(false);
     const nodes = cluster.servers.map((server) => new MemoryNode(server, IDENTITY, cluster.clock));

@@ -43,9 +43,7 @@ async function open(lab: Lab): Promise<Terminal> {
 function picture(screen: string[]): string {
   const [first = ''] = screen;
   const nodes = screen.flatMap((row) => /^│ [ ›] (r\d) +([A-Z]+) /.exec(row)?.slice(1, 3).join(' ') ?? []);
-  return [/ (OK|WARN|CRIT|UNKNOWN) /.exec(first)?.[1], /\S+ voting/.exec(first)?.[0], ...nodes.sort()].join(
-    ', ',
-  );
+  return [/ (OK|WARN|CRIT|UNKNOWN) /.exec(first)?.[1], /\S+ voting/.exec(first)?.[0], ...nodes.sort()].join(', ');
 }
 
 function pictureOf({ verdict, configured, quorum, margin, nodes }: Status): string {
@@ -94,7 +92,9 @@ test('a resize under them → the new members are asked and counted, a removed o
       const added = await seq(lab, 'cluster', 'resize', '--add', `r4=${r4.url}`, '--yes', '--timeout', '2m');
       expect(added.code, JSON.stringify(added.data)).toBe(0);
       await agree('OK, 4/4 voting, r1 OK, r2 OK, r3 OK, r4 OK');
-      await screen.until('the event', (rows) => rows.some((row) => row.includes('the membership has changed, new: r4')));
+      await screen.until('the event', (rows) =>
+        rows.some((row) => row.includes('the membership has changed, new: r4')),
+      );
       const removed = await seq(lab, 'cluster', 'resize', '--remove', 'r4', '--yes', '--timeout', '2m');
       expect(removed.code, JSON.stringify(removed.data)).toBe(0);
       await agree('OK, 3/3 voting, r1 OK, r2 OK, r3 OK');

@@ -191,6 +191,6 @@ test.each<[string, Line[], string]>([
 ])('election: back-off after %s', (_, lines, wait) => {
   const state = play(lines);
   const now = lines.at(-1)![0];
-  expect(/it waits (\S+ s)/.exec(whyBackingOff(state, now))?.[1] ?? '').toBe(wait);
+  expect(/backing off for (\S+ s)/.exec(whyBackingOff(state, now))?.[1] ?? '').toBe(wait);
   expect(whyBackingOff(state, now + 800)).toBe('');
 });

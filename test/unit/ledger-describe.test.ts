@@ -102,8 +102,8 @@ describe('describe: tallies and replies', () => {
       4,
     );
     expect(sentence).toBe(
-      '1 of 4 accepted, 3 are needed; r2: LOCK_HELD by seq-b/1 for 40 ms; r3: no answer at connect ' +
-        'within 100 ms: ECONNREFUSED; 1 was not asked',
+      '1 of 4 accepted, and the quorum is 3; r2: LOCK_HELD by seq-b/1 for 40 ms; ' +
+        'r3: connection failed: ECONNREFUSED; 1 was not asked',
     );
   });
   test('describe: lists', () => {

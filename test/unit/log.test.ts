@@ -54,7 +54,7 @@ describe('log', () => {
     [
       { type: 'committed', height: 5, hash: '', epoch: 1, by: 'leader', items: 1, bytes: 1, commitMs: 1 },
       'debug',
-      'committed 5',
+      'committed block 5',
     ],
     [
       { type: 'alarm', code: 'CONFLICT', reason: 'two blocks', node: 'r1' },
@@ -64,9 +64,9 @@ describe('log', () => {
     [
       { type: 'leadership-ended', epoch: 3, code: 'FENCED', reason: 'r1, r2 fenced it', heldMs: 12.4 },
       'warn',
-      'term of epoch 3 ended after 12 ms: r1, r2 fenced it',
+      'leadership ended in epoch 3 after 12 ms: r1, r2 fenced it',
     ],
-    [{ type: 'node', node: 'r1', state: 'unknown', why: 'no answer' }, 'warn', 'node r1 is unknown: no answer'],
+    [{ type: 'node', node: 'r1', state: 'unknown', why: 'no answer' }, 'warn', 'node r1 is unreachable: no answer'],
     [
       { type: 'node', node: 'r1', state: 'unclaimed', why: 'LOCK_HELD by seq-b', routine: true },
       'info',
@@ -314,7 +314,7 @@ describe('log', () => {
       .split('\n')
       .map((line) => JSON.parse(line) as { message: string; code?: string; lost?: number });
     const told = lines.filter((line) => line.code === 'LOG_LINES_LOST');
-    expect(told).toMatchObject([{ lost, message: expect.stringMatching(/log lines were left out/) }]);
+    expect(told).toMatchObject([{ lost, message: expect.stringMatching(/log lines were dropped/) }]);
     expect(lines.filter(({ message }) => /^line /.test(message)).length + lost).toBe(20_000);
     expect(lines.at(-1)!.message).toBe('stopped: r (STOPPED)');
   });

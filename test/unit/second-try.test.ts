@@ -49,7 +49,7 @@ async function seen(replies: NodeReply<never>[]) {
 
 test.each([
   ['answers at once', [], 'OK', ''],
-  ['is late once', [LATE], 'OK', 'responded at the second attempt (no answer at call within 100 ms: no answer)'],
+  ['is late once', [LATE], 'OK', 'responded at the second attempt (no response within 100 ms)'],
   ['is late twice', [LATE, LATE], 'DOWN', 'no response within 100 ms, twice'],
   ['refuses the connection', [REFUSED], 'DOWN', 'connection failed: ECONNREFUSED'],
 ])('second try: r3 %s → its state, and both tries told', async (_name, replies, state, note) => {
@@ -59,7 +59,7 @@ test.each([
 });
 
 test.each([
-  [50, 'responded at the second attempt (no answer at handshake within 100 ms: no answer)'],
+  [50, 'responded at the second attempt (no response within 100 ms)'],
   [500, 'no response within 100 ms, twice'],
 ])('second try: the connection is open %i ms after the first limit → %s', async (openAt, note) => {
   const { nodes: real, close } = await threeNodes([]);
@@ -110,10 +110,10 @@ async function watching(held: NodeReply<never>[], budget: () => boolean) {
 // The watch asks as `seq status` does. A node that was silent already gets one try a probe: nothing new is at stake.
 test.each([
   ['answers at once', [], ['OK'], [], 1],
-  ['is late once', [LATE], ['OK'], ['r3 answered at the second try: no answer at call within 100 ms: no answer'], 2],
-  ['is late twice', [LATE, LATE], ['DOWN'], ['r3 gone: no response within 100 ms, twice'], 2],
-  ['is late for two probes', [LATE, LATE, LATE], ['DOWN', 'DOWN'], [expect.stringMatching(/^r3 gone: /)], 3],
-  ['refuses the connection', [REFUSED], ['DOWN'], ['r3 gone: connection failed: ECONNREFUSED'], 1],
+  ['is late once', [LATE], ['OK'], ['r3 responded at the second attempt (no response within 100 ms)'], 2],
+  ['is late twice', [LATE, LATE], ['DOWN'], ['r3 is unreachable (no response within 100 ms, twice)'], 2],
+  ['is late for two probes', [LATE, LATE, LATE], ['DOWN', 'DOWN'], [expect.stringMatching(/^r3 is unreachable /)], 3],
+  ['refuses the connection', [REFUSED], ['DOWN'], ['r3 is unreachable (connection failed: ECONNREFUSED)'], 1],
 ])(
   'watch: r3 %s, after it answered → its state in the same probe, and it is told',
   async (_name, replies, states, told, calls) => {
@@ -154,7 +154,7 @@ test('watch: r3 stalls for one limit in the middle of a burst → OK throughout,
   expect(watched().view!.committed!.height).toBe(81);
   const news = watched().events.slice(0, watched().events.length - seenBefore);
   expect(news.filter(({ level }) => level === 'warn' || level === 'crit')).toEqual([]);
-  expect(news.map(({ text }) => text)).toEqual([expect.stringMatching(/^r3 answered at the second try: /)]);
+  expect(news.map(({ text }) => text)).toEqual([expect.stringMatching(/^r3 responded at the second attempt /)]);
   await close();
 });
 

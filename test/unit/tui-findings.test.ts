@@ -31,7 +31,13 @@ test('watch: the leader cannot reach r3 → the banner and an event say so, with
     void (view.sequencers[0]!.extra['nodeProblems'] = writeNodeProblems(problems));
   const state = probeWith(healthy(), 'x9@3 x9@3 x5@3', report([problem]));
   const sentence = 'seq-a cannot reach r3 (no response within 100 ms)';
-  expect(textOf(rowsOf(state).slice(0, 3).map((row) => row.replace(/ \d\/3 voting.*/, '')))).toContain(sentence);
+  expect(
+    textOf(
+      rowsOf(state)
+        .slice(0, 3)
+        .map((row) => row.replace(/ \d\/3 voting.*/, '')),
+    ),
+  ).toContain(sentence);
   const eventsOf = ({ data }: WatchState) => data.events.filter(({ kind }) => kind === 'node').map(({ text }) => text);
   expect(eventsOf(probeWith(state, HEALTHY, report([])))).toEqual(['seq-a can write to r3 again', sentence]);
 });

@@ -210,12 +210,7 @@ describe('tui: what the looks add up to', () => {
       /seq-a stepped down from epoch 3 and is now a follower/,
     ],
     ['no longer heard of', null, [1, 0, 1], /seq-a is gone \(no heartbeat\)/],
-    [
-      'started again',
-      { role: 'follower', seenAtMs: '999900', pid: 77 },
-      [1, 0, 1],
-      /seq-a has restarted \(pid 77\)/,
-    ],
+    ['started again', { role: 'follower', seenAtMs: '999900', pid: 77 }, [1, 0, 1], /seq-a has restarted \(pid 77\)/],
   ] as const)(
     'watch: another leads; the one before: %s → elections, stepdowns, leaders gone',
     (_, before, counts, event) => {
@@ -542,7 +537,10 @@ describe('tui: sizes', () => {
     const words = Array(9).fill('x99@3').join(' ');
     const large = reduce(probe(probe(start(9), words), words), { type: 'resized', columns: 140, rows: 40 });
     const on = press(large, '5').state;
-    expect([on.ui.panel, reduce(on, { type: 'resized', columns: 80, rows: 24 }).ui.panel]).toEqual(['agreement', 'nodes']);
+    expect([on.ui.panel, reduce(on, { type: 'resized', columns: 80, rows: 24 }).ui.panel]).toEqual([
+      'agreement',
+      'nodes',
+    ]);
   });
 
   test('frame: 9 nodes, 20 sequencers, names of 60 characters, CJK and emoji → still aligned, nothing lost', () => {

@@ -6,8 +6,7 @@ import { askOptions } from '../../cli/compose/target.js';
 import { readEpochs } from '../../core/change/operate/epoch.js';
 
 export default class EpochShow extends SeqCommand {
-  static override summary =
-    "Show each node's epoch and compare it with the leader's";
+  static override summary = "Show each node's epoch and compare it with the leader's";
   static override description =
     'The epoch is the fencing token. It rises with every term, and a node rejects writes from a lower epoch. ' +
     'CLAIMANT is the sequencer that last raised it, and HOLDER has the lock on that node. ' +

@@ -75,9 +75,9 @@ function damagedBlock(height: Height): SeqError {
   return new SeqError({
     code: 'STORE_DAMAGED',
     message: `block ${height} in this sequencer's store is damaged`,
-    why: 'its bytes do not match its hash, so nobody gets it; it is fetched from the nodes and from peers',
+    why: 'the block does not match its hash, and is not served until a valid copy is fetched from the nodes or a peer',
     changed: 'nothing',
-    next: [advice('ask another sequencer, or try again: seq status names what is not repaired yet')],
+    next: [advice('retry, or use another sequencer; seq status lists the blocks that are not repaired yet')],
     retryable: true,
   });
 }

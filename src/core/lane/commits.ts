@@ -46,7 +46,7 @@ export class Commits {
       deliver: (block) => this.deliver(block),
       syncing: (height, synced) => parts.disk.follow(height, synced),
       onFailure: (error) =>
-        parts.failure.fail('STORE_FAILED', 'the local store could not take a committed block', error),
+        parts.failure.fail('STORE_FAILED', 'the local store could not write a committed block', error),
     });
   }
 

@@ -38,7 +38,7 @@ export class Contradictions {
     );
     if (differing.length < quorum) return;
     const height = Math.min(...differing.map(({ head }) => head));
-    const why = 'the nodes end in other blocks than this store has';
+    const why = 'the newest blocks on the nodes differ from those in this store';
     this.found({ kind: 'chain-mismatch', height, why, nodes: differing.map(({ node }) => node) });
   }
 

@@ -41,8 +41,8 @@ export class DiskWatch {
     const sinceMs = Math.round(this.stillMs());
     if (first !== undefined && sinceMs > this.options.boundMs)
       return `its disk has not synced block ${first.height} for ${sinceMs} ms`;
-    if (this.heard) return 'its disk has stalled under another lane, and no sync has been in time since';
-    return `its disk took ${Math.round(this.late?.tookMs ?? sinceMs)} ms for a sync, and none has been in time since`;
+    if (this.heard) return 'its disk stalled while another lane was writing, and is still slow';
+    return `its disk took ${Math.round(this.late?.tookMs ?? sinceMs)} ms for a sync, and is still slow`;
   }
 
   /** The stall is known from another lane. */

@@ -47,9 +47,9 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       code,
       exit: EXIT.precondition,
       message: detail,
-      why: 'no term of the old generation may act any more, so that nothing of it can reach the recovered nodes',
+      why: 'a sequencer of the old generation must not write to the recovered nodes',
       changed: 'nothing',
-      next: [advice('start this sequencer again: its store is as it was')],
+      next: [advice('restart this sequencer; its store is unchanged')],
     });
   }
   if (code === 'LANE_REMOVED') {
@@ -57,9 +57,9 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       code,
       exit: EXIT.precondition,
       message: detail,
-      why: 'seq lane rm has retired its data on the nodes, so that nobody can lead it any more',
+      why: 'seq lane rm has removed the lane from the nodes, so it cannot have a leader any more',
       changed: 'nothing',
-      next: [advice('name another lane (--lane): seq lane ls lists them'), advice('its store is as it was')],
+      next: [advice('choose another --lane; seq lane ls lists them'), advice('the store is unchanged')],
     });
   }
   if (code === 'DUPLICATE_ID') {
@@ -67,9 +67,9 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       code,
       exit: EXIT.config,
       message: detail,
-      why: 'each hides the other from the cluster, and submissions are forwarded to the wrong one',
+      why: "two sequencers with one id overwrite each other's heartbeat, and submissions may go to the wrong one",
       changed: 'nothing',
-      next: [advice('give this sequencer an --id of its own, or stop the other process'), seq('status', { o: 'wide' })],
+      next: [advice('give this sequencer a unique --id, or stop the other process'), seq('status', { o: 'wide' })],
       cause,
     });
   }
@@ -81,10 +81,13 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
         message: detail,
         why:
           code === 'CHAIN_MISMATCH'
-            ? "this store and the cluster hold different chains; one of them is not this cluster's history"
-            : 'the process cannot go on safely',
+            ? 'this store and the nodes hold different chains'
+            : 'the process cannot continue safely',
         changed: 'nothing',
-        next: [seq('status'), advice('keep the store directory; start with an empty one to follow the cluster')],
+        next: [
+          seq('status'),
+          advice('keep the store directory for analysis, and start with an empty one to rejoin the cluster'),
+        ],
         cause,
       });
 }
@@ -94,11 +97,11 @@ export function otherSettings(message: string, flags = '--help'): SeqError {
   return new SeqError({
     code: 'SETTINGS_DIFFER',
     message,
-    why: 'sequencers that differ in an agreed setting would judge one item in two ways',
+    why: 'all sequencers of a lane must use the same value, or they would treat the same item differently',
     changed: 'nothing',
     next: [
-      advice("leave the setting out: a sequencer takes the cluster's"),
-      advice(`or, while another sequencer leads, give the cluster your value: seq cluster set ${flags}`),
+      advice("omit the setting, so that the sequencer uses the cluster's value"),
+      advice(`or change the cluster's value while another sequencer leads: seq cluster set ${flags}`),
       seq('config show', { origin: true }),
     ],
   });
@@ -108,14 +111,16 @@ export function otherProducer(message: string): SeqError {
   return new SeqError({
     code: 'SETTINGS_DIFFER',
     message,
-    why: 'a lane has one producer: who reads its blocks, and a child that applies them, knows one format',
+    why: 'a lane has a single producer, because readers expect all its blocks to have the same format',
     changed: 'nothing',
     next: [
       advice(
         'start it with the producer of the lane (--producer batch, or --producer exec -- CMD …), or ' +
-          'name another --lane',
+          'choose another --lane',
       ),
-      advice('to change the producer: seq cluster set --producer NAME, or seq run --adopt-producer where nobody leads'),
+      advice(
+        'to change the producer: seq cluster set --producer NAME, or seq run --adopt-producer if there is no leader',
+      ),
     ],
   });
 }

@@ -90,7 +90,7 @@ export class LeaderRequests {
       case 'set':
         return this.changeMembers(request, driver);
       default:
-        return refused(`this version of seq does not carry out requests of kind ${request.kind}`);
+        return refused(`this version of seq does not support requests of kind ${request.kind}`);
     }
   }
 
@@ -118,13 +118,11 @@ export class LeaderRequests {
     const node = this.options.nodes.findIndex((one) => one.id === request.to);
     const plan = admitPlan(request.plan);
     if (node < 0) return refused(`there is no node ${request.to}`);
-    if (!plan) return refused('the request does not say which incarnation is meant');
+    if (!plan) return refused('the request does not name an incarnation');
     if (!this.options.readmit) return refused('this leader was started with --no-readmit');
     const track = driver.state.nodes[node];
     if (track?.incarnation !== plan.incarnation)
-      return refused(
-        `${request.to} bears the incarnation ${track?.incarnation || 'of nobody'}, not ${plan.incarnation}`,
-      );
+      return refused(`${request.to} has incarnation ${track?.incarnation || 'none'}, not ${plan.incarnation}`);
     driver.damaged(node, plan.incarnation, plan.why);
     return TAKEN;
   }
@@ -145,9 +143,9 @@ export class LeaderRequests {
   private async changeMembers(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
     const { readmit, membership } = this.options;
     const change = changeOfRequest(request);
-    if (change === null) return refused('the request does not say what is to change');
+    if (change === null) return refused('the request does not name a change');
     const { configuration } = driver.state;
-    if (configuration === null) return refused('no configuration is known');
+    if (configuration === null) return refused('the leader does not know the membership');
     const waits = isUnderWay(driver.state, change) ? whyNotNoted(driver.state) : undefined;
     if (waits !== undefined) return { is: 'taken', waits };
     if (isDone(configuration, change) || isUnderWay(driver.state, change)) return TAKEN;
@@ -155,10 +153,12 @@ export class LeaderRequests {
     const refusal = refusalOf(driver.state, change);
     if (refusal !== undefined) return refused(refusal);
     const node = change.kind === 'add' ? await membership.indexOf(change.id, change.url) : -1;
-    if (change.kind === 'add' && node < 0) return refused('this leader can open no more nodes');
+    if (change.kind === 'add' && node < 0) return refused('this leader cannot connect to additional nodes');
     if (this.options.driver() !== driver || driver.state.phase !== 'leading') return refused('the term has ended');
     driver.change(change, node);
-    return isUnderWay(driver.state, change) || driver.state.ended !== null ? TAKEN : refused('try again');
+    return isUnderWay(driver.state, change) || driver.state.ended !== null
+      ? TAKEN
+      : refused('the change could not start yet; retry it');
   }
 
   /** Connects to the server that is to replace a node, and says which server it is. Nothing is changed. */
@@ -176,7 +176,7 @@ export class LeaderRequests {
       if (reply.outcome !== 'accepted') return { is: 'failed', why: describeReply(reply) };
       return { is: 'reached', server: serverOf(reply.value.runId) };
     } catch (error) {
-      return { is: 'failed', why: `it cannot use that address: ${(error as Error).message}` };
+      return { is: 'failed', why: `the leader cannot use that address: ${(error as Error).message}` };
     }
   }
 
@@ -191,20 +191,20 @@ export class LeaderRequests {
     if (!readmit) return refused('this leader was started with --no-readmit');
     const { state } = driver;
     const member = state.configuration && memberOf(state.configuration, request.to);
-    if (!member) return refused(`${request.to} is no member of the cluster`);
+    if (!member) return refused(`${request.to} is not a member of the cluster`);
     const progress = state.nodes[node];
-    if (progress === undefined) return refused(`this term does not know ${request.to} yet`);
+    if (progress === undefined) return refused(`the leader has not connected to ${request.to} yet`);
     const answers = counts(progress) && progress.failures === 0;
     if ((member.since !== undefined && member.url === url) || (answers && nodes[node]!.url === url)) return TAKEN;
-    if (answers) return refused(`${request.to} at ${nodes[node]!.url} counts still`);
-    if (state.change?.next) return refused('the members are being changed');
+    if (answers) return refused(`${request.to} at ${nodes[node]!.url} is still a healthy member`);
+    if (state.change?.next) return refused('a membership change is in progress');
     const busy = nodes.find((_, i) => i !== node && state.nodes[i]?.admission);
-    if (busy) return refused(`${busy.id} is being admitted, and nodes are changed one at a time`);
+    if (busy) return refused(`${busy.id} is being admitted, and only one node can change at a time`);
     const others = state.nodes.filter((other, i) => i !== node && counts(other) && !other.unnoted).length;
-    if (others < quorum) return refused(`${others} of the ${quorum} other nodes needed count`);
-    if (state.phase !== 'leading') return refused('this leader has not committed in its own term yet');
+    if (others < quorum) return refused(`${quorum} other healthy nodes are needed, but the leader has ${others}`);
+    if (state.phase !== 'leading') return refused('this leader has not committed a block in its term yet');
     nodes[node]!.moveTo?.(url);
-    emit({ type: 'node', node: request.to, state: 'moved', why: `its server is ${url} now` });
+    emit({ type: 'node', node: request.to, state: 'moved', why: `its address is now ${url}` });
     driver.replaced(node, url);
     membership.take(driver.state.configuration);
     return TAKEN;

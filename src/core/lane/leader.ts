@@ -81,8 +81,8 @@ export class Leader {
     const { keysWholeAt = 0 } = store;
     if (store.head().height >= keysWholeAt) return;
     const reason =
-      `its store begins at block ${store.first()} and has not reached block ${keysWholeAt}: an item of a block ` +
-      'below its first one may be sequenced again, although its key is within the de-duplication window';
+      `this store starts at block ${store.first()} and has not reached block ${keysWholeAt}, so an item from an ` +
+      'earlier block may be sequenced again even though its key is within the de-duplication window';
     emit({ type: 'alarm', code: 'KEYS_MISSING', reason });
   }
 
@@ -151,7 +151,7 @@ export class Leader {
     const { driver } = leadership;
     if (role.current !== 'leader' || !driver || driver.leaseMs() === 0) {
       const { leader } = clusterState;
-      const why = leader ? `${leader.id} leads, not this sequencer` : 'this sequencer does not lead';
+      const why = leader ? `the leader is ${leader.id}, not this sequencer` : 'this sequencer is not the leader';
       return { confirmed: false, why };
     }
     const head = await driver.confirm();
@@ -167,6 +167,6 @@ export class Leader {
     own.led();
     retention.reset();
     eligibility.led();
-    role.become('leader', 'claimed a quorum');
+    role.become('leader', 'acquired the lease on a quorum');
   }
 }

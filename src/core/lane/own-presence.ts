@@ -39,7 +39,7 @@ export class OwnPresence {
         ? {
             retention: shortage.blocks,
             retentionWhy:
-              `${shortage.blocks} of ${this.limits.retainBlocks} blocks are kept on the nodes: ` + shortage.why,
+              `the nodes retain only ${shortage.blocks} of ${this.limits.retainBlocks} blocks because ` + shortage.why,
           }
         : {}),
       ...(!leads && margin !== 'inside' ? { margin } : {}),

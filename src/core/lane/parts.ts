@@ -147,7 +147,7 @@ function makeMembership(options: SequencerOptions, parts: Parts): Membership {
 /** A member that is not in this process's node list is followed and asked like the others from now on. */
 function memberOpened({ nodes, emit }: SequencerOptions, parts: Parts, id: string): void {
   const node = nodes.find((one) => one.id === id)!;
-  emit({ type: 'node', node: id, state: 'member', why: `a member of the cluster, at ${node.url}` });
+  emit({ type: 'node', node: id, state: 'member', why: `its address is ${node.url}` });
   if (parts.role.stopping.aborted) return;
   parts.requests.listenTo(node);
   parts.leadership.driver?.opened();
@@ -258,7 +258,7 @@ function makeFollower(options: SequencerOptions, membership: Membership, parts: 
     onAnomaly: (anomaly) => parts.contradictions.found(anomaly),
     onDamaged: (node, incarnation, why) => parts.damage.found(node, incarnation, why),
     onCut: (node, why) => emit({ type: 'alarm', code: 'READS_CUT', node: nodes[node]!.id, reason: why }),
-    onFailure: (error) => parts.failure.fail('BUG', 'following cannot go on', error),
+    onFailure: (error) => parts.failure.fail('BUG', 'the follower failed', error),
   });
 }
 

@@ -124,7 +124,7 @@ export class ProbeReview {
     const moved = this.parts.membership.learn(seen);
     for (const node of moved) {
       const { url } = nodes.find((one) => one.id === node)!;
-      emit({ type: 'node', node, state: 'moved', why: `its server is ${url} now` });
+      emit({ type: 'node', node, state: 'moved', why: `its address is now ${url}` });
     }
     if (moved.length > 0) this.parts.follower.probeAfter(0);
     return moved.length > 0;
@@ -136,13 +136,13 @@ export class ProbeReview {
     const { membership, failure } = this.parts;
     const next = recoveredTo(seen, membership, identity.cluster);
     if (next !== null) {
-      const reason = `this cluster was recovered: it is ${next} now, this sequencer was started in ${identity.cluster}`;
+      const reason = `the cluster was recovered as ${next}, but this sequencer was started in ${identity.cluster}`;
       failure.fail('CLUSTER_RECOVERED', reason);
       return true;
     }
     const removedOn = laneRemovedOn(seen, nodes, membership.quorum, membership.nodes.length);
     if (removedOn.length === 0) return false;
-    failure.fail('LANE_REMOVED', `this lane was removed: ${removedOn.join(', ')} have given it up for good`);
+    failure.fail('LANE_REMOVED', `this lane was removed from ${removedOn.join(', ')}`);
     return true;
   }
 

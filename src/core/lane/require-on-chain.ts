@@ -26,7 +26,7 @@ export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, c
   const isProven = own?.timeUs !== undefined && own.generation === generation && own.timeUs === proof?.opened.timeUs;
   const isUnbroken = losslessSince(generation, agreed.lossless) <= 1 && (proof?.recorded ?? 0) <= generation;
   if (height === 0 || isProven || isUnbroken) return;
-  const reason = `a recovery has continued ${identity.cluster} without the newest blocks of this store`;
+  const reason = `cluster ${identity.cluster} was recovered without the newest blocks of this store`;
   const quorum = quorumOf(nodes.length);
   if ((await nodesThatDiffer(nodes, store, limitMs, clock)) >= quorum) {
     const where = await whereTheyPart(nodes, store, limitMs, clock);
@@ -37,6 +37,6 @@ export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, c
   const replies = await askAll(nodes, (node) => node.call({ script: 'inspect' }, limitMs), { limitMs, clock });
   const heads = admittedViews({ replies }).flatMap(({ head }) => (head + 1 < store.first() ? head : []));
   if (heads.length < quorum) return;
-  const apart = `it begins at block ${store.first()}, and the nodes end at ${Math.max(...heads)}`;
+  const apart = `the store starts at block ${store.first()}, and the nodes end at ${Math.max(...heads)}`;
   throw fatalError('CHAIN_MISMATCH', `${reason}; ${apart}`, undefined);
 }

@@ -82,7 +82,7 @@ export class StoreRepairs {
   }
 
   private keysRepaired(height: Height, what: string): void {
-    const why = `what it remembers of keys: ${what}`;
+    const why = `the key index was rebuilt: ${what}`;
     this.options.emit({ type: 'store', state: 'damaged', height, why });
     this.options.emit({ type: 'store', state: 'repaired', height, why });
   }
@@ -92,7 +92,7 @@ export class StoreRepairs {
       type: 'store',
       state: 'damaged',
       height,
-      why: `${why}; it is given to nobody, and fetched from the nodes and peers`,
+      why: `${why}; it is not served until a valid copy is fetched from the nodes or a peer`,
     });
     if (this.running) return;
     this.running = true;
@@ -116,7 +116,7 @@ export class StoreRepairs {
       for await (const { block, from } of this.copies(height)) {
         if (this.signal.aborted) return;
         if (!(await store.repair!(block))) continue;
-        emit({ type: 'store', state: 'repaired', height, why: `the right bytes came from ${from}` });
+        emit({ type: 'store', state: 'repaired', height, why: `a valid copy came from ${from}` });
         return;
       }
     } catch (error) {

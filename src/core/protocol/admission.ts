@@ -25,6 +25,7 @@ import { configurationText, type Configuration } from './configuration.js';
 import { endIfStale, setStanding } from './ending.js';
 import { adoptConfiguration, isCandidate, isChanging, isMember, nextConfiguration } from './members.js';
 import { abreast, batchAnswered, gateMissed, newChase } from './fill-chase.js';
+import { describeUnknown } from './no-answer.js';
 import { bitsOf } from './quorum.js';
 import { noteChange } from './reconfigure.js';
 import { refusalText } from './refusals.js';
@@ -187,7 +188,7 @@ export function onBegun(
       adoptConfiguration(state, configuration, node);
     }
     retryAt(progress, now);
-    return setStanding(context, node, 'unclaimed', `re-admission ${progress.admission.nonce} begun`);
+    return setStanding(context, node, 'unclaimed', `re-admission ${progress.admission.nonce} started`);
   }
   if (reply.outcome === 'refused' && reply.reason === 'FENCING_ERROR' && reply.detail.check === 'epoch') {
     markWantsRenewal(progress); // the node remembers an epoch above this term's
@@ -348,9 +349,9 @@ function giveUp(context: StepContext, node: NodeIndex, reply: NodeReply<unknown>
       : reply.outcome === 'refused'
         ? refusalText(reply)
         : reply.outcome === 'unknown'
-          ? `no answer at ${reply.step}: ${reply.cause}`
+          ? describeUnknown(reply)
           : '';
-  setStanding(context, node, 'unclaimed', `re-admission not finished: ${why}`);
+  setStanding(context, node, 'unclaimed', `re-admission failed: ${why}`);
   // Nothing ran on the node. The alarm tells the part that computes the retained range (section 6.6).
   if (typeof reply !== 'string' && reply.outcome === 'refused' && reply.reason === 'OOM')
     out.push({ type: 'alarm', code: 'OOM', node, reason: why });

@@ -22,8 +22,8 @@ export function adoptAfterClaims(context: StepContext): void {
         : [],
     );
     return damaged.length > 0
-      ? end(context, 'DAMAGED_HEADS', `too few of the claimed nodes hold an undamaged head (${damaged.join('; ')})`)
-      : end(context, 'CLAIM_LOST', 'too few of the claimed nodes still hold what they showed');
+      ? end(context, 'DAMAGED_HEADS', `too few nodes have a valid newest block (${damaged.join('; ')})`)
+      : end(context, 'CLAIM_LOST', 'too many nodes lost data during the promotion');
   }
   if (state.nodes.some((progress) => progress.busy?.kind === 'read')) return;
   const local = chain.head();
@@ -40,7 +40,7 @@ export function adoptAfterClaims(context: StepContext): void {
       return end(
         context,
         'CHOICE_OVERTAKEN',
-        `at height ${height} ${best.hash.slice(0, 8)} was proposed under epoch ${best.epoch} since the ` +
+        `block ${best.hash.slice(0, 8)} was proposed at height ${height} in epoch ${best.epoch} after the ` +
           'choice was made, and may be committed',
       );
     // Two blocks of one epoch break I2. No rule of the protocol says which one was acknowledged, so a person decided.
@@ -61,8 +61,8 @@ export function adoptAfterClaims(context: StepContext): void {
       code: 'STORE_AHEAD',
       height: local.height,
       reason:
-        `this store holds committed block ${local.height}, the claimed quorum ends at ${height}: nodes ` +
-        'lost data they had acknowledged; it is proposed again from the store',
+        `this store holds committed block ${local.height}, but the nodes end at ${height}, so they have ` +
+        'lost acknowledged data; the leader restores it from its store',
     });
     state.committed = { height, hash: mine };
     return settle(context, local.height);
@@ -75,7 +75,7 @@ export function adoptAfterClaims(context: StepContext): void {
       : end(
           context,
           'BEHIND',
-          `the nodes' floor is ${height}, this store ends at ${local.height}: blocks between must come ` +
+          `this store ends at ${local.height}, but the nodes have trimmed blocks up to ${height}; these must come ` +
             'from a peer first',
         );
   }
@@ -83,7 +83,7 @@ export function adoptAfterClaims(context: StepContext): void {
     return end(
       context,
       'BEHIND',
-      `this store ends at ${local.height}, the nodes' head is ${height}: it must catch up before it can lead`,
+      `this store ends at ${local.height} and the nodes at ${height}, so the sequencer must catch up before it can lead`,
     );
   }
   const from = Math.min(local.height + 1, height);
@@ -93,8 +93,8 @@ export function adoptAfterClaims(context: StepContext): void {
     return end(
       context,
       'BEHIND',
-      `this store ends at ${local.height}, below the retained range of every node that holds the head (floor ` +
-        `${Math.min(...best.nodes.map((node) => state.nodes[node]!.floor))}): it must catch up before it ` +
+      `this store ends at ${local.height}, but every up-to-date node has trimmed blocks up to ` +
+        `${Math.min(...best.nodes.map((node) => state.nodes[node]!.floor))}, so the sequencer must catch up before it ` +
         'can lead',
     );
   }
@@ -145,10 +145,10 @@ export function onCandidateRead(context: StepContext, event: Extract<TermEvent, 
   const read =
     event.reply.incarnation === progress.incarnation
       ? checkRead(event.reply, first, height, best.hash)
-      : { verdict: 'gone' as const, why: 'it lost its data since it was claimed' };
+      : { verdict: 'gone' as const, why: 'it lost its data during the promotion' };
   if (read.verdict === 'damaged') {
     out.push({ type: 'alarm', code: 'DAMAGED_ENTRY', node: event.node, height, reason: read.why });
-    setStanding(context, event.node, 'quarantined', `its candidate at height ${height} is damaged: ${read.why}`);
+    setStanding(context, event.node, 'quarantined', `its block at height ${height} is damaged: ${read.why}`);
     markDamaged(state, event.node, progress.incarnation, read.why);
     state.adopt = null;
     return;
@@ -164,7 +164,7 @@ export function onCandidateRead(context: StepContext, event: Extract<TermEvent, 
     return end(
       context,
       'FENCED',
-      `${nodeName(state.settings, event.node)} holds another block at height ${height} than it showed when claimed`,
+      `${nodeName(state.settings, event.node)} received a different block at height ${height} during the promotion`,
     );
   takeOver(context, read.blocks, local);
 }
@@ -218,10 +218,10 @@ function checkRead(
   for (let height = from; height <= to; height++) {
     const entry = entries[height - from];
     if (!entry || (height === from && entry.height > from))
-      return { verdict: 'gone', why: `it no longer holds the entry at height ${height} that it showed when claimed` };
-    if (entry.height !== height || !entry.data) return { verdict: 'damaged', why: `no entry at height ${height}` };
+      return { verdict: 'gone', why: `it lost its block at height ${height} during the promotion` };
+    if (entry.height !== height || !entry.data) return { verdict: 'damaged', why: `no block at height ${height}` };
     if (height > from && entry.parent !== blocks.at(-1)!.hash)
-      return { verdict: 'damaged', why: `the entry at height ${height} does not link to the one below it` };
+      return { verdict: 'damaged', why: `the block at height ${height} does not link to its parent` };
     blocks.push({ height, hash: entry.hash, parent: entry.parent, timestamp: entry.timestamp, data: entry.data });
   }
   return blocks.at(-1)!.hash === hash ? { verdict: 'good', blocks } : { verdict: 'moved' };
@@ -266,7 +266,7 @@ export function startBlock(
 
 function mismatch(height: number, mine: string, theirs: string): string {
   return (
-    `at height ${height} this store holds ${mine.slice(0, 8)}, the nodes prove ` +
-    `${theirs.slice(0, 8)}: the two chains differ, nothing is proposed from it`
+    `at height ${height} this store holds ${mine.slice(0, 8)}, but the nodes have committed ` +
+    `${theirs.slice(0, 8)}, so this sequencer cannot lead`
   );
 }

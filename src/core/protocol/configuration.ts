@@ -237,7 +237,7 @@ export function parseVersion(text: string): Version | null {
   return epoch === undefined ? null : { epoch: Number(epoch), turn: Number(turn) };
 }
 
-export const NO_TERM_MADE_IT = 'no term has made such a configuration';
+export const NO_TERM_MADE_IT = 'no leader can have written it';
 
 /**
  * Why no term can have made the configuration of a node that counts; '' when one can have. It reaches such a node only
@@ -249,8 +249,10 @@ export function whyStray(config: string, epoch: Epoch): string {
   const words = config.split(' ', 1)[0]!;
   const version = parseVersion(words);
   if (version !== null && version.epoch <= epoch)
-    return parseConfiguration(config) === null ? `its configuration ${words} cannot be read: ${NO_TERM_MADE_IT}` : '';
-  return `its configuration is ${words.slice(0, 40)}, and its epoch is ${epoch}: ${NO_TERM_MADE_IT}`;
+    return parseConfiguration(config) === null
+      ? `its membership record ${words} cannot be parsed, so ${NO_TERM_MADE_IT}`
+      : '';
+  return `its membership record has version ${words.slice(0, 40)} but its epoch is ${epoch}, so ${NO_TERM_MADE_IT}`;
 }
 
 export function compareVersions(a: Version, b: Version): number {

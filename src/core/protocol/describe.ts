@@ -2,9 +2,10 @@
 // never guesses: it names the nodes that did not answer, and says whether they could change the verdict. Pure
 // functions. docs/PROTOCOL.md section 9.
 import type { HeightVerdict } from './ledger.js';
+import { describeUnknown } from './no-answer.js';
 import { quorumOf, votesOf } from './quorum.js';
 import { refusalText } from './refusals.js';
-import type { Hash, NodeReply, Unknown } from './types.js';
+import type { Hash, NodeReply } from './types.js';
 
 /** `r1`, `r1 and r2`, `r1, r2 and r3`. */
 export function listed(words: readonly string[]): string {
@@ -14,13 +15,6 @@ export function listed(words: readonly string[]): string {
 /** The first 8 digits. A person can tell two blocks of one height apart by them; a program must never rely on them. */
 export function shortHash(hash: Hash): string {
   return hash.slice(0, 8);
-}
-
-/** `no answer at connect within 100 ms: ECONNREFUSED`. */
-function describeUnknown(reply: Unknown): string {
-  return (
-    `no answer at ${reply.step}${reply.limitMs === undefined ? '' : ` within ${reply.limitMs} ms`}: ` + `${reply.cause}`
-  );
 }
 
 /** One node's reply, without its name. */
@@ -36,14 +30,10 @@ export function describeReply(reply: NodeReply<unknown>): string {
 }
 
 function ofQuorum(yes: number, n: number, accepted: string): string {
-  const q = quorumOf(n);
-  return `${yes} of ${n} ${accepted}, ${q} ${q === 1 ? 'is' : 'are'} needed`;
+  return `${yes} of ${n} ${accepted}, and the quorum is ${quorumOf(n)}`;
 }
 
-/**
- * The tally, and the reply of every node that did not accept: `1 of 3 accepted, 2 are needed; r2: LOCK_HELD by …; r3:
- * no answer …`.
- */
+/** The tally, followed by the reply of every node that did not accept. */
 export function describeReplies(
   replies: readonly { node: string; reply: NodeReply<unknown> | undefined }[],
   n: number,
@@ -55,7 +45,7 @@ export function describeReplies(
   );
   const others = replies.flatMap(({ node, reply }) =>
     reply === undefined
-      ? [`${node}: no answer yet`]
+      ? [`${node}: no response yet`]
       : reply.outcome === 'accepted'
         ? []
         : [`${node}: ${describeReply(reply)}`],

@@ -128,7 +128,7 @@ export function whyBackingOff({ failures }: ElectionState, now: number): string 
   if (failures === null || now >= failures.until) return '';
   const { until, count, code, reason } = failures;
   const wait = ((until - now) / 1000).toFixed(1);
-  return `it waits ${wait} s (back-off): ${count} attempts in a row ended with ${code} (${reason})`;
+  return `it is backing off for ${wait} s after ${count} consecutive attempts ended with ${code} (${reason})`;
 }
 
 /** Each probe replaces the attempt that was queued on an older one. */

@@ -30,8 +30,8 @@ export function endIfStale(context: StepContext, node: NodeIndex, reply: Refused
   end(
     context,
     'RECONFIGURED',
-    `${nodeName(context.state.settings, node)} knows configuration ${versionText(theirs.version)}, ` +
-      `this term counts by ${configuration === null ? 'none' : versionText(configuration.version)}`,
+    `${nodeName(context.state.settings, node)} has membership version ${versionText(theirs.version)}, ` +
+      `but this term uses ${configuration === null ? 'none' : versionText(configuration.version)}`,
   );
   if (learn) context.state.ended!.learnt = theirs;
 }

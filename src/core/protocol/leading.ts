@@ -44,6 +44,7 @@ import {
 } from './admission.js';
 import { end, endIfStale, setStanding } from './ending.js';
 import { anotherIncarnation, configurationOf, isCandidate, isMember, membersOf } from './members.js';
+import { describeUnknown } from './no-answer.js';
 import { nextToSettle, startBlock } from './adoption.js';
 import { noteChange } from './reconfigure.js';
 import { fencedOut } from './quorum.js';
@@ -59,6 +60,7 @@ import {
   type NodeReply,
   type NodeView,
   type Refused,
+  type Unknown,
 } from './types.js';
 
 /**
@@ -74,7 +76,7 @@ export function propose(context: StepContext, block: Block): void {
     return end(
       context,
       'BAD_PROPOSAL',
-      `block ${block.height} names parent ${block.parent.slice(0, 8)}, the committed head is ` +
+      `block ${block.height} names parent ${block.parent.slice(0, 8)}, but the committed head is ` +
         `${state.committed.hash.slice(0, 8)}`,
     );
   }
@@ -120,7 +122,7 @@ export function pump(context: StepContext, node: NodeIndex): void {
       context,
       node,
       'AHEAD_OF_LEADER',
-      `it holds height ${progress.head}, this term's claim allows for ${highest} at most`,
+      `it holds height ${progress.head}, but the leader expects at most ${highest}`,
     );
   }
   const next = nextFor(state, node, chain);
@@ -174,9 +176,9 @@ export function onExtended(
 ): void {
   const { state, out } = context;
   const progress = state.nodes[node]!;
-  if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
+  if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.outcome === 'refused') return refused(context, node, reply, progress.head);
-  if (reply.incarnation !== progress.incarnation) return lost(context, node, 'it was re-admitted since it was claimed');
+  if (reply.incarnation !== progress.incarnation) return lost(context, node, 'it was re-admitted during this term');
   clearFailures(progress);
   if (reply.value.request) out.push({ type: 'request', request: reply.value.request });
   // It was set back in time. A write would learn that by GAP, but a lane that rests sends none.
@@ -215,9 +217,9 @@ function afterBlock(context: StepContext, bytes: number): void {
 export function onProven(context: StepContext, node: NodeIndex, id: number, reply: NodeReply<HeadFacts>): void {
   const { state } = context;
   const progress = state.nodes[node]!;
-  if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
+  if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.outcome === 'refused') return refused(context, node, reply, progress.head);
-  if (reply.incarnation !== progress.incarnation) return lost(context, node, 'it was re-admitted since it was claimed');
+  if (reply.incarnation !== progress.incarnation) return lost(context, node, 'it was re-admitted during this term');
   clearFailures(progress);
   proves(state, node, id, 'claim');
 }
@@ -229,7 +231,7 @@ export function fix(context: StepContext, node: NodeIndex): void {
   const { state, now } = context;
   const progress = state.nodes[node]!;
   if (!isMember(state, node) && !isCandidate(state, node)) return;
-  if (progress.standing === 'quarantined') setStanding(context, node, 'unclaimed', 'a repair was asked for');
+  if (progress.standing === 'quarantined') setStanding(context, node, 'unclaimed', 'a repair was requested');
   clearFailures(progress);
   retryAt(progress, Math.min(progress.retryAt, now));
 }
@@ -327,10 +329,10 @@ export function onWritten(
 ): void {
   const { state, out } = context;
   const progress = state.nodes[node]!;
-  if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
+  if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.outcome === 'refused') return refused(context, node, reply, sent.height);
   if (reply.incarnation !== progress.incarnation) {
-    return lost(context, node, 'it was re-admitted since it was claimed'); // another incarnation's vote (I11)
+    return lost(context, node, 'it was re-admitted during this term'); // another incarnation's vote (I11)
   }
   holdsBlock(progress, { height: sent.height, hash: sent.hash, epoch: state.epoch }, reply.value.head);
   proves(state, node, sent.id, 'write');
@@ -362,10 +364,9 @@ export function onBackfilled(context: StepContext, event: Extract<TermEvent, { t
   for (const [i, reply] of event.replies.entries()) {
     const sent: Header | undefined = event.from[i];
     if (!sent) break;
-    if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
+    if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
     if (reply.outcome === 'refused') return refused(context, node, reply, sent.height);
-    if (reply.incarnation !== progress.incarnation)
-      return lost(context, node, 'it was re-admitted since it was claimed');
+    if (reply.incarnation !== progress.incarnation) return lost(context, node, 'it was re-admitted during this term');
     holdsBlock(progress, { height: sent.height, hash: sent.hash, epoch: 0 }, reply.value.head);
     state.uneven = true;
     proves(state, node, event.id, 'write');
@@ -381,8 +382,9 @@ export function onRebased(context: StepContext, node: NodeIndex, reply: NodeRepl
     state.uneven = true;
     return takeFacts(state.nodes[node]!, reply.value);
   }
-  if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
-  if (reply.reason === 'NOT_BEHIND') return lost(context, node, 'it moved while it was to be rebased');
+  if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
+  if (reply.reason === 'NOT_BEHIND')
+    return lost(context, node, 'its head changed while the leader was resetting its stream');
   refused(context, node, reply, 0);
 }
 
@@ -436,7 +438,8 @@ function refused(context: StepContext, node: NodeIndex, reply: Refused, height: 
 function endIfFenced(context: StepContext, why: string): void {
   const { state } = context;
   const fenced = state.nodes.filter((progress, node) => progress.fenced && isMember(state, node)).length;
-  if (fencedOut(fenced, membersOf(state))) end(context, 'FENCED', `fenced by more nodes than may be missing: ${why}`);
+  if (fencedOut(fenced, membersOf(state)))
+    end(context, 'FENCED', `fenced by so many nodes that no quorum remains (${why})`);
 }
 
 /** A refusal that only corrects our view of the node is followed up at once, unless it keeps coming. */
@@ -445,11 +448,11 @@ function repeated(state: TermState, progress: NodeProgress, now: number): void {
   else backOff(progress, state.settings, now);
 }
 
-function notAnswered(context: StepContext, node: NodeIndex, step: string, cause: string): void {
+function notAnswered(context: StepContext, node: NodeIndex, reply: Unknown): void {
   const { state, now } = context;
   const progress = state.nodes[node]!;
   backOff(progress, state.settings, now);
-  setStanding(context, node, progress.standing, `no answer at ${step}: ${cause}`);
+  setStanding(context, node, progress.standing, describeUnknown(reply));
 }
 
 function lost(context: StepContext, node: NodeIndex, why: string): void {
@@ -480,7 +483,7 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
   const { state, now, out } = context;
   const progress = state.nodes[node]!;
   retryAt(progress, now + state.settings.regainMs);
-  if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
+  if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.outcome === 'refused') return setStanding(context, node, 'unclaimed', refusalText(reply));
   clearFailures(progress);
   const view = reply.value;
@@ -511,7 +514,9 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
       context,
       node,
       'unclaimed',
-      holder === previousOwner ? 'its lock still bears our last term' : `its lock is held by ${holder}`,
+      holder === previousOwner
+        ? 'its lock is still held by the previous term of this leader'
+        : `its lock is held by ${holder}`,
     );
   }
   if (view.epoch < state.epoch || (view.epoch === state.epoch && view.claimant === owner)) {
@@ -527,8 +532,8 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
   }
   const stray = view.epoch > state.epoch + MAX_EPOCH_LEAP;
   const why = stray
-    ? `its epoch ${view.epoch} was not reached by any term (ours is ${state.epoch})`
-    : `its epoch is ${view.epoch}, ours is ${state.epoch}: the term must be renewed to take it back`;
+    ? `its epoch ${view.epoch} is too high to come from any term (the leader's is ${state.epoch})`
+    : `it has epoch ${view.epoch} from another term, so the leader must renew its term (epoch ${state.epoch})`;
   if (!stray) markWantsRenewal(progress);
   else if (state.settings.readmit && view.headEpoch <= state.epoch) {
     // No claim can take it back. The proof that q others can do without it also shows that no successor leads.
@@ -544,7 +549,7 @@ export function onRegained(context: StepContext, node: NodeIndex, id: number, re
   const { state, now } = context;
   const progress = state.nodes[node]!;
   retryAt(progress, now + state.settings.regainMs);
-  if (reply.outcome === 'unknown') return notAnswered(context, node, reply.step, reply.cause);
+  if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.outcome === 'refused') {
     setStanding(context, node, 'unclaimed', refusalText(reply));
     return endIfStale(context, node, reply);

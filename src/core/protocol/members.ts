@@ -58,8 +58,8 @@ export function nodeOpened(state: TermState, id: string): void {
 /** The node is intact, but its incarnation does not count. */
 export function anotherIncarnation(context: StepContext, node: NodeIndex): void {
   const { named } = context.state.nodes[node]!;
-  const which = named === '' ? 'none does yet' : String(named);
-  setStanding(context, node, 'unclaimed', `its incarnation is not the one that counts (${which})`);
+  const expected = named === '' ? '' : ` (expected incarnation ${named})`;
+  setStanding(context, node, 'unclaimed', `its data is not the admitted copy${expected}`);
 }
 
 /**

@@ -144,7 +144,7 @@ export function newProgress(named: Incarnation | null = null, stranger = false):
     damage: null,
     failures: 0,
     retryAt: 0,
-    why: stranger ? 'it is no member of the cluster' : 'not asked yet',
+    why: stranger ? 'it is not a member of the cluster' : 'not contacted yet',
   };
 }
 
@@ -273,7 +273,7 @@ export function candidateAdded(p: Progress, now: number): void {
 export function candidateDropped(p: Progress, now: number): void {
   serverReplaced(p, now);
   p.standing = 'quarantined';
-  p.why = 'it is no member of the cluster';
+  p.why = 'it is not a member of the cluster';
 }
 
 // Calls, failures, retries

@@ -17,6 +17,7 @@ import {
 import { end, endIfStale, setStanding } from './ending.js';
 import { anotherIncarnation, configurationOf, countingNodes, isMember } from './members.js';
 import type { Epoch, HeadFacts, NodeReply } from './types.js';
+import { describeUnknown } from './no-answer.js';
 import { refusalText } from './refusals.js';
 
 export function startPromotion(context: StepContext, votes: { node: NodeIndex; epoch: Epoch }[]): void {
@@ -26,7 +27,7 @@ export function startPromotion(context: StepContext, votes: { node: NodeIndex; e
   state.leaseDeadline = now + usableLeaseMs;
   const free = votes.filter(({ node }) => isMember(state, node));
   if (free.length < quorum)
-    return end(context, 'PROMOTION_LOST', `only ${free.length} nodes are free, ${quorum} are needed`);
+    return end(context, 'PROMOTION_LOST', `the lock is free on ${free.length} nodes, but the quorum is ${quorum}`);
   for (const vote of free) {
     const progress = state.nodes[vote.node]!;
     promotionSent(progress, { id: state.nextId, kind: 'promote', startedAt: now });
@@ -55,7 +56,7 @@ export function onPromoted(context: StepContext, node: NodeIndex, reply: NodeRep
     if (state.phase !== 'promoting') {
       // Too late for the claim. The node's lock is ours, but the node may only come back by regaining, as a follower of
       // the epoch.
-      return setStanding(context, node, 'unclaimed', 'its promotion was acknowledged after the first claim', true);
+      return setStanding(context, node, 'unclaimed', 'it responded too late for the election', true);
     }
     promotionAccepted(progress, reply.value.epoch, reply.incarnation);
   } else {
@@ -63,7 +64,7 @@ export function onPromoted(context: StepContext, node: NodeIndex, reply: NodeRep
       context,
       node,
       'unclaimed',
-      reply.outcome === 'refused' ? refusalText(reply) : `promotion unknown at ${reply.step}: ${reply.cause}`,
+      reply.outcome === 'refused' ? refusalText(reply) : describeUnknown(reply),
       reply.outcome === 'refused' && reply.reason === 'LOCK_HELD',
     );
   }
@@ -74,7 +75,7 @@ export function onPromoted(context: StepContext, node: NodeIndex, reply: NodeRep
     return end(
       context,
       'PROMOTION_LOST',
-      `${promoted} of the ${state.settings.quorum} promotions needed: ${reasons(state)}`,
+      `acquired ${promoted} of the ${state.settings.quorum} locks needed (${reasons(state)})`,
     );
   }
   if (promoted >= state.settings.quorum) {
@@ -112,7 +113,7 @@ export function onClaimed(context: StepContext, node: NodeIndex, reply: NodeRepl
   const progress = state.nodes[node]!;
   if (reply.outcome === 'accepted' && reply.incarnation !== progress.incarnation) {
     // The node was re-admitted between promotion and claim: another incarnation made the promise (I11).
-    setStanding(context, node, 'unclaimed', 'it was re-admitted while it was being claimed');
+    setStanding(context, node, 'unclaimed', 'it was re-admitted during the promotion');
   } else if (reply.outcome === 'accepted') {
     takeFacts(progress, reply.value);
     setStanding(context, node, 'claimed', '');
@@ -121,19 +122,18 @@ export function onClaimed(context: StepContext, node: NodeIndex, reply: NodeRepl
     return sendClaim(context, node);
   } else {
     if (reply.outcome === 'refused' && reply.reason === 'FENCING_ERROR') markFenced(progress);
-    setStanding(
-      context,
-      node,
-      'unclaimed',
-      reply.outcome === 'refused' ? refusalText(reply) : `claim unknown at ${reply.step}: ${reply.cause}`,
-    );
+    setStanding(context, node, 'unclaimed', reply.outcome === 'refused' ? refusalText(reply) : describeUnknown(reply));
     if (reply.outcome === 'refused') endIfStale(context, node, reply);
   }
   if (state.phase !== 'claiming') return;
   const waiting = count(state, 'promoted');
   const claimed = countingNodes(state);
   if (claimed + waiting < state.settings.quorum) {
-    return end(context, 'CLAIM_LOST', `${claimed} of the ${state.settings.quorum} claims needed: ${reasons(state)}`);
+    return end(
+      context,
+      'CLAIM_LOST',
+      `raised the epoch on ${claimed} of the ${state.settings.quorum} nodes needed (${reasons(state)})`,
+    );
   }
   if (claimed >= state.settings.quorum) {
     if (waiting === 0) return startAdoption(state);

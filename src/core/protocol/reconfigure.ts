@@ -28,25 +28,24 @@ export function beginChange(context: StepContext, change: MembersChange, node: N
   if (change.kind !== 'add') return;
   if (node === state.nodes.length) nodeOpened(state, change.id);
   candidateAdded(state.nodes[node]!, now);
-  setStanding(context, node, 'unclaimed', 'it is to become a member');
+  setStanding(context, node, 'unclaimed', 'it is joining the cluster');
 }
 
 /** Why this term cannot begin a change now; undefined when it can. */
 export function whyNoChange(state: TermState, change: MembersChange): string | undefined {
   const { configuration, phase, stopping, nodes, settings } = state;
-  if (phase !== 'leading' || stopping) return 'this leader has not committed in its own term yet, or is stopping';
-  if (configuration === null) return 'no configuration is known';
-  if (state.change?.next) return 'another change is under way';
+  if (phase !== 'leading' || stopping) return 'this leader is stopping, or has not committed a block in its term yet';
+  if (configuration === null) return 'the leader does not know the membership';
+  if (state.change?.next) return 'another change is in progress';
   const admitting = nodes.findIndex(({ admission }, node) => admission !== null && !isCandidate(state, node));
-  if (admitting >= 0) return `${settings.ids![admitting]} is being admitted, and nodes are changed one at a time`;
-  if (noted(state, configuration) < quorumFor(configuration)) return 'too few nodes have noted the last change';
+  if (admitting >= 0) return `${settings.ids![admitting]} is being admitted, and only one node can change at a time`;
+  if (noted(state, configuration) < quorumFor(configuration)) return 'the previous change has not reached a quorum yet';
   if (change.kind !== 'remove') return undefined;
   const rest = withoutMember(configuration, change.id, configuration.version);
   const left = answering(state, rest);
-  if (rest.members.length === 0) return 'it is the last member';
+  if (rest.members.length === 0) return `${change.id} is the last member`;
   const needed = quorumFor(rest) + change.margin;
-  const how = change.margin === 0 ? 'needed' : `needed, by the margin of ${change.margin} that was confirmed,`;
-  return left < needed ? `without ${change.id} only ${left} of the ${needed} nodes ${how} count` : undefined;
+  return left < needed ? `without ${change.id}, ${tooFewHealthy(left, needed, change.margin)}` : undefined;
 }
 
 function marginOf(change: MembersChange): number {
@@ -71,7 +70,7 @@ export function noteChange(context: StepContext): boolean {
   if (change.change.kind === 'add' && candidate?.standing !== 'claimed') return false;
   const version = nextVersionOf(state);
   if (version === null) {
-    end(context, 'RENEW', 'only a term of a higher epoch can change the configuration');
+    end(context, 'RENEW', 'a membership change needs a higher epoch');
     return true;
   }
   const next = withChange(configuration, change.change, candidate?.incarnation ?? '', version);
@@ -94,9 +93,7 @@ export function whyNotNoted(state: TermState): string | undefined {
   const next = withChange(configuration, change.change, candidate?.incarnation ?? '', configuration.version);
   const left = answering(state, next);
   const needed = quorumFor(next) + marginOf(change.change);
-  const margin =
-    marginOf(change.change) === 0 ? '' : `, by the margin of ${marginOf(change.change)} that was confirmed,`;
-  return left < needed ? `${needed} nodes must count${margin} and ${left} do` : undefined;
+  return left < needed ? tooFewHealthy(left, needed, marginOf(change.change)) : undefined;
 }
 
 /** Ends the term once the nodes have noted the change, or too late. The renewed term counts by what is found then. */
@@ -104,8 +101,9 @@ export function endOnceNoted(context: StepContext): void {
   const { state, now } = context;
   const { change, configuration } = state;
   if (!change?.next || configuration === null) return;
-  if (isNoted(state)) return end(context, 'RENEW', `${describeChange(change.change)}: configuration noted`);
-  if (now >= change.by) end(context, 'RENEW', `${describeChange(change.change)}: too few nodes noted it in time`);
+  if (isNoted(state)) return end(context, 'RENEW', `${describeChange(change.change)}`);
+  if (now >= change.by)
+    end(context, 'RENEW', `${describeChange(change.change)}, but too few nodes stored the change in time`);
 }
 
 /** The configuration that q of the present members and q of the next members have noted. Null: there is none. */
@@ -140,9 +138,14 @@ function answering(state: TermState, configuration: Configuration): number {
   return claimedUnder(state, configuration, ({ failures }) => failures === 0);
 }
 
+function tooFewHealthy(healthy: number, needed: number, margin: number): string {
+  const spare = margin === 0 ? '' : ` (a quorum and ${margin} spare, as confirmed)`;
+  return `${needed} healthy nodes are needed${spare}, but the leader has ${healthy}`;
+}
+
 function describeChange(change: MembersChange): string {
-  if (change.kind === 'set') return 'the agreed settings change';
-  return change.kind === 'add' ? `${change.id} becomes a member` : `${change.id} is no member any more`;
+  if (change.kind === 'set') return 'the cluster settings change';
+  return change.kind === 'add' ? `${change.id} joins the cluster` : `${change.id} leaves the cluster`;
 }
 
 /** Whether this change was made already. */

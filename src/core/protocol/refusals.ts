@@ -7,9 +7,9 @@ export function refusalText(reply: Refused): string {
     case 'LOCK_HELD':
       return `LOCK_HELD by ${d.holder ?? '?'} for ${d.pttlMs ?? '?'} ms`;
     case 'HELD':
-      return `HELD by ${d.by ?? '?'}: ${d.why ?? ''}`;
+      return `HELD by ${d.by ?? '?'}${d.why ? ` (${d.why})` : ''}`;
     case 'HANDOVER':
-      return `HANDOVER to ${d.to ?? '?'}`;
+      return `HANDOVER to ${d.to ?? '?'} is in progress`;
     case 'EPOCH_MOVED':
       return `EPOCH_MOVED to ${d.epoch ?? '?'}`;
     case 'FENCING_ERROR':
@@ -17,23 +17,23 @@ export function refusalText(reply: Refused): string {
         ? `FENCING_ERROR: its epoch is ${d.epoch ?? '?'}`
         : `FENCING_ERROR: its lock is ${d.holder ? `held by ${d.holder}` : 'free'}`;
     case 'HEIGHT_EXISTS':
-      return `HEIGHT_EXISTS: ${d.hash?.slice(0, 8) ?? '?'} at epoch ${d.epoch ?? '?'}`;
+      return `HEIGHT_EXISTS: it holds block ${d.hash?.slice(0, 8) ?? '?'} from epoch ${d.epoch ?? '?'}`;
     case 'GAP':
-      return `GAP: its head is ${d.head ?? '?'}`;
+      return `GAP: its newest block is at height ${d.head ?? '?'}`;
     case 'PARENT_MISMATCH':
-      return `PARENT_MISMATCH: its head is ${d.hash?.slice(0, 8) ?? '?'} at epoch ${d.epoch ?? '?'}`;
+      return `PARENT_MISMATCH: its newest block is ${d.hash?.slice(0, 8) ?? '?'} from epoch ${d.epoch ?? '?'}`;
     case 'TRIMMED':
-      return `TRIMMED: its floor is ${d.floor ?? '?'}`;
+      return `TRIMMED: it has trimmed blocks up to ${d.floor ?? '?'}`;
     case 'NOT_ADMITTED':
       return `NOT_ADMITTED: ${d.why ?? '?'}`;
     case 'WRONG_CLUSTER':
       return `WRONG_CLUSTER: it is ${d.actual ?? '?'}`;
     case 'CONFIG_STALE':
       return d.why === 'other'
-        ? `CONFIG_STALE: it knows another configuration of the same version: ${d.actual ?? '?'}`
-        : `CONFIG_STALE: it knows a later configuration: ${d.actual || 'none'}`;
+        ? `CONFIG_STALE: it has a different membership with the same version (${d.actual ?? '?'})`
+        : `CONFIG_STALE: it has a newer membership (${d.actual || 'none'})`;
     case 'NOT_MEMBER':
-      return `NOT_MEMBER: its incarnation ${d.actual || '?'} is not the one that counts`;
+      return `NOT_MEMBER: its incarnation ${d.actual || '?'} is not the admitted one`;
     default:
       // A server's own message often begins with the word.
       if (d.message?.startsWith(`${reply.reason} `)) return d.message;

@@ -35,7 +35,7 @@ export function step(state: TermState, event: TermEvent, chain: LocalChain): Eff
   if (event.type !== 'start' && event.now >= state.leaseDeadline) {
     // A commit whose last reply came too late is still a commit for everybody who reads it next. But this term may no
     // longer act on it.
-    end(context, 'LEASE_EXPIRED', 'the lease deadline passed before a quorum accepted another write');
+    end(context, 'LEASE_EXPIRED', 'the lease expired because no write reached a quorum in time');
     return out;
   }
   switch (event.type) {
@@ -207,7 +207,7 @@ function replaceNode(context: StepContext, node: NodeIndex, url: string): void {
   adoptConfiguration(state, configuration, node);
   serverReplaced(progress, now);
   if (state.inflight) state.inflight.ackedAt[node] = -1;
-  setStanding(context, node, 'unclaimed', 'an operator put another server in its place');
+  setStanding(context, node, 'unclaimed', 'an operator replaced its server');
   openGate(context);
 }
 

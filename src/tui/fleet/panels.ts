@@ -41,7 +41,12 @@ export function sequencerBox({ survey, moves }: Reading, room: Room): string[] {
       { text: bar(room.theme, led / lanes.length, barWidth), tone: alive ? 'accent' : 'dim' },
       alive ? { text: ` standby ${standby}`, tone: 'dim' } : { text: ' GONE', tone: led > 0 ? 'crit' : 'warn' },
     ]);
-  return listBox('SEQUENCERS', rows, room, moves === 0 ? [] : [`${moves} ${moves === 1 ? 'leader change' : 'leader changes'}`]);
+  return listBox(
+    'SEQUENCERS',
+    rows,
+    room,
+    moves === 0 ? [] : [`${moves} ${moves === 1 ? 'leader change' : 'leader changes'}`],
+  );
 }
 
 export function nodeBox({ survey: { nodes } }: Reading, room: Room): string[] {

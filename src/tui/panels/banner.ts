@@ -83,7 +83,8 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
   const room = width - lead - right.reduce((sum, span) => sum + widthOf(span.text), 0);
   const text = verdict === 'OK' ? shortened(reason, room) : reason;
   const reasonTone = verdict === 'CRIT' ? 'crit' : 'plain';
-  const head = (shownText: string): string => ends(theme, [...left, { text: shownText, tone: reasonTone }], right, width);
+  const head = (shownText: string): string =>
+    ends(theme, [...left, { text: shownText, tone: reasonTone }], right, width);
   if (maxRows === 1 || verdict === 'OK') return [head(text)];
   const [first = ''] = widthOf(text) <= room ? [text] : wrap(text, Math.max(10, room));
   const continued = wrap(clean(text).slice(first.length).trim(), width - 2).filter((part) => part !== '');

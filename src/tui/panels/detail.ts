@@ -98,14 +98,12 @@ function nodeLines(data: Data, id: string, theme: Theme, width: number): Line[] 
   const problem = data.view && leaderProblem(data.view, id);
   if (problem) lines.push(...long('leader', describeNodeProblem(data.view!.leader!.id, problem), width));
   if (view === undefined)
-    return [
-      ...lines,
-      fact('last response', 'none since the watch started'),
-      EMPTY,
-      ...latency(track, theme, width),
-    ];
+    return [...lines, fact('last response', 'none since the watch started'), EMPTY, ...latency(track, theme, width)];
   const facts: [string, string][] = [
-    ['last response', `${age(data.at - (track.good?.at ?? data.at))} ago${old ? '; the values below are from then' : ''}`],
+    [
+      'last response',
+      `${age(data.at - (track.good?.at ?? data.at))} ago${old ? '; the values below are from then' : ''}`,
+    ],
     ['admission', `${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}`],
     ['cluster', `${view.cluster} as node ${view.node}`],
     ['incarnation', view.incarnation],
@@ -265,14 +263,11 @@ function heightLines(data: Data, height: number, width: number): Line[] {
 function sequencerLines(data: Data, id: string, width: number): Line[] {
   const one = data.view?.sequencers.find((other) => other.id === id);
   const leads = data.view?.leader?.id === id;
-  if (one === undefined)
-    return [...absentLines(data, id, leads, width), EMPTY, ...own(data, id)];
+  if (one === undefined) return [...absentLines(data, id, leads, width), EMPTY, ...own(data, id)];
   return [
     fact(
       'role',
-      leads
-        ? `LEADER in epoch ${data.view?.leader?.epoch}, lock on ${data.view?.leader?.nodes.join(', ')}`
-        : one.role,
+      leads ? `LEADER in epoch ${data.view?.leader?.epoch}, lock on ${data.view?.leader?.nodes.join(', ')}` : one.role,
       leads ? 'ok' : undefined,
     ),
     ...(leads ? [fact('owner', data.view?.leader?.owner ?? '')] : []),
@@ -292,7 +287,11 @@ function sequencerLines(data: Data, id: string, width: number): Line[] {
 
 function absentLines(data: Data, id: string, leads: boolean, width: number): Line[] {
   const absent = data.view?.absent.find((one) => one.id === id);
-  const state = leads ? 'holds the lease, but sends no heartbeat' : absent?.waiting ? 'waiting to open the lane' : 'gone';
+  const state = leads
+    ? 'holds the lease, but sends no heartbeat'
+    : absent?.waiting
+      ? 'waiting to open the lane'
+      : 'gone';
   return [
     fact('role', state, 'warn'),
     ...(absent ? [fact('heartbeat', `${age(absent.seenMs)} ago`)] : []),

@@ -41,10 +41,10 @@ export function sequencerRows(state: WatchState, theme: Theme, width: number, he
       head: 'ROLE',
       width: 8,
       text: (one) => {
- if (one.id === leader) return 'LEADER';
- if (!isRunning(one)) return absentRole(one);
- return one.role === 'leader' ? 'leader?' : one.role;
- },
+        if (one.id === leader) return 'LEADER';
+        if (!isRunning(one)) return absentRole(one);
+        return one.role === 'leader' ? 'leader?' : one.role;
+      },
       tone: (one) => (!isRunning(one) || !one.alive ? 'warn' : one.id === leader ? 'ok' : 'plain'),
     },
     { head: 'HEIGHT', width: digits, align: 'right', text: (one) => (isRunning(one) ? String(one.height) : '-') },
@@ -114,7 +114,12 @@ export function eventRows(state: WatchState, theme: Theme, width: number, height
     return parts.map((text, part) => ({ event, text, isFirst: part === 0, index: from + at }));
   });
   const columns: Column<(typeof lines)[number]>[] = [
-    { head: 'TIME', width: 8, text: (one) => (one.isFirst ? clockOf(one.event.wall).slice(0, 8) : ''), tone: () => 'dim' },
+    {
+      head: 'TIME',
+      width: 8,
+      text: (one) => (one.isFirst ? clockOf(one.event.wall).slice(0, 8) : ''),
+      tone: () => 'dim',
+    },
     {
       head: '',
       width: 4,
@@ -126,7 +131,13 @@ export function eventRows(state: WatchState, theme: Theme, width: number, height
   const { rows, shown: visible } = table(theme, lines, columns, {
     width,
     height,
-    cursor: cursor === null ? null : Math.max(0, lines.findIndex((one) => one.index === cursor)),
+    cursor:
+      cursor === null
+        ? null
+        : Math.max(
+            0,
+            lines.findIndex((one) => one.index === cursor),
+          ),
     heading: false,
     empty: 'no events yet',
   });

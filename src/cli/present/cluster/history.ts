@@ -1,5 +1,7 @@
 // History → Result. Pure. The names in `data` are a contract (schemas/history.json).
 import type { History } from '../../../core/inspect/report/history.js';
+import { describeAnswer } from '../../../core/format/describe-answer.js';
+import { readAnswer } from '../../../core/format/leader-answer.js';
 import { seconds } from './cluster-view.js';
 import type { Result } from '../result.js';
 import { isoTime } from '../text.js';
@@ -76,6 +78,7 @@ export function historyResult({ view, range, terms, changes, lacksOlder }: Histo
         rows: shown.map((one) => ({
           ...one,
           at: isoTime(one.at),
+          outcome: one.what === 'request' ? describeAnswer(readAnswer(one.outcome)) : one.outcome,
           what: [one.what, one.kind, one.to].filter(Boolean).join(' '),
         })),
       },

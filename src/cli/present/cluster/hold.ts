@@ -37,7 +37,9 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep
   const none = done.heldOn.length === 0 ? 'there was none' : dryRun ? rest : `ended (${rest})`;
   const missed = nodes.filter(({ outcome }) => outcome !== 'accepted').map(({ id }) => id);
   const again =
-    missed.length === 0 ? [] : [advice(`the hold may remain on ${missed.join(', ')}; run seq resume again when every node is reachable`)];
+    missed.length === 0
+      ? []
+      : [advice(`the hold may remain on ${missed.join(', ')}; run seq resume again when every node is reachable`)];
   return {
     data: { released: before, hold: after, leader, nodes, dryRun },
     warnings,

@@ -55,7 +55,7 @@ export function stepdownResult({ plan, done, warnings }: StepdownDone, command: 
       [
         'gap',
         `${done.gapMs} ms` +
-          (done.gapBy === 'timestamps' ? " according to the block timestamps" : '') +
+          (done.gapBy === 'timestamps' ? ' according to the block timestamps' : '') +
           (done.gapBy === 'request' ? ' from the request to the first block' : '') +
           (plan.blockTimeMs === null || done.gapBy === 'request'
             ? ''

@@ -3,6 +3,8 @@
 import type { LeaderChange, SeqEvent } from '../../base/events.js';
 import { sameness } from './collapse.js';
 import { shortHash } from '../../protocol/describe.js';
+import { describeAnswer } from '../../format/describe-answer.js';
+import { readAnswer } from '../../format/leader-answer.js';
 import type { Level } from '../../base/log.js';
 
 export interface LogLine {
@@ -21,6 +23,20 @@ const WANTED = /^(OK|SIGTERM|SIGINT|SIGHUP|STEPDOWN|REQUESTED|HANDOVER|STOPPED)$
  */
 const NONCE = /\b[0-9a-f]{16}(?:-\d+)?\b/g;
 
+/** States whose names alone would not be understood. */
+const NODE_STATES: Partial<Record<Extract<SeqEvent, { type: 'node' }>['state'], string>> = {
+  unknown: 'is unreachable',
+  refused: 'rejects requests',
+  pristine: 'is empty',
+  wiped: 'has lost its data',
+  restarted: 'has restarted',
+  admitting: 'is being re-admitted',
+  bootstrap: 'is being initialized',
+  foreign: 'belongs to another cluster',
+  moved: 'has moved',
+  member: 'has joined',
+};
+
 /** Their lines are debug. */
 export const FOR_EVERY_BLOCK: ReadonlySet<SeqEvent['type']> = new Set(['proposed', 'committed', 'stored']);
 
@@ -32,7 +48,7 @@ export function lineOf(event: SeqEvent): LogLine {
       return {
         level: 'info',
         message:
-          `started as ${event.id} in ${event.cluster}${event.lane ? ` lane ${event.lane}` : ''} at height ` +
+          `started as ${event.id} in cluster ${event.cluster}${event.lane ? ` lane ${event.lane}` : ''} at height ` +
           `${event.height}`,
         // The id stands on every line.
         fields: { event: type, cluster: event.cluster, lane: event.lane, height: event.height },
@@ -53,7 +69,7 @@ export function lineOf(event: SeqEvent): LogLine {
     case 'leadership-ended':
       return {
         level: WANTED.test(event.code) ? 'info' : 'warn',
-        message: `term of epoch ${event.epoch} ended after ${Math.round(event.heldMs)} ms: ${event.reason}`,
+        message: `leadership ended in epoch ${event.epoch} after ${duration(event.heldMs)}: ${event.reason}`,
         fields,
       };
     case 'term-renewed':
@@ -69,29 +85,29 @@ export function lineOf(event: SeqEvent): LogLine {
         fields,
       };
     case 'proposed':
-      return { level: 'debug', message: `proposed ${event.height} with ${event.items} items`, fields };
+      return { level: 'debug', message: `proposed block ${event.height} with ${event.items} items`, fields };
     case 'committed':
-      return { level: 'debug', message: `committed ${event.height}`, fields };
+      return { level: 'debug', message: `committed block ${event.height}`, fields };
     case 'stored':
-      return { level: 'debug', message: `stored ${event.height}`, fields };
+      return { level: 'debug', message: `stored block ${event.height}`, fields };
     case 'store':
       return {
         level: event.state === 'damaged' ? 'error' : 'info',
-        message: `block ${event.height} of the store is ${event.state}: ${event.why}`,
+        message: `block ${event.height} in the store is ${event.state}: ${event.why}`,
         fields,
         same: sameness(type, String(event.height), event.state, event.why),
       };
     case 'node':
       return {
         level: event.why === '' || event.routine ? 'info' : 'warn',
-        message: `node ${event.node} is ${event.state}${event.why ? `: ${event.why}` : ''}`,
+        message: `node ${event.node} ${NODE_STATES[event.state] ?? `is ${event.state}`}${event.why ? `: ${event.why}` : ''}`,
         fields: { event: type, node: event.node, state: event.state, why: event.why },
         same: sameness(type, event.node, event.state, event.why.replace(NONCE, '')),
       };
     case 'backfill':
       return {
         level: 'info',
-        message: `node ${event.node} got blocks ${event.from} to ${event.to} of ${event.head}`,
+        message: `backfilled heights ${event.from} to ${event.to} on node ${event.node} (the head is ${event.head})`,
         fields,
         same: sameness(type, event.node),
       };
@@ -103,11 +119,11 @@ export function lineOf(event: SeqEvent): LogLine {
         same: sameness(type, event.code, event.node ?? '', event.reason),
       };
     case 'store-begun':
-      return { level: 'info', message: `the store begins at block ${event.height}: ${event.why}`, fields };
+      return { level: 'info', message: `the store now starts at block ${event.height}: ${event.why}`, fields };
     case 'window':
       return {
         level: event.to < event.from ? 'warn' : 'info',
-        message: `the nodes keep ${event.to} blocks from now on, not ${event.from} (of ${event.of}): ${event.why}`,
+        message: `retention on the nodes changed from ${event.from} to ${event.to} blocks (${event.of} configured): ${event.why}`,
         fields,
         same: sameness(type, event.to < event.from ? 'less' : 'more'),
       };
@@ -116,7 +132,7 @@ export function lineOf(event: SeqEvent): LogLine {
         level: event.state === 'failed' ? 'error' : 'info',
         message:
           `producer ${event.state}${event.why ? `: ${event.why}` : ''}` +
-          (event.replay ? `; to see it again: ${event.replay}` : ''),
+          (event.replay ? `; to reproduce it: ${event.replay}` : ''),
         fields,
         same: sameness(type, event.state, event.why),
       };
@@ -127,7 +143,7 @@ export function lineOf(event: SeqEvent): LogLine {
       const { id: request, kind, by, outcome } = event;
       return {
         level: 'info',
-        message: `request ${kind} by ${by}: ${outcome}`,
+        message: `${kind} request from ${by}: ${describeAnswer(readAnswer(outcome))}`,
         fields: { event: type, request, kind, by, outcome },
       };
     }
@@ -143,10 +159,14 @@ export function lineOf(event: SeqEvent): LogLine {
 }
 
 function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {
-  const gap = gapMs === null ? '' : `, gap ${gapMs < 1000 ? `${gapMs} ms` : `${(gapMs / 1000).toFixed(1)} s`}`;
+  const gap = gapMs === null ? '' : `, gap ${duration(gapMs)}`;
   const position = `at height ${height} (epoch ${epoch}${gap})`;
   if (cause === 'first') return `${to} is the first leader, ${position}`;
   if (from === '') return `${to} became leader ${position}; the previous leader is unknown`;
   const change = from === to ? `${to} became leader again` : `leader changed from ${from} to ${to}`;
   return `${change} ${position}; cause: ${cause === 'lost' || cause === 'released' ? `${from} ` : ''}${reason || 'unknown'}`;
+}
+
+function duration(ms: number): string {
+  return ms < 1000 ? `${Math.round(ms)} ms` : `${(ms / 1000).toFixed(1)} s`;
 }

@@ -55,7 +55,7 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
     : openDestination(options.fd ?? 1, (left) =>
         write({
           level: 'warn',
-          message: `${left} log ${left === 1 ? 'line was' : 'lines were'} left out: nothing took the log meanwhile`,
+          message: `${left} log ${left === 1 ? 'line was' : 'lines were'} dropped because the log reader was too slow`,
           fields: { code: 'LOG_LINES_LOST', lost: left },
         }),
       );

@@ -144,8 +144,7 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     const known = candidates.map((one) => one.id).join(', ');
     throw new SeqError({
       code: 'CANDIDATE_NOT_FOUND',
-      message:
-        `there is no sequencer ${to} ` + (known === '' ? '(no follower is running)' : `(followers: ${known})`),
+      message: `there is no sequencer ${to} ` + (known === '' ? '(no follower is running)' : `(followers: ${known})`),
       why: 'no node has a heartbeat from a sequencer with this id',
       changed: 'nothing',
       next: [seq('status')],
@@ -176,8 +175,7 @@ function requireSuccessor(
   );
   throw refused(
     'NO_SUCCESSOR',
-    `no sequencer can take over from ${leader.id}` +
-      (reasons === '' ? ' (no follower is running)' : ` (${reasons})`),
+    `no sequencer can take over from ${leader.id}` + (reasons === '' ? ' (no follower is running)' : ` (${reasons})`),
     'a stepdown would stop block production',
     [
       seq('status', { o: 'wide' }),

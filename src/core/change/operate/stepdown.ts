@@ -259,8 +259,7 @@ async function cameBack(
   return new SeqError({
     code: 'NO_SUCCESSOR',
     exit: EXIT.partial,
-    message:
-`${leader.id} stepped down, but became leader again in epoch ${succession.epoch}`,
+    message: `${leader.id} stepped down, but became leader again in epoch ${succession.epoch}`,
     why: `${plan.to} did not take over within the time reserved for it`,
     changed: 'some',
     next: [seq('status', { o: 'wide' })],

@@ -141,11 +141,11 @@ export class BringUp {
     const { bounded, producer } = this.options;
     if (this.mayBeginAnew())
       return neededBy(producer) < firstHeld
-        ? 'its child needs older blocks, so it waits for a snapshot (seq snapshot) or a --backup that holds them'
+        ? 'its child process needs older blocks, so it is waiting for a snapshot (seq snapshot) or a --backup that holds them'
         : '';
     return bounded
-      ? 'it gives up its old blocks and begins anew as soon as its --backup holds them'
-      : 'restart it with a --backup that holds the gap, with --keep (which removes its old blocks) or an empty --store';
+      ? 'it will drop its old blocks and resynchronize as soon as its --backup holds them'
+      : 'restart it with a --backup that has the missing blocks, with --keep (which drops its old blocks), or with an empty --store';
   }
 
   private anew(): BeginAnew {
@@ -162,7 +162,9 @@ export class BringUp {
     const { height } = store.head();
     await this.taker.begin(block, keysWholeAt);
     const why =
-      height === 0 ? 'it was empty' : `its blocks up to ${height} were given up, because nobody continues them`;
+      height === 0
+        ? 'the store was empty'
+        : `its blocks up to ${height} were dropped, because no node or peer has the blocks that follow them`;
     emit({ type: 'store-begun', height: block.height, why });
   }
 }

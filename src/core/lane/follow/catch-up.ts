@@ -86,7 +86,7 @@ async function fetchFrom({ read }: Source, start: Height, options: CatchUpOption
     if (signal.aborted) return;
     if (block.height === head.height + 1 && block.parent !== head.hash)
       throw new OtherChain(
-        `at height ${head.height} this store holds ${head.hash.slice(0, 8)}, and the chain that the nodes prove ` +
+        `at height ${head.height} this store holds ${head.hash.slice(0, 8)}, but the committed chain ` +
           `has ${block.parent.slice(0, 8)}`,
       );
     const waiting = apply(block);
@@ -116,14 +116,14 @@ function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions): Source[
 function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, unknown>): SeqError {
   const said = [...failures].map(([{ name }, error]) => `${name}: ${error instanceof Error ? error.message : error}`);
   const trimmed = lowestTrimmed([...failures.values()]);
-  const stuck = trimmed ? `the chain now begins at ${trimmed.firstHeight}` : 'no peer has them';
+  const stuck = trimmed ? `the oldest available block is ${trimmed.firstHeight}` : 'no peer has them';
   const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
   return new SeqError({
     code: 'NO_PEER',
     message: `${missing} are below the nodes' retained range, and ${stuck}`,
-    why: said.join('; ') || 'no peer is known: none was named and no other sequencer shows a url',
+    why: said.join('; ') || 'no --peer was given, and no other sequencer advertises a URL',
     changed: 'nothing',
-    next: [advice('start another sequencer that holds them, with --http'), advice('or name one: --peer URL')],
+    next: [advice('start another sequencer that holds them, with --http'), advice('or name one with --peer URL')],
     retryable: true,
     cause: trimmed,
   });

@@ -2,11 +2,12 @@
 // and keeps the leader that q locks show.
 import type { EmitEvent } from '../../base/events.js';
 import type { NodePort, SeenNodeState, SequencerStatus } from '../../base/ports.js';
+import { describeUnknown } from '../../protocol/no-answer.js';
 import type { Height, NodeReply, NodeView } from '../../protocol/types.js';
 import { seenHeads } from './node-tails.js';
 import { leaderOf, type ProbeResult } from '../../nodes/probe.js';
 
-const NOT_ASKED = 'not asked yet';
+const NOT_ASKED = 'not contacted yet';
 
 export class ClusterState {
   private seenLeader: SequencerStatus['leader'] = null;
@@ -92,7 +93,7 @@ export class ClusterState {
 }
 
 function seenAs(id: string, reply: NodeReply<NodeView>): SequencerStatus['nodes'][number] {
-  if (reply.outcome === 'unknown') return { id, state: 'unknown', why: `no answer at ${reply.step}: ${reply.cause}` };
+  if (reply.outcome === 'unknown') return { id, state: 'unknown', why: describeUnknown(reply) };
   if (reply.outcome === 'refused') return { id, state: 'refused', why: reply.reason };
   return { id, state: reply.value.admission, why: reply.value.admissionWhy };
 }

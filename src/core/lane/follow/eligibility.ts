@@ -39,7 +39,7 @@ export interface EligibilityOptions {
 export class Eligibility {
   private could = false;
   private isLastResort = false;
-  private reason = 'it has not asked the nodes yet';
+  private reason = 'it has not contacted the nodes yet';
   private retained: RetentionMargin = 'inside';
   private slow = false;
   private readonly setBack: SetBack;
@@ -86,11 +86,11 @@ export class Eligibility {
     const answering = admittedViews(seen).length;
     const missing = answering < quorum ? '' : this.judgeSetBack(seen, head, quorum);
     if (answering < quorum) {
-      this.reason = `${answering} of the ${quorum} nodes needed answer and are admitted: ${why}`;
+      this.reason = `it reaches ${answering} admitted ${answering === 1 ? 'node' : 'nodes'}, but the quorum is ${quorum} (${why})`;
     } else if (heads.floor > head) {
       this.reason =
-        `its store ends at ${head}, below the nodes' retained range (floor ${heads.floor}): ` +
-        (this.stranded || 'it needs a peer');
+        `its store ends at height ${head}, but the nodes have trimmed blocks up to ${heads.floor}; ` +
+        (this.stranded || 'it must fetch the missing blocks from a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
       const barred = this.options.whyNotFollowing();
@@ -152,7 +152,7 @@ export class Eligibility {
   }
 
   private lag(blocks: number, pace: LinkPace): string {
-    const reason = `its store is ${blocks} blocks behind${pace.text === '' ? '' : `: ${pace.text}`}`;
+    const reason = `its store is ${blocks} blocks behind${pace.text === '' ? '' : ` (${pace.text})`}`;
     if (pace.tooSlow && !this.slow) this.options.emit({ type: 'alarm', code: 'LINK_TOO_SLOW', reason });
     this.slow = pace.tooSlow;
     return reason;
@@ -164,10 +164,10 @@ export class Eligibility {
     if (before !== 'inside' || this.margin === 'inside') return;
     const reason =
       this.margin === 'outside'
-        ? `its store ends at ${mine}, below the nodes' retained range (floor ${heads.floor}): only a peer can ` +
-          'bring what is between'
-        : `its store is ${heads.head - mine} blocks behind, and the nodes will have trimmed what it needs ` +
-          `next ${mine - heads.floor} blocks from now`;
+        ? `this store ends at height ${mine}, but the nodes have trimmed blocks up to ${heads.floor}; the missing ` +
+          'blocks must come from a peer'
+        : `this store is ${heads.head - mine} blocks behind; after ${mine - heads.floor} more blocks, the nodes ` +
+          'will trim the next block that it needs';
     this.options.emit({
       type: 'alarm',
       code: this.margin === 'outside' ? 'RETENTION_LOST' : 'RETENTION_CLOSING',

@@ -23,7 +23,7 @@ export function linkPace(readings: readonly (NodeReading | undefined)[], seen: P
   const text =
     `it reads ${perSecond(rate)}` +
     (need === null ? '' : `, and the cluster writes ${perSecond(need)}`) +
-    (tooSlow ? ': it cannot keep up over this link' : '');
+    (tooSlow ? ', so it cannot keep up over this link' : '');
   return { rate, need, tooSlow, text };
 }
 

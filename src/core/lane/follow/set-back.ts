@@ -33,7 +33,7 @@ export class SetBack {
     const head = Math.max(0, ...views.map((view) => view.head));
     this.own = mine;
     this.announced = highestAnnounced(views, quorum, this.id);
-    const nodes = `no node that answers has a block above ${head}`;
+    const nodes = `no reachable node has a block above ${head}`;
     for (const [told, certain] of [
       [announced, true],
       [this.announced, false],
@@ -43,14 +43,14 @@ export class SetBack {
           lost: true,
           certain,
           why:
-            `${told.id} has announced block ${told.height}, and ${nodes}: the nodes were set back in time; ` +
-            `${told.id} has to lead, or to be stopped if its store is lost`,
+            `${told.id} reports block ${told.height}, but ${nodes}, so the nodes were rolled back; ` +
+            `${told.id} must become the leader, or be stopped if its store is lost`,
         };
     if (own <= head) return null;
     return {
       lost: false,
       certain: true,
-      why: `this store has block ${own}, and ${nodes}: the nodes were set back in time`,
+      why: `this store has block ${own}, but ${nodes}, so the nodes were rolled back`,
     };
   }
 }

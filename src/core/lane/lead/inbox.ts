@@ -80,7 +80,7 @@ export class Inbox {
   private epoch: Epoch = 0;
   /** The fence of the last term that led here. A receipt that is given after that term's end still has it. */
   private fence: string | undefined;
-  private closed: Closed | null = { reason: 'not-leader', why: 'this sequencer has not led yet' };
+  private closed: Closed | null = { reason: 'not-leader', why: 'this sequencer is not the leader' };
   /**
    * How many items at the front of the queue may be in the block that is being built. 0 once the term that asked is
    * gone.
@@ -134,7 +134,7 @@ export class Inbox {
       if (problem !== null) throw new RangeError(problem);
     }
     if (order?.after !== undefined && !this.batches.delete(order.after))
-      return Promise.resolve(items.map(() => notLeader('this term has not taken the batch before this one')));
+      return Promise.resolve(items.map(() => notLeader('the current leader has not accepted the previous batch')));
     return new Promise((resolve) => {
       const outcomes = new Array<SubmitOutcome>(items.length);
       let open = items.length;
@@ -178,7 +178,7 @@ export class Inbox {
         this.finish(this.queue.shift()!, {
           outcome: 'refused',
           reason: 'too-large',
-          why: `the item takes ${size} bytes of a block that holds ${maxBytes}`,
+          why: `the item needs ${size} bytes, but a block holds at most ${maxBytes}`,
         });
         continue;
       }
@@ -225,7 +225,7 @@ export class Inbox {
       const there = proposal.height === block.height ? block : this.options.store.header(proposal.height);
       const fate = (entry: Entry, index: number): SubmitOutcome => {
         if (there === undefined)
-          return { outcome: 'unknown', why: `the store does not say which block is at height ${proposal.height}` };
+          return { outcome: 'unknown', why: `the store has no block at height ${proposal.height}` };
         if (there.hash === proposal.hash)
           return this.committed(
             entry,
@@ -267,11 +267,14 @@ export class Inbox {
     for (const proposal of this.proposals) {
       const keyed = waitingFor(proposal).filter(({ item }) => item.key !== undefined);
       for (const entry of keyed)
-        this.finish(entry, { outcome: 'unknown', why: `it was proposed at height ${proposal.height}, and ${why}` });
+        this.finish(entry, {
+          outcome: 'unknown',
+          why: `the item was proposed at height ${proposal.height}, and ${why}`,
+        });
     }
     for (const [height, waiting] of this.unsynced) {
       this.unsynced.delete(height);
-      for (const tell of waiting) tell({ outcome: 'unknown', why: `it is in block ${height}, and ${why}` });
+      for (const tell of waiting) tell({ outcome: 'unknown', why: `the item is in block ${height}, but ${why}` });
     }
   }
 
@@ -298,7 +301,7 @@ export class Inbox {
 
   private giveUp(proposal: Proposal): void {
     this.proposals = this.proposals.filter((one) => one !== proposal);
-    const why = `it was proposed at height ${proposal.height}, and the term ended before that height was decided`;
+    const why = `the item was proposed at height ${proposal.height}, and the term ended before that height was decided`;
     for (const entry of waitingFor(proposal)) this.finish(entry, { outcome: 'unknown', why });
   }
 
@@ -312,7 +315,7 @@ export class Inbox {
     if (item.key !== undefined) {
       const waiting = this.byKey.get(item.key);
       if (waiting !== undefined) {
-        if (Buffer.compare(waiting.item.data, item.data) !== 0) return conflict(item.key, 'waits for its block');
+        if (Buffer.compare(waiting.item.data, item.data) !== 0) return conflict(item.key, 'is already queued');
         (waiting.joined ??= []).push(answer);
         return waiting.epoch === this.epoch ? 'waits' : 'waits-for-earlier-term';
       }
@@ -337,7 +340,7 @@ export class Inbox {
       return {
         outcome: 'refused',
         reason: 'too-large',
-        why: `the item takes ${size} bytes; the largest that fits into a block is ${this.options.maxItemBytes}`,
+        why: `the item needs ${size} bytes, but the maximum for one block is ${this.options.maxItemBytes}`,
       };
     }
     if (this.count >= this.options.maxItems || this.bytes + size > this.options.maxBytes) return 'full';
@@ -364,7 +367,7 @@ export class Inbox {
     if (receipt === undefined)
       return { outcome: 'unknown', why: 'the key left the de-duplication window while it was looked up' };
     if (receipt === 'unproven')
-      return { outcome: 'unknown', why: 'what this store remembers of the key is damaged, and is being repaired' };
+      return { outcome: 'unknown', why: "this store's record of the key is damaged and is being repaired" };
     if (receipt.digest !== itemDigest(item.data)) return conflict(item.key!, `is in block ${receipt.height}`);
     const outcome: SubmitOutcome = { outcome: 'committed', receipt: this.answered(receipt), duplicate: true };
     // A leader always knows its epoch. A receipt without one is no fencing token.
@@ -380,7 +383,10 @@ export class Inbox {
     return new Promise((resolve) => {
       const waiting = this.unsynced.get(height) ?? [];
       const cancel = this.options.clock.after(this.options.unknownAfterMs, () =>
-        resolve({ outcome: 'unknown', why: `block ${height} is committed, but not on this disk yet` }),
+        resolve({
+          outcome: 'unknown',
+          why: `block ${height} is committed, but not yet synced to this sequencer's disk`,
+        }),
       );
       waiting.push((instead = outcome) => {
         cancel();
@@ -439,7 +445,7 @@ export class Inbox {
     return {
       outcome: 'refused',
       reason: 'busy',
-      why: `${this.count} items (${this.bytes} bytes) wait for a block already`,
+      why: `${this.count} items (${this.bytes} bytes) are already queued`,
       retryAfterMs,
     };
   }

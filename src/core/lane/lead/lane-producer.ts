@@ -36,10 +36,10 @@ export class LaneProducer {
     if (this.adopts || known === null || known.settings.producer === own) return '';
     const { producer } = known.settings;
     if (producer !== '')
-      return `the producer of this lane is ${producerText(producer)}, and this one is ${producerText(own)}`;
+      return `the producer of this lane is ${producerText(producer)}, but this sequencer runs ${producerText(own)}`;
     const made = atHead ? this.madeBy() : '';
     if (made === '' || made === own) return '';
-    return `the blocks of this lane are of ${producerText(made)}, and this one is ${producerText(own)}`;
+    return `the blocks of this lane were made by ${producerText(made)}, but this sequencer runs ${producerText(own)}`;
   }
 
   /** The producer that a leader records on the nodes. Undefined when there is nothing to record. */

@@ -9,7 +9,7 @@ import type { TermDriver } from './term-driver.js';
 const IN_WORDS: Record<CountSetting, (value: number) => string> = {
   dedupMs: (value) => `a de-duplication window of ${value} ms`,
   dedupItems: (value) => `${value} remembered keys`,
-  maxBlockBytes: (value) => `a largest block of ${value} bytes`,
+  maxBlockBytes: (value) => `a maximum block size of ${value} bytes`,
 };
 
 export interface LaneSettingsOptions {
@@ -43,7 +43,7 @@ export class LaneSettings {
       return why ? { about: 'producer', why } : undefined;
     }
     const [agreed, own] = [settings![name], chosen[name]!].map(IN_WORDS[name]);
-    return { about: 'count', why: `this lane has agreed on ${agreed}, and this sequencer was started with ${own}` };
+    return { about: 'count', why: `this lane uses ${agreed}, but this sequencer was started with ${own}` };
   }
 
   /** A leader calls it after each commit, until the nodes have noted everything. */

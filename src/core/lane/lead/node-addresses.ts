@@ -63,7 +63,7 @@ export class NodeAddresses {
     // It was moved meanwhile, or another address was agreed: the answers are out of date.
     if (this.stopped || better === url || port.url !== url || this.isPast(member)) return;
     port.moveTo?.(better);
-    const why = `it is asked at ${better}: ${url} does not show the incarnation that counts as ${port.id}`;
+    const why = `using ${better}, because the server at ${url} is not the admitted ${port.id}`;
     this.options.emit({ type: 'node', node: port.id, state: 'moved', why });
   }
 
@@ -72,8 +72,8 @@ export class NodeAddresses {
     if (there.outcome !== 'accepted' || there.value.cluster !== '' || this.told.has(id)) return;
     this.told.add(id);
     const reason =
-      `${id} does not answer at ${listed}, where the list has it; the server at ${agreed}, where the cluster has it, ` +
-      'is empty: it is taken back once the list names it';
+      `${id} does not respond at its configured address ${listed}, and the server at its recorded address ${agreed} ` +
+      'is empty; that server is re-admitted once the node list names it';
     this.options.emit({ type: 'alarm', code: 'NODE_ADDRESS', node: id, reason });
   }
 

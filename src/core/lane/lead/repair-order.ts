@@ -72,7 +72,7 @@ export async function carryOutOrder(
   if (against !== undefined)
     return {
       is: 'refused',
-      why: `this leader's chain holds another block than ${against.hash.slice(0, 8)} at height ${against.height}`,
+      why: `this leader's chain does not contain block ${against.hash.slice(0, 8)} at height ${against.height}`,
     };
 
   const open = new Map(order.nodes.map((node) => [node.id, node]));
@@ -94,7 +94,7 @@ export async function carryOutOrder(
   const done = order.nodes.filter(({ id }) => !open.has(id)).map(({ id }) => id);
   if (open.size === 0) return { is: 'done', inOrder: done };
   const left = [...open.keys()].map(
-    (id) => `${id}: ${state.nodes[nodes.findIndex((node) => node.id === id)]!.why || 'not there yet'}`,
+    (id) => `${id}: ${state.nodes[nodes.findIndex((node) => node.id === id)]!.why || 'still catching up'}`,
   );
   if (state.phase === 'ended') left.push(`the term ended: ${state.ended?.reason}`);
   return { is: 'partly', inOrder: done, why: left.join('; ') };

@@ -105,7 +105,7 @@ export class Retention {
       from,
       to: all ? limits.retainBlocks : to,
       of: limits.retainBlocks,
-      why: 'the nodes have memory to spare',
+      why: 'the nodes have enough free memory again',
     });
   }
 }
