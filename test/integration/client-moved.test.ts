@@ -96,7 +96,7 @@ test('the lane has moved to a process without --http → submit says so', async 
   const { a, client } = await fleet(300);
   a.api.become({ lane: 'x', role: 'follower', leader: { id: 'b', epoch: 8, url: '' } });
   await expect(client.submit({ key: 'k', data: '' })).rejects.toMatchObject({
-    why: expect.stringContaining('b leads, and announces no address'),
+    why: expect.stringContaining('the leader b advertises no HTTP address'),
   });
 });
 

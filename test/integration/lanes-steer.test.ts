@@ -80,7 +80,7 @@ beforeAll(async () => {
   expect((await seq('cluster init')).code).toBe(0);
   a = start('seq-a');
   b = start('seq-b');
-  await Promise.all([a, b].map((one) => one.line(/no open lane fits the pattern/)));
+  await Promise.all([a, b].map((one) => one.line(/no open lane matches --lanes/)));
   expect((await seq(`lane add ${TILES.join(' ')} other`)).code).toBe(0);
   await Promise.all([a, b].map(ready));
   expect((await seq('lane balance')).code).toBe(0);

@@ -125,7 +125,7 @@ test('client-output-buffer-limit of every node cuts reads off → they shrink un
     (line) => line['event'] === 'alarm' && line['code'] === 'READS_CUT' && Date.parse(String(line['time'])) >= at,
   );
   expect(told.length).toBeGreaterThan(0);
-  expect(told[0]!['reason']).toMatch(/a read of \d+ blocks was cut off; reads shrink until they pass/);
+  expect(told[0]!['reason']).toMatch(/a read of \d+ blocks was cut off, so smaller reads are used/);
   // Commands read ranges, and those pass in pieces.
   const verified = await lab.ask(['stream', 'verify', '--from', String(head - 20), '--node-timeout', '5s'], 120_000);
   expect(verified).toMatchObject({ verdict: 'OK' });

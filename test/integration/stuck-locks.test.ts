@@ -230,7 +230,7 @@ describe('stuck locks', () => {
       dryRun: false,
       confirm: () => Promise.resolve(),
       changing: () => undefined,
-      step: (doing) => void (doing.startsWith('watching') && void a.write()),
+      step: (doing) => void (doing.startsWith('checking whether') && void a.write()),
     };
     await expect(freeLocks(options)).rejects.toMatchObject({ code: 'LEADER_ANSWERS', exit: 81, changed: 'nothing' });
     expect(await owners()).toEqual([a.owner, a.owner, a.owner]);

@@ -25,7 +25,7 @@ export async function closeInTime(stores: { close(): Promise<void> }, dir: strin
   await Promise.race([closing, pause(systemClock, CLOSE_LIMIT_MS, closed.signal)]);
   if (closed.signal.aborted) return;
   threadHangs();
-  log.line('warn', `the disk of ${dir} does not answer: the process ends without closing its store`, {
+  log.line('warn', `the disk of ${dir} is not responding, so the process exits without closing its store`, {
     code: 'STORE_STALLED',
   });
 }

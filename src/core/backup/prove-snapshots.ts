@@ -14,7 +14,7 @@ export async function manifestIn(
 ): Promise<SnapshotManifest> {
   const manifest = decodeManifest(id, await backed.manifest(id));
   if (manifest.hash !== (blockHash ?? manifest.hash))
-    throw snapshotDamaged(id, 'it is of another chain than the blocks');
+    throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
   return manifest;
 }
 

@@ -69,7 +69,7 @@ export function describeForeignAnswer({
     `a proxy or another server answered ${status}` +
     (type === '' ? '' : `, ${type.slice(0, 60)}`) +
     (words === '' ? ', without any text' : `: "${words}"`) +
-    (headers.location === undefined ? '' : `; it names ${headers.location.slice(0, 200)}`)
+    (headers.location === undefined ? '' : `; Location: ${headers.location.slice(0, 200)}`)
   );
 }
 

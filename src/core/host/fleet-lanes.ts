@@ -133,7 +133,7 @@ export class FleetLanes implements LaneSource {
       if (read !== null) {
         copy.keep(this.listed!);
         if (lanes.size === 0 && !toldEmpty)
-          ports.log.line('warn', 'no open lane fits the pattern yet: it waits', { event: 'lanes' });
+          ports.log.line('warn', 'no open lane matches --lanes yet; waiting', { event: 'lanes' });
         toldEmpty = lanes.size === 0;
       }
       const { registry } = HOST_TIMES;
@@ -165,9 +165,9 @@ export class FleetLanes implements LaneSource {
   private tellHanded(lane: string, result: HandOver): void {
     const { log } = this.host.ports;
     const fields = { event: 'hand-over', lane, ...result };
-    if (result.outcome === 'kept') log.line('info', `${lane}: it stays here: ${result.why}`, fields, result.why);
+    if (result.outcome === 'kept') log.line('info', `${lane}: not handed over: ${result.why}`, fields, result.why);
     else if (result.outcome === 'unconfirmed')
-      log.line('warn', `${lane}: it was handed to ${result.to}, which was not seen to commit`, fields);
+      log.line('warn', `${lane}: handed over to ${result.to}, but no commit by it has been seen`, fields);
   }
 }
 

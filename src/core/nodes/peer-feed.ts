@@ -61,7 +61,10 @@ function peerError(url: string, code: Failure, message: string, why: string): Se
     retryable: code === 'PEER_UNREACHABLE',
     next:
       code === 'CHAIN_MISMATCH'
-        ? [advice('compare the two: seq stream verify'), advice('do not use this peer before its chain is understood')]
+        ? [
+            advice('compare the two: seq stream verify'),
+            advice('do not use this peer until the difference is explained'),
+          ]
         : [advice('ask another peer (--peer URL)')],
   });
 }
@@ -118,7 +121,7 @@ async function* linked(
         range.url,
         'PEER_SPOKE_GARBAGE',
         `a line after block ${height} is not a block`,
-        'it is no sequencer, or one of another version',
+        'the peer is not a sequencer, or runs an incompatible version',
       );
     }
     if (block.height !== height + 1)
@@ -126,7 +129,7 @@ async function* linked(
         range.url,
         'CHAIN_MISMATCH',
         `block ${block.height} follows block ${height}`,
-        'a feed has every height once, in order',
+        'a feed must contain every height once, in order',
       );
     if (hash !== null && block.parent !== hash)
       throw peerError(
@@ -139,7 +142,7 @@ async function* linked(
       throw peerError(
         range.url,
         'CHAIN_MISMATCH',
-        `block ${block.height} does not have the hash it bears`,
+        `the content of block ${block.height} does not match its hash`,
         'its content was changed or damaged',
       );
     ({ height, hash } = block);
@@ -218,13 +221,13 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
   const target = targetOf(range.url, `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`) as URL;
   const headers: Record<string, string> = range.isReplication ? { [REPLICATION_HEADER]: '1' } : {};
   const request = openRequest(target, { token: range.token, tls: range.tls, headers });
-  const stop = () => request.destroy(new Error('given up by the caller'));
+  const stop = () => request.destroy(new Error('cancelled by the caller'));
   range.signal.addEventListener('abort', stop, { once: true });
   let timer: NodeJS.Timeout | undefined;
   // The timer runs only while this process waits for the peer. The peer is not to blame for the time that the caller
   // needs for a block.
   const expect = () => {
-    timer = setTimeout(() => request.destroy(new Error(`nothing came for ${idleMs} ms`)), idleMs);
+    timer = setTimeout(() => request.destroy(new Error(`no data received for ${idleMs} ms`)), idleMs);
   };
   try {
     range.signal.throwIfAborted();

@@ -204,7 +204,10 @@ export class ChildMachine implements StateMachine {
     if (!eligibility.ready && (!this.isOpen || this.isDelayed))
       return Promise.resolve({ outcome: 'down', why: eligibility.why });
     if (!this.has('query'))
-      return Promise.resolve({ outcome: 'unsupported', why: 'its child has not named the feature "query" in hello' });
+      return Promise.resolve({
+        outcome: 'unsupported',
+        why: 'its child process did not declare the feature "query" in its hello message',
+      });
     return this.queries.ask(json, atLeast, limitMs);
   }
 
@@ -411,7 +414,8 @@ export class ChildMachine implements StateMachine {
 
   /** A child keeps the order of its answers, so this is the state after its last acknowledgement. */
   private digested(state: string | undefined): void {
-    if (!this.options.host.digests.answered(this.digestLane)) return this.fail('it said digested without a request');
+    if (!this.options.host.digests.answered(this.digestLane))
+      return this.fail('it sent a "digested" message without a request');
     if (this.undigested === undefined) return;
     const { height, applied } = this.undigested;
     this.undigested = undefined;

@@ -185,7 +185,7 @@ export class ChildReplica implements ChildState {
   }
 
   snapshotted(state: string | undefined): void {
-    if (this.writing?.height === undefined) this.options.fail('it said snapshotted without a request');
+    if (this.writing?.height === undefined) this.options.fail('it sent a "snapshotted" message without a request');
     else this.writing.end({ state });
   }
 

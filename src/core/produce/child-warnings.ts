@@ -3,8 +3,8 @@
 import { FEATURES, type Hello } from './child-messages.js';
 
 const NO_TIMERS =
-  'the child names the feature "empty-blocks", but its lane rests, and it has sent no wakeAt: no empty block will ' +
-  'come, so its timers fire only with the next item. Send "wakeAt":MS in ack, or "wakeAt":null while no timer is set';
+  'the child declares the feature "empty-blocks" but has sent no wakeAt, so an idle lane gets no empty blocks ' +
+  'and its timers fire only with the next item. Send "wakeAt":MS in ack, or "wakeAt":null while no timer is set';
 const NO_FEATURE = 'the child sends wakeAt, which is ignored: its timers need the feature "empty-blocks" in its hello';
 
 export class ChildWarnings {

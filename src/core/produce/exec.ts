@@ -95,7 +95,7 @@ class ExecProducer implements Producer {
           message: `block ${build.request.height} is no longer wanted from the producer`,
           why: reason,
           changed: 'nothing',
-          next: [advice('nothing: another term produces it')],
+          next: [advice('no action is needed; another term produces the block')],
           retryable: true,
         }),
       );

@@ -141,7 +141,8 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
     try {
       const manifest = decodeManifest(id, await source.snapshots.manifest(id));
       for await (const { block } of source.read(height + 1, Math.min(height + 1, source.head)))
-        if (block.parent !== manifest.hash) throw snapshotDamaged(id, 'it is of another chain than the blocks');
+        if (block.parent !== manifest.hash)
+          throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
       const copies = scratch.snapshots({ cluster, lane });
       await copies.install(source.snapshots, id);
       yield {
@@ -175,8 +176,8 @@ async function snapshotIds(source: Source, highest: Height, request: ReplayReque
   const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots));
   if (trustedFrom === 0 || trustedFrom > highest) return [];
   request.warn(
-    `--trust-state has let a build begin after block ${trustedFrom}, so the child is offered the oldest snapshot ` +
-      'from there on, and older blocks are not compared',
+    `a build was accepted with --trust-state after block ${trustedFrom}, so the child is offered the oldest ` +
+      'snapshot from there on, and older blocks are not compared',
   );
   return (await snapshots.list()).filter((id) => heightOfSnapshot(id) >= trustedFrom).reverse();
 }
@@ -196,7 +197,7 @@ async function trustedFromOf(snapshots: SnapshotSource): Promise<Height> {
 function noLaneFits(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_NOT_FOUND',
-    message: `no lane in ${request.store ?? request.backup} fits ${pattern}`,
+    message: `no lane in ${request.store ?? request.backup} matches ${pattern}`,
     why: `it holds ${held.length} ${held.length === 1 ? 'lane' : 'lanes'} besides the default one`,
     changed: 'nothing',
     next: [replayStep(request, held.length > 0 ? { lanes: '*' } : {})],
@@ -225,7 +226,7 @@ function trimmed(
       : 'the older blocks were removed, and without --from-snapshot the child is offered no snapshot';
   const elsewhere =
     damages.length > 0
-      ? "replay another sequencer's store, or a backup that has a sound snapshot or the older blocks"
+      ? "replay another sequencer's store, or a backup that has a valid snapshot or the older blocks"
       : 'replay a backup that has the older blocks, or a build that can load one of the snapshots';
   return new SeqError({
     code: 'BLOCK_TRIMMED',

@@ -68,12 +68,12 @@ export function outcomeUnknown(why: string, keyed: boolean): HttpFailure {
   return {
     status: 504,
     code: 'OUTCOME_UNKNOWN',
-    message: 'whether this was sequenced is not known',
+    message: 'it is unknown whether this was sequenced',
     why,
     retryable: keyed,
     next: keyed
-      ? ['send it again with the same key: it is sequenced at most once and its receipt is returned']
-      : ['look for it in the feed before sending it again: without a key a second copy is not recognised'],
+      ? ['send it again with the same key; it is sequenced at most once and its receipt is returned']
+      : ['look for it in the feed before sending it again, because a duplicate cannot be detected without a key'],
   };
 }
 
@@ -86,7 +86,7 @@ const REFUSED: Record<
     code: 'NOT_LEADER',
     message: 'this sequencer does not lead',
     retryable: true,
-    next: 'send it again: another sequencer leads or is about to',
+    next: 'send it again; another sequencer is the leader, or is about to be',
   },
   busy: {
     status: 503,
@@ -112,23 +112,23 @@ const REFUSED: Record<
   'set-aside': {
     status: 422,
     code: 'ITEM_SET_ASIDE',
-    message: 'the producer fails at this item, so it is in no block',
+    message: 'the producer fails on this item, so it was not sequenced',
     retryable: false,
     next: 'change the item and send it alone, or fix the producer and start the sequencers again',
   },
   'by-producer': {
     status: 422,
     code: 'ITEM_REFUSED',
-    message: 'the producer has refused this item, so it is in no block',
+    message: 'the producer refused this item, so it was not sequenced',
     retryable: false,
     next: 'change the item, and send it alone; its key may be used again',
   },
   'key-conflict': {
     status: 409,
     code: 'KEY_CONFLICT',
-    message: 'this key was used for other bytes',
+    message: 'this key was already used for different data',
     retryable: false,
-    next: 'give only this item a new key: the other items of a batch have their own outcomes',
+    next: 'give only this item a new key; the other items of a batch have their own outcomes',
   },
 };
 
@@ -175,7 +175,7 @@ export function failureFrom(error: unknown): HttpFailure {
   return {
     status: 500,
     code: 'BUG',
-    message: 'this request met a bug in the sequencer',
+    message: 'this request hit a bug in the sequencer',
     why: 'see its log',
     next: ['report it with the log lines around this time'],
     retryable: false,

@@ -63,7 +63,7 @@ function otherAddress({ id, url }: { id: string; url: string }, who: string, sai
   return unavailable(
     'LEADER_ADDRESS',
     `the leader ${id} announces ${url}, and ${who} answers there`,
-    `${said}the address means another machine from here, or a proxy stands there: start the leader with --advertise`,
+    `${said}from this sequencer, the address leads to another machine or to a proxy; start the leader with --advertise`,
     500,
   );
 }

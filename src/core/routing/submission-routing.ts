@@ -77,7 +77,7 @@ export function refuseInVain(status: SequencerStatus, hopped: boolean): void {
     throw unavailable(
       'NOT_LEADER',
       `${status.id} does not lead`,
-      'another sequencer took it for the leader; the lead has just changed',
+      'another sequencer forwarded the request here, but the leader has just changed',
       200,
     );
   if (!worthKeeping(status)) throw nobody(status);
@@ -90,7 +90,7 @@ function nobody(status: SequencerStatus): HttpError {
     return unavailable(
       'NO_LEADER',
       `the leader ${leader.id} has no address to forward to`,
-      'it runs without --http, or its presence record has not been seen yet',
+      'it runs without --http, or its heartbeat has not been seen yet',
     );
   return unavailable(
     'NO_LEADER',
@@ -245,7 +245,7 @@ function settle(
 ): Promise<SubmitOutcome[]> {
   return new Promise((resolve, reject) => {
     const cancelTimer = clock.after(Math.max(0, limitMs), () => {
-      const why = `its commit was not established within ${Math.round(limitMs)} ms`;
+      const why = `its commit was not confirmed within ${Math.round(limitMs)} ms`;
       resolve(new Array<SubmitOutcome>(count).fill({ outcome: 'unknown', why }));
     });
     submitted.finally(cancelTimer).then(resolve, reject);

@@ -39,7 +39,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
   const answer = await askStatus(url, access, LIMIT_MS, signal);
   if (!answer.answered) return answer.why;
   const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
-  if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it names a lane that cannot be one';
+  if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it reports an invalid lane name';
   const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS, isReplication: true });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
@@ -73,10 +73,10 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
 function unanswered(url: string, why: string): SeqError {
   return new SeqError({
     code: 'NO_SEQUENCER',
-    message: `the sequencer at ${url} did not give its chain`,
+    message: `could not read the chain from the sequencer at ${url}`,
     why,
     changed: 'unknown',
     retryable: true,
-    next: [advice('run the same command again, also against another sequencer: it adds only what the backup lacks')],
+    next: [advice('run the same command again, or against another sequencer; it adds only what the backup lacks')],
   });
 }

@@ -313,16 +313,16 @@ export function asLine(line: unknown, nodes: number): BundleLine {
       (block.data === undefined
         ? HASH.test(String(block.dataSha256))
         : typeof block.data === 'string' && BASE64.test(block.data));
-    if (!fine) throw wrong('a block that is not of the expected form');
+    if (!fine) throw wrong('a block is malformed');
   }
   for (const copy of copies as unknown[]) {
     const [node, block, epoch, owner] = Array.isArray(copy) ? (copy as unknown[]) : [];
     if (!isNode(node) || !isWhole(block) || block >= blocks.length || !isWhole(epoch) || !isText(owner))
-      throw wrong('a copy that is not of the expected form');
+      throw wrong('a copy is malformed');
   }
   for (const bad of damaged as unknown[]) {
     const [node, id, why] = Array.isArray(bad) ? (bad as unknown[]) : [];
-    if (!isNode(node) || !isText(id) || !isText(why)) throw wrong('a damaged entry that is not of the expected form');
+    if (!isNode(node) || !isText(id) || !isText(why)) throw wrong('the record of a damaged entry is malformed');
   }
   return line as BundleLine;
 }
@@ -332,15 +332,17 @@ export function asLine(line: unknown, nodes: number): BundleLine {
 export type BundleCode = 'NOT_A_BUNDLE' | 'BUNDLE_VERSION' | 'BUNDLE_DAMAGED' | 'BUNDLE_TOO_LARGE';
 
 const WHY: Record<BundleCode, [why: string, next: NextStep]> = {
-  NOT_A_BUNDLE: ['a bundle is the one file that `seq stream export` writes', seq('stream export')],
-  BUNDLE_VERSION: [`bundles of version ${VERSION} are read`, advice('read it with the version of seq that wrote it')],
+  NOT_A_BUNDLE: ['a bundle is the file that `seq stream export` writes', seq('stream export')],
+  BUNDLE_VERSION: [
+    `this version of seq reads only bundles of version ${VERSION}`,
+    advice('read it with the version of seq that wrote it'),
+  ],
   BUNDLE_DAMAGED: [
-    'it was cut short, changed, or not written to its end; nothing of it is shown, because what is ' +
-      'missing cannot be told',
+    'the file is truncated or was modified; seq shows none of it, because it cannot tell what is missing',
     advice('copy it again, or make a new one: seq stream export'),
   ],
   BUNDLE_TOO_LARGE: [
-    'a file from elsewhere is read within fixed bounds; fewer blocks or --no-payloads make a smaller one',
+    'seq limits the size of the bundles that it reads; export fewer blocks, or use --no-payloads',
     seq('stream export', { from: blank('HEIGHT'), to: blank('HEIGHT') }),
   ],
 };

@@ -44,7 +44,7 @@ export class BundleNode implements NodePort {
 
   call<C extends NodeCall>(call: C): Promise<ReplyTo<C>> {
     if (call.script === 'term_log' && call.add.length === 0)
-      return Promise.resolve((this.own.termLog ?? unknown('the bundle does not have it')) as ReplyTo<C>);
+      return Promise.resolve((this.own.termLog ?? unknown('not included in the bundle')) as ReplyTo<C>);
     if (call.script !== 'inspect')
       return Promise.resolve({
         outcome: 'refused',
@@ -74,7 +74,7 @@ export class BundleNode implements NodePort {
     newestFirst?: boolean;
   }): Promise<NodeReply<EntriesRead>> {
     const view = this.view();
-    if (view === null) return unknown('it had not answered when the bundle was made');
+    if (view === null) return unknown('the node did not respond when the bundle was exported');
     const { cluster } = this.file.head;
     if (view.cluster !== '' && cluster !== '' && view.cluster !== cluster)
       return { outcome: 'refused', reason: 'WRONG_CLUSTER', detail: { why: 'cluster', actual: view.cluster } };
@@ -95,7 +95,7 @@ export class BundleNode implements NodePort {
       for (let i = 0; i <= to - from; i += 1) {
         const height = range.newestFirst === true ? to - i : from + i;
         const line = lines.get(height)?.find((one) => one.read.includes(this.at));
-        if (line === undefined) return unknown('it stopped answering while the bundle was made');
+        if (line === undefined) return unknown('the node stopped responding while the bundle was exported');
         this.take(line, range, found);
       }
     }
@@ -103,14 +103,14 @@ export class BundleNode implements NodePort {
   }
 
   tail(): Promise<NodeReply<EntriesRead>> {
-    return Promise.resolve(unknown('a bundle does not grow'));
+    return Promise.resolve(unknown('a bundle is a static copy and has no new blocks'));
   }
 
   readAudit(limit: number): Promise<NodeReply<Record<string, string>[]>> {
     const { audit } = this.own;
     return Promise.resolve(
       audit === null
-        ? unknown('the bundle does not have it')
+        ? unknown('not included in the bundle')
         : audit.outcome === 'accepted'
           ? { ...audit, value: audit.value.slice(0, limit) }
           : audit,
@@ -121,7 +121,7 @@ export class BundleNode implements NodePort {
     const { orphans } = this.own;
     return Promise.resolve(
       orphans === null
-        ? unknown('the bundle does not have it')
+        ? unknown('not included in the bundle')
         : orphans.outcome === 'accepted'
           ? { ...orphans, value: { ...orphans.value, superseded: orphans.value.superseded.slice(0, limit) } }
           : orphans,

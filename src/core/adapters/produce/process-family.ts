@@ -73,7 +73,7 @@ export class ProcessFamily {
       sent = due;
       if (!told && clock.now() - from > 2 * killAfterMs) {
         told = true;
-        stuck(`process ${this.marked().join(', ') || `group ${this.pid}`} of the former child does not end`);
+        stuck(`process ${this.marked().join(', ') || `group ${this.pid}`} of the previous child process does not exit`);
       }
       await new Promise<void>((done) => clock.after(CHECK_EVERY_MS, done));
     }

@@ -20,7 +20,8 @@ const UNKNOWN_IN_SCRIPT = /^ERR (Unknown (\w+ )?command called from|This \w+ com
 const NO_DATA_ID = /^UNSUPPORTED no-memory-id (\S+)/;
 const NO_INFO = /^UNSUPPORTED no-info (.*)/;
 /** In place of the server's own text, which names its remedies after 300 characters. */
-const PROTECTED_MODE = 'it is in protected mode and lets no other host in: set a password on that server (requirepass)';
+const PROTECTED_MODE =
+  'it is in protected mode and rejects remote connections; set a password on that server (requirepass)';
 const MOST_CHARACTERS = 200;
 
 /** The server has answered, so the connection is fine. */

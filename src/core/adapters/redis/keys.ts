@@ -41,8 +41,10 @@ function prefixOf(lane: string): string {
   if (!LANE.test(lane)) {
     throw new SeqError({
       code: 'BAD_LANE',
-      message: `'${lane.slice(0, 80)}' cannot be the name of a lane`,
-      why: 'a lane is part of every key: 1 to 64 of A-Z, a-z, 0-9, dot, underscore, hyphen',
+      message: `'${lane.slice(0, 80)}' is not a valid lane name`,
+      why:
+        'the lane name is part of every Redis key, and has 1 to 64 characters from A-Z, a-z, 0-9, dot, ' +
+        'underscore and hyphen',
       changed: 'nothing',
       next: [advice('choose another --lane')],
     });

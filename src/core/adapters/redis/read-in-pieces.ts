@@ -18,7 +18,7 @@ export async function readInPieces(limit: number, read: ReadPiece): Promise<Node
       continue;
     }
     whole = whole === null ? piece : joined(whole, piece);
-    if (whole === null) return unknown('call', 'a long read was cut off, and its pieces do not link');
+    if (whole === null) return unknown('call', 'a long read was cut off, and its chunks do not link');
     left -= count;
     if (left === 0 || piece.value.entries.length + piece.value.damaged.length < count) return whole;
   }

@@ -26,8 +26,8 @@ export class ReadSize {
   get trouble(): string {
     if (this.cutAt === 0) return '';
     return (
-      `a read of ${this.cutAt} ${this.cutAt === 1 ? 'block' : 'blocks'} was cut off; reads shrink until they pass ` +
-      '(the client-output-buffer-limit of its server, or a proxy in between)'
+      `a read of ${this.cutAt} ${this.cutAt === 1 ? 'block' : 'blocks'} was cut off, so smaller reads are ` +
+      "used; check the server's client-output-buffer-limit and any proxy in between"
     );
   }
 

@@ -24,7 +24,7 @@ function badUrl(text: string, why: string): SeqError {
   return new SeqError({
     code: 'BAD_NODE_URL',
     exit: EXIT.config,
-    message: `'${withoutPassword(text)}' is not the address of a node`,
+    message: `'${withoutPassword(text)}' is not a valid node address`,
     why,
     changed: 'nothing',
     next: [advice('write it as [ID=]redis://host:port[/db], rediss://host:port, unix:/path/to/socket, or host:port')],

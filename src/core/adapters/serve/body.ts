@@ -16,7 +16,7 @@ export interface BodyLane {
 /** What the refusals say about each kind of body. */
 const WORDS = {
   submissions: { held: 'a request is held in memory until it is committed', less: 'send fewer items per request' },
-  queries: { held: 'a query is held in memory until it is answered', less: 'ask for less' },
+  queries: { held: 'a query is held in memory until it is answered', less: 'send a smaller query' },
 };
 /** A chunk costs far more memory and time than its bytes, and a caller may send each byte as a chunk of its own. */
 const CHUNKS_AT_ONCE = 1024;
@@ -64,8 +64,8 @@ export class BodyReader {
     if (this.#shares.hasRoom(lane, bytes, limits.maxHeldBytes)) return;
     throw unavailable(
       'BUSY',
-      `too many ${this.kind} are being held`,
-      `request bodies that wait for their answer fill this lane's share of memory, ${limits.maxHeldBytes} bytes`,
+      `too many ${this.kind} are waiting`,
+      `the bodies of pending requests have filled this lane's share of memory (${limits.maxHeldBytes} bytes)`,
     );
   }
 

@@ -87,21 +87,22 @@ function framingOf({ headers: { accept = '' } }: FastifyRequest): Framing {
 function rangeOf(first: unknown, last: unknown): Range {
   const from = heightOf(first, 'from');
   const to = last === undefined ? Infinity : heightOf(last, 'to');
-  if (to < from) throw malformed('to is below from', 'a feed goes upwards');
+  if (to < from) throw malformed('"to" is less than "from"', 'a feed returns blocks in ascending order');
   return { from, to };
 }
 
 function itemRangeOf({ query, headers }: FastifyRequest): Range {
   const { from, after, to } = query as Record<string, unknown>;
   if (from !== undefined && after !== undefined)
-    throw malformed('from and after are both given', 'a feed begins at a height, or behind a cursor');
+    throw malformed('from and after are both given', 'a feed starts either at a height or after a cursor');
   // A slip such as ?cursor= would give the reader every item again.
   const unknown = Object.keys(query as object).find((name) => name !== 'to' && name !== 'chain');
   if (from === undefined && after === undefined && unknown !== undefined)
-    throw malformed(`${JSON.stringify(unknown.slice(0, 40))} is no parameter`, 'the feed would begin at block 1', [
-      'GET /v1/items?after=CURSOR',
-      'GET /v1/items?from=HEIGHT',
-    ]);
+    throw malformed(
+      `${JSON.stringify(unknown.slice(0, 40))} is not a known parameter`,
+      'ignoring it would start the feed at block 1',
+      ['GET /v1/items?after=CURSOR', 'GET /v1/items?from=HEIGHT'],
+    );
   const range = rangeOf(from ?? '1', to);
   // An EventSource connects again with its first URL.
   const resumed = headers['last-event-id'];
@@ -109,9 +110,11 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
   if (given === undefined) return range;
   const cursor = parseCursor(typeof given === 'string' ? given : '');
   if (typeof cursor === 'string')
-    throw malformed(`${resumed ? 'Last-Event-ID' : 'after'} ${cursor}`, 'it is the cursor of an item, unchanged', [
-      'to begin at the first block, leave it out',
-    ]);
+    throw malformed(
+      `${resumed ? 'Last-Event-ID' : 'after'} ${cursor}`,
+      "the value must be an item's cursor, exactly as it was received",
+      ['to begin at the first block, leave it out'],
+    );
   return { from: cursor.height, to: range.to, after: cursor };
 }
 

@@ -13,8 +13,8 @@ export function requireCertificate({ raw }: FastifyRequest): void {
   throw new HttpError({
     status: 403,
     code: 'CERTIFICATE_NEEDED',
-    message: "a certificate of this server's authority is needed",
-    why: `the caller showed none that counts: ${String(authorizationError)}`,
+    message: "a client certificate signed by this server's CA is required",
+    why: `the client presented no valid certificate: ${String(authorizationError)}`,
     next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
     retryable: false,
   });
@@ -29,7 +29,7 @@ export function refuseBrowsers(request: FastifyRequest): void {
   throw new HttpError({
     status: 403,
     code: 'BROWSER_REFUSED',
-    message: 'requests from web pages are not taken',
+    message: 'requests from web pages are not accepted',
     why: 'without a token any page open on this machine could submit items',
     next: ['run with --http-token-file and send the token'],
     retryable: false,
@@ -51,8 +51,8 @@ export function refuseOtherNames(request: FastifyRequest): void {
     status: 403,
     code: 'HOST_REFUSED',
     message: `this port does not answer for the host name ${JSON.stringify(host.slice(0, 100))}`,
-    why: 'without a token it is for this machine alone, under the names localhost, 127.0.0.1 and [::1]',
-    next: ['name 127.0.0.1 in the request', 'or run with --http-token-file and send the token'],
+    why: 'without a token, only requests to localhost, 127.0.0.1 or [::1] are accepted',
+    next: ['use 127.0.0.1 as the host of the request', 'or run with --http-token-file and send the token'],
     retryable: false,
   });
 }

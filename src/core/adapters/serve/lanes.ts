@@ -38,7 +38,7 @@ export function laneOf(directory: LaneDirectory) {
         status: 404,
         code: 'LANE_REMOVED',
         message: `lane ${lane} is closed or removed`,
-        why: 'seq lane rm has closed it, so no process runs it',
+        why: 'seq lane rm closed the lane, so no sequencer runs it',
         next: [stepLine(seq('lane ls')).text],
         retryable: false,
       });
@@ -51,7 +51,7 @@ export function laneOf(directory: LaneDirectory) {
       code: 'LANE_NOT_FOUND',
       message: `lane ${lane} does not run here`,
       why: 'it is not one of the lanes of this process, or it has not been started yet',
-      next: ['GET /v1/lanes names those that run', stepLine(seq('status', { lane })).text],
+      next: ['GET /v1/lanes lists the running lanes', stepLine(seq('status', { lane })).text],
       retryable: true,
     });
   };
@@ -68,8 +68,8 @@ export function laneNeeded(): never {
   throw new HttpError({
     status: 404,
     code: 'LANE_NOT_FOUND',
-    message: 'this process runs many lanes, and the path names none',
-    why: 'it answers for each lane below /v1/lanes/LANE',
+    message: 'this process runs several lanes, and the path does not include one',
+    why: "each lane's routes are under /v1/lanes/LANE",
     next: ['GET /v1/lanes', 'POST /v1/lanes/LANE/submit'],
     retryable: false,
   });

@@ -26,8 +26,8 @@ export function parseListen(text: string, flag = '--http'): Listen {
       code: 'HTTP_ADDRESS',
       message: `${flag} ${JSON.stringify(text)} is not HOST:PORT`,
       why:
-        'a host (or nothing, for loopback), a colon and a port from 0 to 65535 are needed; IPv6 ' +
-        'addresses stand in brackets',
+        'the address must be a host (or nothing, for loopback), a colon and a port from 0 to 65535; put IPv6 ' +
+        'addresses in brackets',
       changed: 'nothing',
       next: [advice(`${flag} 127.0.0.1:7070`)],
     });

@@ -12,8 +12,8 @@ export function refuseOtherChain(request: FastifyRequest, api: SequencerApi): vo
   throw new HttpError({
     status: 421,
     code: 'WRONG_CLUSTER',
-    message: `${id} is of cluster ${cluster}, lane ${JSON.stringify(lane)}`,
-    why: 'the request names another chain',
+    message: `${id} serves cluster ${cluster}, lane ${JSON.stringify(lane)}`,
+    why: 'the request is for a different cluster or lane',
     next: ['GET /v1/status'],
     retryable: false,
   });

@@ -45,13 +45,13 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
   behind: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'is behind' },
   down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no state to answer from' },
   diverged: { ...NOT_READY, code: 'STATE_DIVERGED', message: 'has a state that differs from another replica' },
-  busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child answers' },
+  busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child process can keep up with' },
   unsupported: {
     status: 501,
     code: 'NO_STATE_MACHINE',
-    message: 'answers no queries',
+    message: 'does not support queries',
     retryable: false,
-    next: ['run the sequencers with --apply -- CMD, where CMD says hello with "features":["query"]'],
+    next: ['run the sequencers with --apply -- CMD, where CMD sends "features":["query"] in its hello message'],
   },
   'too-large': {
     status: 422,
@@ -63,9 +63,9 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
   failed: {
     status: 422,
     code: 'QUERY_FAILED',
-    message: 'lost its child at this query; the child is started again',
+    message: 'had its child process fail on this query; the child is being restarted',
     retryable: false,
-    next: ['change the query, or let the child answer a bad query with a value that says so'],
+    next: ['change the query, or make the child process return an error value for a bad query'],
   },
 };
 
@@ -82,7 +82,7 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
     }
     const lane = lanes.get(api)!;
     if (!reads.shares.hasRoom(lane.lane, 1, reads.mostOfLane))
-      throw failure(lane, { outcome: 'busy', why: "reads that wait fill this lane's share of the connections" });
+      throw failure(lane, { outcome: 'busy', why: "pending reads have filled this lane's share of the connections" });
     reads.shares.add(lane.lane, 1);
     try {
       return await read(api, lane);
@@ -126,7 +126,8 @@ async function leastHeight(after: unknown, index: ReadIndex): Promise<Height> {
   if (after === undefined) return (await index.sync()).height;
   if (typeof after === 'string' && /^\d{1,15}$/.test(after)) return Number(after);
   const cursor = parseCursor(typeof after === 'string' ? after : '');
-  if (typeof cursor === 'string') throw malformed(`after is no height, and ${cursor}`, 'pass the height of a receipt');
+  if (typeof cursor === 'string')
+    throw malformed(`after is not a height, and ${cursor}`, 'pass the height of a receipt');
   await index.requireCursor(cursor);
   return cursor.height;
 }
@@ -141,7 +142,7 @@ function queryOf(body: Buffer): string {
   if (faultAt !== undefined) {
     const found = faultAt < text.length ? JSON.stringify(text.slice(faultAt, faultAt + 20)) : 'end';
     throw malformed('the query is not JSON', `unexpected ${found} at position ${faultAt}`, [
-      'send one JSON value; a text needs its quotes: "book"',
+      'send one JSON value; a string needs quotes: "book"',
     ]);
   }
   const digits = mostDigitsOf(text);

@@ -391,7 +391,7 @@ function createApp(
         status: 404,
         code: 'NO_ROUTE',
         message: `there is no ${request.method} ${request.url.slice(0, 200)}`,
-        why: 'the path or the method is not one of ours',
+        why: 'this API has no route for that path and method',
         next: ROUTES.map((route) => `${route.method} ${pathsOf(route)[0]!.replace(/:(\w+)/, '{$1}')}`),
         retryable: false,
       }),

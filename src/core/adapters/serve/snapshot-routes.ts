@@ -33,7 +33,7 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
       code: 'NOT_FOUND',
       message: 'there is no such snapshot here',
       why: 'newer ones have replaced it, or its state is in doubt',
-      next: ['GET /v1/snapshots names those that can be had'],
+      next: ['GET /v1/snapshots lists the available snapshots'],
       retryable: false,
     });
   }

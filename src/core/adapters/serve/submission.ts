@@ -34,7 +34,7 @@ function isObject(line: string): boolean {
 function checkKey(key: unknown, at: string, facts?: Record<string, number>): string {
   const problem =
     typeof key === 'string' ? keyProblem(key) : 'a key is a string; an item without one has no field "key"';
-  if (problem !== null) throw malformed(`${at}: this is no key`, problem, [], facts);
+  if (problem !== null) throw malformed(`${at}: invalid key`, problem, [], facts);
   return key as string;
 }
 
@@ -65,7 +65,7 @@ function keyOfHeader(value: string, data: Buffer, receipts?: Receipts): Pick<Ite
   }
   const known = mayBeFormer() ? receipts?.receipt(value) : undefined;
   if (known === 'unproven' || known?.digest === itemDigest(data)) return { key: value };
-  throw malformed('Idempotency-Key: this is no key', 'a key is UTF-8, and these bytes are not', [
+  throw malformed('Idempotency-Key: invalid key', 'the key is not valid UTF-8', [
     'send the key as UTF-8, or the item as NDJSON: {"key": …, "data": …}',
   ]);
 }
@@ -78,7 +78,7 @@ export function refuseUndeclaredBatch(body: Buffer, type: string): void {
   if (type === 'application/octet-stream' || !isBatch(withoutByteOrderMark(body), type)) return;
   throw malformed(
     `the body is NDJSON, and Content-Type is ${type === '' ? 'missing' : JSON.stringify(type.slice(0, 80))}`,
-    'sent so it would be one item, and the keys in it would not count',
+    'with this content type the whole body would be one item, and the keys in it would be ignored',
     [
       'send it with Content-Type: application/x-ndjson',
       'if these bytes are one item: Content-Type: application/octet-stream',
@@ -123,7 +123,12 @@ function dataOf(
     throw malformed(`${at}: exactly one of "data" and "base64" is needed`, 'data is text, base64 is bytes', [], facts);
   if (base64 === undefined) {
     if (typeof data !== 'string')
-      throw malformed(`${at}: "data" is not a string`, 'send other values as the text that stands for them', [], facts);
+      throw malformed(
+        `${at}: "data" is not a string`,
+        'encode other values as a string, for example as JSON text',
+        [],
+        facts,
+      );
     // Encoding half of a surrogate pair would silently become U+FFFD. It can only come from an escape: the body
     // itself is valid UTF-8.
     if (escaped && LONE_SURROGATE.test(data))

@@ -26,7 +26,7 @@ const UNKNOWN = ',"resultUnknown":';
 const CODE = ',"resultCode":';
 const AGAIN = ',"askAgain":true';
 const CUT_OFF: UnknownResult = {
-  unknown: 'the results of one request are cut off at 8 MiB: submit this key again',
+  unknown: 'the results of one request are limited to 8 MiB; submit this key again to get its result',
   code: 'RESULT_CUT_OFF',
 };
 

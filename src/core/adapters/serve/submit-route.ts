@@ -86,7 +86,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         status: 415,
         code: 'ENCODED_BODY',
         message: 'the body is compressed',
-        why: 'bodies are taken as they are',
+        why: 'the sequencer does not decompress request bodies',
         next: ['send it without Content-Encoding'],
         retryable: false,
       });
@@ -105,8 +105,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       if (!submissions.items.hasRoom(routing.lane, count, MOST_HELD_ITEMS))
         throw unavailable(
           'BUSY',
-          'too many submissions are being held',
-          `items that wait for their commit fill this lane's share of memory, at most ${MOST_HELD_ITEMS} items`,
+          'too many submissions are waiting',
+          `uncommitted items have filled this lane's share of memory (at most ${MOST_HELD_ITEMS} items)`,
         );
       const parsing = parseBody(request, sent, batch, limits, api);
       const { items, body, keysInHeader } = count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : atOnce(parsing);
@@ -114,8 +114,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
         throw unavailable(
           'BUSY',
-          'too many submissions are being held',
-          "submissions that wait for their commit fill this lane's share of the connections",
+          'too many submissions are waiting',
+          "pending submissions have filled this lane's share of the connections",
         );
       const caller = new AbortController();
       const gone = () => {
@@ -170,7 +170,7 @@ function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: bool
   const isName = (name: unknown): name is string => typeof name === 'string' && /^[\w.-]{1,64}$/.test(name);
   if (isName(batch) && !isConditional && after === undefined) return { batch };
   if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after };
-  throw malformed('this is no order of batches', 'a name is 1 to 64 letters, digits, dots, dashes or underscores', [
+  throw malformed('invalid batch name', 'a name is 1 to 64 letters, digits, dots, dashes or underscores', [
     'POST /v1/submit?batch=NAME',
     'POST /v1/submit/after?batch=NAME&after=NAME',
   ]);

@@ -36,11 +36,12 @@ function wantedOf({ key, height, index = '0' }: Record<string, string>): WantedI
   if ((key === undefined) === (height === undefined))
     throw malformed('exactly one of key and height is needed', 'an item is known by its key or by its position');
   if (height !== undefined) {
-    if (!/^\d{1,9}$/.test(index)) throw malformed('index is no index', 'items of a block are counted from 0');
+    if (!/^\d{1,9}$/.test(index))
+      throw malformed('index is not a valid item index', 'items of a block are counted from 0');
     return { height: heightOf(height, 'height'), index: Number(index) };
   }
   const problem = keyProblem(key!);
-  if (problem !== null) throw malformed('this is no key', problem);
+  if (problem !== null) throw malformed('invalid key', problem);
   return { key: key! };
 }
 

@@ -14,10 +14,14 @@ export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>): () => 
   let badLooks = 0;
   let warnedOf: string | undefined;
   const warn = ({ code, message, why }: SeqError): void =>
-    log.line('warn', `${message} (${why}). Its earlier tokens stay in force, also removed ones`, { code });
+    log.line(
+      'warn',
+      `${message} (${why}). The previously loaded tokens remain valid, including any that were removed from the file`,
+      { code },
+    );
   const timer = setInterval(() => {
     const problem = file.problem();
-    if (problem === undefined && badLooks > 1) log.line('info', 'the token file can be used again, and is in force');
+    if (problem === undefined && badLooks > 1) log.line('info', 'the token file is valid again, and has been loaded');
     badLooks = problem === undefined ? 0 : badLooks + 1;
     if (problem === undefined || badLooks < 2) return;
     if (badLooks % LOOKS_A_WARNING === 2 || problem.message !== warnedOf) warn(problem);

@@ -28,8 +28,7 @@ function start(socket: string, env: NodeJS.ProcessEnv, log: HostLog): ChildProce
     stdio: ['pipe', 'ignore', 'ignore'],
     env: { PATH: env['PATH'] ?? '/usr/bin:/bin', NOTIFY_SOCKET: socket },
   });
-  const failed = (why: string) =>
-    log.line('warn', `the service manager cannot be told anything: ${why}`, { event: 'service' });
+  const failed = (why: string) => log.line('warn', `cannot notify the service manager: ${why}`, { event: 'service' });
   relay.on('error', (error) => failed(error.message));
   relay.on('exit', (code) => {
     if (code !== 0 && code !== null) failed(`systemd-notify ended with ${code}`);

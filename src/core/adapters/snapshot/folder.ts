@@ -113,7 +113,7 @@ class Folder implements SnapshotFolder {
         for (const file of tree.files) files.push(await describeFile(path, file));
         const manifest = { ...this.chain, ...about, folders: tree.folders, files };
         const { id, bytes } = encodeManifest(manifest);
-        if (bytes.length > MOST_MANIFEST_BYTES) throw new Error('the names of its files are too long together');
+        if (bytes.length > MOST_MANIFEST_BYTES) throw new Error('its file names are too long in total');
         await this.publish(draft, id, manifest, bytes);
         return { id, height: about.height, files: files.length, bytes: bytesOf(manifest), version: about.version };
       },
@@ -184,7 +184,7 @@ class Folder implements SnapshotFolder {
   private ofThisChain(id: string, bytes: Buffer): SnapshotManifest {
     const manifest = decodeManifest(id, bytes);
     if (manifest.cluster === this.chain.cluster && manifest.lane === this.chain.lane) return manifest;
-    throw snapshotDamaged(id, `it is of lane ${quoted(manifest.lane)} of cluster ${quoted(manifest.cluster)}`);
+    throw snapshotDamaged(id, `it belongs to lane ${quoted(manifest.lane)} of cluster ${quoted(manifest.cluster)}`);
   }
 
   private async names(): Promise<string[]> {

@@ -38,9 +38,9 @@ export function peerSnapshots(
     manifest: async (id) => (await get(`/${id}`, MANIFEST_MS)) ?? Buffer.alloc(0),
     async *content(id) {
       const request = openRequest(targetOf(url, `/v1/snapshots/${id}/content`) as URL, access);
-      const stop = (): void => void request.destroy(new Error('given up by the caller'));
+      const stop = (): void => void request.destroy(new Error('cancelled by the caller'));
       signal.addEventListener('abort', stop, { once: true });
-      request.setTimeout(SILENCE_MS, () => request.destroy(new Error(`nothing came for ${SILENCE_MS} ms`)));
+      request.setTimeout(SILENCE_MS, () => request.destroy(new Error(`no data received for ${SILENCE_MS} ms`)));
       try {
         signal.throwIfAborted();
         const response = await new Promise<IncomingMessage>((resolve, reject) => {

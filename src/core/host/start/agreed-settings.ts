@@ -62,8 +62,8 @@ export function agreedBy(
       differing
         .map(
           ({ name, key, what, text }) =>
-            `the ${what} is ${text(working[name])} in this cluster, ` +
-            `and ${text(given[key].value)} by ${given[key].from}`,
+            `the ${what} is ${text(working[name])} in this cluster, but ${given[key].from} sets it to ` +
+            `${text(given[key].value)}`,
         )
         .join('; '),
       flagsOf(differing, given),
@@ -84,8 +84,8 @@ export function adoptedDefaults(given: AgreedGiven): string {
   const defaults = COUNTS.filter(({ key }) => given[key].origin === 'default');
   if (defaults.length === 0) return '';
   return (
-    `it adopts the nodes with the defaults ${flagsOf(defaults, given)}. If the former sequencers ran with other ` +
-    'values, name them: keys that leave a shorter window are sequenced again'
+    `adopting the nodes with the defaults ${flagsOf(defaults, given)}. If the former sequencers used other ` +
+    'values, specify them, because keys that drop out of a shorter window can be sequenced again'
   );
 }
 

@@ -39,7 +39,11 @@ export async function firstBootstrap(
     const text = `no answer from the peer ${hanging.join(', ')}, which may be paused and hold a chain`;
     return log.line('warn', `bootstrap: ${text}; waiting until it answers or is stopped`, {}, 'peer-hangs');
   }
-  log.line('info', `the nodes are empty: watching ${WATCH_MS} ms for sequencers of an older chain`, {});
+  log.line(
+    'info',
+    `the nodes are empty; checking for ${WATCH_MS} ms whether sequencers of an older chain are running`,
+    {},
+  );
   await pause(clock, WATCH_MS, signal);
   if (signal.aborted) return;
   const nodes = await cluster.reopen(name);
@@ -77,13 +81,11 @@ async function refuseOldChain(
     new SeqError({
       code: 'ALREADY_INITIALISED',
       message: `the nodes are empty, but ${where}`,
-      why:
-        'the nodes of a cluster that has a chain have lost their data: a new cluster on them would be ' +
-        'another chain',
+      why: 'the nodes have lost their data, and initialising them would start a second chain beside the existing one',
       changed: 'nothing',
       next: [
         recover,
-        advice('or name an empty store by --store, and not that peer, when the old chain is not wanted any more'),
+        advice('or, if you no longer want the existing chain, point --store to an empty directory and omit that peer'),
       ],
     });
   const held = await storeWithChain(identity, settings, ports);

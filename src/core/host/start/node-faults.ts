@@ -47,15 +47,15 @@ export async function deniedNodes(cluster: FoundCluster, replies: readonly Answe
           message: `${node.id} (${node.url}) refused: ${refusalText(reply)}`,
           why:
             reply.reason === 'NOPERM'
-              ? 'without these rights nothing can be asked, and a script that is denied a command changes nothing'
-              : 'the server wants a user or a password, or others than these',
+              ? 'the Redis user lacks permissions that seq needs; a script that is denied a command changes nothing'
+              : 'the Redis user name or password is missing or wrong',
           changed: 'nothing',
           next:
             reply.reason === 'NOPERM'
               ? [grantOn(node.url, reply.detail.grant)]
               : [
                   advice(
-                    'give them by SEQ_USERNAME and SEQ_PASSWORD_FILE, or in the context (passwordFile, ' +
+                    'set them with SEQ_USERNAME and SEQ_PASSWORD_FILE, or in the context (passwordFile, ' +
                       'passwordCommand, passwordEnv)',
                   ),
                 ],
@@ -77,21 +77,21 @@ export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[
     const ours = cluster.identity.cluster;
     if (isOfRemovedLane(view)) return [{ node: port, error: laneRemoved(cluster.identity.lane, port) }];
     if (isRetired(view)) {
-      const why = 'a retired server refuses every call, for good: it can be a node again once it is empty';
+      const why = 'a retired server rejects every request, and can become a node again only after it has been emptied';
       return [{ node: port, error: notThisNode(`${port.id} (${port.url}): ${view.admissionWhy}`, port.url, why) }];
     }
     if (view.cluster !== '' && ours !== '' && familyOf(view.cluster) !== familyOf(ours)) {
       const error = notThisNode(
         `${port.id} (${port.url}) belongs to cluster ${view.cluster}, the others to ${ours}`,
         port.url,
-        'a node of another cluster has promised nothing to this one',
+        'a node of another cluster cannot vote in this one',
       );
       return [{ node: port, error }];
     }
     const named = cluster.listed[cluster.nodes.indexOf(port)]?.id !== null;
     if (view.cluster !== '' && view.node !== '' && view.node !== port.id && named) {
       const said = `${port.url} is called ${port.id} here, but its own record says ${view.node}`;
-      const why = 'an id stands for one incarnation: under another name its promises would count for another node';
+      const why = 'a node must keep its id, or its votes would be counted for another node';
       return [{ node: port, error: notThisNode(said, port.url, why) }];
     }
     try {
@@ -117,7 +117,7 @@ export async function nodesWithoutRights(cluster: FoundCluster): Promise<Fault[]
     const error = new SeqError({
       code: 'NODE_DENIED',
       message: `${node.id} (${node.url}): ${deniedText(reply.value.user, reply.value.denied)}`,
-      why: 'a script that is denied a command in its middle would leave the node half-changed',
+      why: 'a script that is denied a command partway through would leave the node half-changed',
       changed: 'nothing',
       next: [grantOn(node.url, reply.value.grant)],
     });
@@ -128,10 +128,10 @@ export async function nodesWithoutRights(cluster: FoundCluster): Promise<Fault[]
 function laneRemoved(lane: string, { id, url }: NodePort): SeqError {
   return new SeqError({
     code: 'LANE_REMOVED',
-    message: `lane ${lane} was removed: ${id} (${url}) has given it up for good`,
-    why: 'seq lane rm has retired its data on the nodes, so that nobody can lead it any more',
+    message: `lane ${lane} was permanently removed from ${id} (${url})`,
+    why: "seq lane rm retired the lane's data on the nodes, so it can never have a leader again",
     changed: 'nothing',
-    next: [advice('name another lane (--lane): seq lane ls lists them')],
+    next: [advice('select another lane with --lane (seq lane ls lists them)')],
   });
 }
 
@@ -141,6 +141,6 @@ function notThisNode(message: string, url: string, why: string): SeqError {
     message,
     why,
     changed: 'nothing',
-    next: [advice('name the right nodes'), seq('status', { node: url })],
+    next: [advice('check the node addresses'), seq('status', { node: url })],
   });
 }

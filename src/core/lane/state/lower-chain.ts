@@ -38,7 +38,7 @@ export class LowerChain {
   /** The hash of a block below the store, as the block after it names it. `blocks` proves that link. */
   async hashAt(height: Height): Promise<Hash> {
     for await (const { parent } of joined(this.sources)(height + 1, height + 1)) return parent;
-    throw new Error(`neither a peer nor the backup has given block ${height + 1}`);
+    throw new Error(`neither a peer nor the backup returned block ${height + 1}`);
   }
 
   /** From here up to the store. Undefined: no peer is needed for them, or none has them. */

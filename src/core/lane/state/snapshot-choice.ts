@@ -65,13 +65,19 @@ export class SnapshotChoice {
   /** Why the snapshots are of no use to the child, while that lasts. */
   get trouble(): string | undefined {
     if (this.detour !== 'made' || !this.wrong.isOfOwnVersion) return this.stranded;
-    return `${this.wrong.first}. It runs from an older state, and --keep spares that: mend how it saves or loads`;
+    return (
+      `${this.wrong.first}. The child runs from an older state, which --keep does not delete; fix how it saves ` +
+      'or loads snapshots'
+    );
   }
 
   /** A wrong snapshot of another version is no finding once the child runs. But its own `load` may be at fault. */
   get remark(): string | undefined {
     if (this.detour !== 'made' || this.wrong.isOfOwnVersion) return undefined;
-    return `${this.wrong.first}. It was passed over. seq replay --from-snapshot shows whether this build loads its own`;
+    return (
+      `${this.wrong.first}. That snapshot was skipped. seq replay --from-snapshot shows whether this build can ` +
+      'load its own snapshots'
+    );
   }
 
   /** While all snapshots of this build may be wrong: the height from which it has got the right state. */
@@ -122,7 +128,8 @@ export class SnapshotChoice {
       return;
     }
     if (this.unusable.first !== undefined && store.first() > 1)
-      this.stranded = `${this.unusable.first}, no other one serves, and the blocks below ${store.first()} are trimmed`;
+      this.stranded =
+        `${this.unusable.first}, no other snapshot is usable, ` + `and the blocks below ${store.first()} are trimmed`;
     // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
     this.unusable.forget();
   }
@@ -195,7 +202,7 @@ export class SnapshotChoice {
       if (isCancelled) return;
       if (!isFound) return this.searchLater();
       if (this.detour === 'failed') this.detour = 'trying';
-      this.parts.child.reopen('there is another snapshot or the chain to begin from');
+      this.parts.child.reopen('another snapshot or the chain is now available to start from');
     };
     this.stop();
     const cancel = this.options.clock.after(SEARCH_MS, () => void search());
@@ -250,7 +257,10 @@ export class SnapshotChoice {
     if (hash === manifest.hash)
       return { height, path: folder.pathOf(id), bytes: bytesOf(manifest), version, state, trustedFrom };
     this.fetch.reject(id);
-    throw snapshotDamaged(id, `its block ${height} is not in this chain: a recovery has lost blocks since`);
+    throw snapshotDamaged(
+      id,
+      `its block ${height} is not in this chain, because a recovery has discarded blocks since`,
+    );
   }
 
   /**
@@ -274,7 +284,7 @@ export class SnapshotChoice {
   }
 
   private tell(id: string, what: string): void {
-    const reason = `${what}: it gets an older one, a peer's, or the chain`;
+    const reason = `${what}; falling back to an older snapshot, a peer's snapshot, or the chain`;
     this.options.emit({ type: 'alarm', code: 'SNAPSHOT_FAILED', reason, height: heightOfSnapshot(id) });
   }
 }

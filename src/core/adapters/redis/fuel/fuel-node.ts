@@ -137,7 +137,7 @@ function probeOf(
   const known = (value: unknown): unknown => (value instanceof WrongType ? null : value);
   const owner = known(raw.owner);
   const pttlMs = Number(text(known(raw.pttl) ?? -2));
-  if (owner !== null && pttlMs === -1) wrong.push({ key: keys.lock, why: 'it has no time to live: it never expires' });
+  if (owner !== null && pttlMs === -1) wrong.push({ key: keys.lock, why: 'it has no TTL, so it never expires' });
   const token = known(raw.token);
   let epoch: bigint | null = null;
   if (token !== null) {

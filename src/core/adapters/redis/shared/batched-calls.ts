@@ -92,7 +92,7 @@ export class BatchedCalls {
 /** A batch carries configurations, which a lane keeps. Its own tag holds also on a server that refuses PING. */
 function tagged(raw: unknown, tag: string): string {
   const json = text(raw);
-  if (!json.startsWith(`["${tag}",`)) throw new Error('the answer is that of another call');
+  if (!json.startsWith(`["${tag}",`)) throw new Error('the reply belongs to another request');
   return json;
 }
 

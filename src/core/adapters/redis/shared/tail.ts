@@ -90,7 +90,7 @@ export class SharedTail {
     if (former)
       this.settle(former, {
         answered: false,
-        reply: unknown('call', 'the stream was asked for anew', former.question.waitMs),
+        reply: unknown('call', 'a newer read of the stream replaced this one', former.question.waitMs),
       });
     return new Promise((resolve, reject) => {
       const askedAt = performance.now();

@@ -43,7 +43,7 @@ export class TaggedWire implements Wire {
     return this.wire.send('ping', [tag]).then(
       (echo) => {
         // This error ends the connection, and with it the shift.
-        if (!Buffer.isBuffer(echo) || echo.toString() !== tag) throw new Error('the answer is that of another call');
+        if (!Buffer.isBuffer(echo) || echo.toString() !== tag) throw new Error('the reply belongs to another request');
       },
       (error: unknown) => {
         // A server that loads, is busy or cannot save refuses PING. What it says to the commands must still be heard.
