@@ -4,6 +4,7 @@ import { replayPorts } from '../cli/compose/replay.js';
 import { replayLane, replayLanes, type ReplayRequest } from '../core/replay/replay-lanes.js';
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { presentReplay } from '../cli/present/replay.js';
+import { presentFleetReplay } from '../cli/present/replay-fleet.js';
 import type { Result } from '../cli/present/result.js';
 import { usageError } from '../cli/support/failure.js';
 import { heightFlag } from '../cli/support/flags.js';
@@ -13,13 +14,13 @@ import { blank, seq } from '../core/base/steps.js';
 const FORM = { ...seq('replay', { store: blank('DIR') }), child: [blank('COMMAND')] };
 
 export default class Replay extends SeqCommand {
-  static override summary = 'Try a build of an application against the chain and its history';
+  static override summary = 'Check a build of an application against the recorded blocks, before a deploy';
   static override description = [
-    'Starts the command after -- as a child, of --apply or of --producer exec, and gives it the blocks of a lane. ' +
-      'It needs no cluster and changes neither store nor backup. The sequencer of the store may be running.',
-    'Exits with 0 when the child gets through, and its digests and results agree with the recorded ones. ' +
-      "Otherwise it exits with 1, and names the first block that differs or fails, with its items' keys.",
-    'The child really runs: if it keeps a state of its own or writes to another system, point it at a copy.',
+    'Starts the command after -- as a child, sends it the blocks of a lane, and compares its digests and results with ' +
+      'the recorded ones. It needs no cluster and does not change the store or backup, which may be in use.',
+    'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed.',
+    "Exits with 0 if the build passes. Otherwise it exits with 1, and names the first block that differs or fails.",
+    'The child really runs. If it keeps its own state or writes to another system, point it at a copy.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> replay --store /var/lib/seq/a -- node app.js',
@@ -32,10 +33,10 @@ export default class Replay extends SeqCommand {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane', 'to'],
-      description: 'every lane that matches, one after the other, up to the first that differs or fails',
+      description: 'replay every matching lane that was not removed, and report each',
     }),
-    'from-snapshot': Flags.boolean({ description: 'begin with the newest snapshot below --to that the child accepts' }),
-    to: heightFlag({ description: 'the last block to give; the newest without it' }),
+    'from-snapshot': Flags.boolean({ description: 'start at the newest snapshot below --to that the child accepts' }),
+    to: heightFlag({ description: 'the last block to replay (default: the newest)' }),
   };
   static override strict = false;
   static override deadline = false;
@@ -67,6 +68,7 @@ export default class Replay extends SeqCommand {
       store,
       backup,
       lane: lanes === undefined ? (await this.setting('lane')).value : '',
+      lanes,
       fromSnapshot,
       to,
       signal: this.signal,
@@ -77,7 +79,11 @@ export default class Replay extends SeqCommand {
         { command, args, log: (line) => this.note(`child: ${printable(line)}`) },
       ),
     };
-    const replaying = lanes === undefined ? replayLane(request) : replayLanes(request, lanes);
-    return presentReplay(await replaying.finally(() => progress.end()), fromSnapshot);
+    try {
+      if (lanes === undefined) return presentReplay(await replayLane(request), fromSnapshot);
+      return presentFleetReplay(await replayLanes(request, lanes), fromSnapshot);
+    } finally {
+      progress.end();
+    }
   }
 }

@@ -3,6 +3,7 @@ import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
+import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { encodeExec, itemDigest } from '../../src/core/format/items.js';
 import { hashResults } from '../../src/core/format/state-history.js';
 import { ChainMaker, text } from '../support/blocks.js';
@@ -140,7 +141,7 @@ describe('replay', () => {
 
   test.each([
     ['all are declined', [], 'reply.declined = snapshot?.version === "old"', /it declined each one/],
-    ['none is below --to', ['--to', '9'], '', /has none that fits$/],
+    ['none is below --to', ['--to', '9'], '', /has no usable one$/],
   ])(
     'replay --from-snapshot: %s → the warning gives that reason, and blames no feature',
     async (_, flags, change, why) => {
@@ -208,7 +209,7 @@ describe('replay', () => {
   });
 
   test.each(['--store', '--backup'])(
-    'replay %s of a fleet → every lane that matches, up to a bad one',
+    'replay %s of a fleet → every lane that matches, also after a bad one',
     async (flag) => {
       const dir = newHome();
       for (const lane of ['', 't-1', 't-2', 't-3', 'u']) await makeStore({ dir, lane });
@@ -221,7 +222,7 @@ describe('replay', () => {
       });
       expect(await replay([...source, '--lanes', '*'], change)).toMatchObject({
         code: 1,
-        data: { lane: 't-2', lanesPassed: 1, failedAt: { height: '77' } },
+        data: { lane: 't-2', lanesPassed: 3, failedAt: { height: '77' }, lanes: ['passed', 'failed', 'passed', 'passed'].map((result) => ({ result, retained: 200 })) },
       });
       // The backup of a store without a cluster's settings has the first layout, which keeps no history.
       expect(await replay([...source, '--lanes', 't-*', snapshot], change)).toMatchObject({
@@ -231,12 +232,34 @@ describe('replay', () => {
     },
   );
 
-  test('replay: a trimmed store → an error whose command gets through', async () => {
-    const { error } = await replay(['--store', await makeStore({ first: 100 })]);
-    expect(error.code).toBe('BLOCK_TRIMMED');
-    // The child's source has line breaks, so its command is shown as advice.
-    const flags = error.advice[0].split(' -- ')[0].split(' ').slice(2);
-    expect(await replay(flags)).toMatchObject({ code: 0, data: { heightFrom: '152' } });
+  test.each([
+    ['', { snapshotHeight: '121', blocks: { retained: 101, replayed: 79 }, compared: { blocks: 71 } }],
+    ['reply.declined = snapshot?.height === 121', { snapshotHeight: '151', blocks: { replayed: 49 } }],
+  ])('replay: a trimmed store → from the oldest usable snapshot (%s)', async (change, data) => {
+    const dir = await makeStore({ first: 100, snapshots: [51, 121, 151, 181] });
+    expect(await replay(['--store', dir], change)).toMatchObject({ code: 0, data });
+  });
+
+  test('replay --lanes: removed, missing and unreadable lanes → each is reported, and the others are replayed', async () => {
+    const dir = newHome();
+    for (const lane of ['', 't-1', 't-2']) await makeStore({ dir, lane });
+    await makeStore({ dir, lane: 'u', first: 100, snapshots: [] });
+    const states = { 't-1': 'removed', 't-2': 'open', 't-3': 'open', u: 'open' };
+    const entries = Object.entries(states).map(([name, state]) => ({ name, text: `1 ${state} ab at=1 by=me` }));
+    const stores = await LaneStores.open(dir);
+    await stores.keepRegistry({ cluster: 'c1.1', entries });
+    await stores.close();
+    const change = 'if (lane === "t-1") process.exit(1)';
+    expect(await replay(['--store', dir, '--lanes', 't-*'], change)).toMatchObject({
+      code: 0,
+      data: { lanesPassed: 1, lanes: [{ result: 'removed' }, { result: 'passed', compared: 180 }, { result: 'missing' }] },
+      warnings: [expect.stringContaining('lacks 1 lane')],
+    });
+    expect(await replay(['--store', dir, '--lanes', '*'], change)).toMatchObject({
+      error: { code: 'BLOCK_TRIMMED', why: expect.stringContaining('1 of 4 lanes passed') },
+    });
+    const never = await runSeq(newHome(), ['replay', '-o', 'json', '--store', dir, '--lanes', '*', '--', 'false']);
+    expect([never.code, JSON.parse(never.stdout).data.lanes.at(-1).result]).toEqual([1, 'not-run']);
   });
 
   test('replay: a trimmed store whose snapshot is damaged → the error names the damage', async () => {
@@ -273,6 +296,7 @@ describe('replay', () => {
     [['--to', '201'], 66, 'HEIGHT_NOT_FOUND'],
     [['--lane', 'other'], 66, 'STORE_NOT_FOUND'],
     [['--lanes', 'other-*'], 66, 'LANE_NOT_FOUND'],
+    [['--lanes', 'sum,other'], 66, 'LANE_NOT_FOUND'],
     [['--backup', 'too'], 64, 'USAGE'],
   ])('replay: %j → exit %i, %s', async (flags, code, error) => {
     expect(await replay(['--store', store, ...flags])).toMatchObject({ code, error: { code: error } });

@@ -42,7 +42,7 @@ async function replay(lane: Deployment, id: string, build: Build, fromSnapshot =
     to: undefined,
     progress() {},
     warn: (text) => warnings.push(text),
-    namedLanes: async () => [],
+    listLanes: async () => ({ held: [], registry: new Map() }),
     openLane: async () => source,
   });
   return { ...outcome, warnings };

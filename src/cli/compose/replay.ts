@@ -4,6 +4,8 @@ import { childSpawner, type ChildCommand } from '../../core/adapters/produce/chi
 import { scratchFolder } from '../../core/adapters/snapshot/scratch.js';
 import { snapshotFolder } from '../../core/adapters/snapshot/folder.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import type { RegistryCopy } from '../../core/base/ports.js';
+import { entriesOf } from '../../core/fleet/entries.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
 interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
@@ -13,27 +15,31 @@ interface Place extends Pick<ReplayRequest, 'store' | 'backup' | 'signal'> {
 export function replayPorts(
   place: Place,
   child: Omit<ChildCommand, 'clock'>,
-): Pick<ReplayRequest, 'clock' | 'child' | 'spawn' | 'scratch' | 'namedLanes' | 'openLane'> {
+): Pick<ReplayRequest, 'clock' | 'child' | 'spawn' | 'scratch' | 'listLanes' | 'openLane'> {
   return {
     clock: systemClock,
     child: [child.command, ...child.args],
     spawn: childSpawner({ ...child, clock: systemClock }),
     scratch: scratchFolder,
-    namedLanes: () => namedLanes(place),
+    listLanes: () => listLanes(place),
     openLane: (lane, onClose) =>
       place.store === undefined ? backupSource({ ...place, onClose }, lane) : storeSource(place.store, lane, onClose),
   };
 }
 
-async function namedLanes({ store, backup = '', signal, onClose }: Place): Promise<string[]> {
+async function listLanes({ store, backup = '', signal, onClose }: Place): ReturnType<ReplayRequest['listLanes']> {
+  const listed = (lanes: string[], registry: RegistryCopy | undefined) => ({
+    held: [...new Set(lanes)].filter((lane) => lane !== DEFAULT_LANE),
+    registry: entriesOf(registry?.entries ?? []),
+  });
   if (store !== undefined) {
     const folder = (await import('../../core/adapters/store/lmdb-reader.js')).openStoreFolder(store);
     await folder.close();
-    return folder.lanes.filter((lane) => lane !== DEFAULT_LANE);
+    return listed(folder.lanes, folder.registry);
   }
   const { requireCatalog } = await import('../../core/backup/catalog.js');
-  const { chains } = await requireCatalog(await (await import('./backups.js')).openTarget(backup, signal, onClose));
-  return [...new Set(chains.map(({ lane }) => lane))].filter((lane) => lane !== DEFAULT_LANE);
+  const { chains, registry } = await requireCatalog(await (await import('./backups.js')).openTarget(backup, signal, onClose));
+  return listed(chains.map(({ lane }) => lane), registry);
 }
 
 async function storeSource(dir: string, lane: string, onClose: Place['onClose']): Promise<Source> {

@@ -13,11 +13,10 @@ import type { Result } from './result.js';
 
 const KEYS_IN_JSON = 1000;
 const KEYS_SHOWN = 20;
-const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
+export const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 
 export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): Result {
-  const { lane, version, openedAt, applied, compared, snapshot, passed } = replayed;
-  if (passed !== undefined && replayed.end === 'through') return presentPassed(replayed, passed, fromSnapshot);
+  const { lane, version, openedAt, applied, compared, snapshot } = replayed;
   const hasBlocks = openedAt !== undefined && applied > openedAt;
   const data = {
     lane,
@@ -26,7 +25,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     heightFrom: hasBlocks ? openedAt + 1 : null,
     heightTo: hasBlocks ? applied : null,
     compared,
-    ...(passed && { lanesPassed: passed.count }),
+    blocks: blocksOf(replayed),
   };
   const facts: Result['facts'] = [
     ['lane', lane === DEFAULT_LANE ? 'default' : lane],
@@ -35,15 +34,14 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     ['got through', hasBlocks ? `blocks ${openedAt + 1} to ${applied}` : 'no block'],
     ['compared', comparedText(compared)],
   ];
-  if (passed) facts.push(['lanes', `${passed.count} of ${passed.of} got through before this one`]);
   const warnings =
     fromSnapshot && snapshot === undefined && openedAt !== undefined ? [NO_SNAPSHOT[replayed.whyNoSnapshot]] : [];
   if (replayed.end === 'through') {
     const { forOtherLanes } = replayed;
     if (forOtherLanes) warnings.push(OTHER_LANES);
     else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
-    else if (replayed.onlyLoaded) warnings.push(`${ONLY_LOADED}: --to ${snapshot} begins before that snapshot`);
-    const verdict = ok(`the child got through: ${agreementText(compared)}`);
+    else if (replayed.onlyLoaded) warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} begins before that snapshot`);
+    const verdict = ok(`the build passed: ${agreementText(compared, replayed.retained)}`);
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
   const items = itemsOf(replayed.block);
@@ -57,14 +55,14 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     const ofBlock = version === replayed.recorded.version ? [NEW_LOGIC, NOT_DETERMINISTIC] : [NEW_LOGIC];
     if (replayed.hasLaterSnapshot === true) ofBlock.splice(1, 0, IF_DEPLOYED);
     const hints = block ? ofBlock : hintsAfterLoad(height, replayed);
-    const what = parts.map((part) => (part === 'digest' ? 'another digest' : 'other results')).join(' and ');
+    const what = parts.map((part) => (part === 'digest' ? 'digest' : 'results')).join(' and ');
     return {
       ...shared,
       data: { ...data, firstDifferent: { height, differs: parts, recorded, replayed: now, ...items } },
       verdict: {
         verdict: 'CRIT',
         reasonCode: 'REPLAY_DIFFERS',
-        reason: `${block ? 'block' : 'loading the snapshot at block'} ${height} gives ${what} than history has`,
+        reason: `the build differs from the recorded ${what} ${block ? 'at' : 'after loading the snapshot at'} block ${height}`,
       },
       facts: [...facts, ['recorded', textOf(recorded)], ['replayed', textOf(now)], ...keys],
       next: [...hints.map((hint) => advice(hint)), seq('explain', 'REPLAY_DIFFERS')],
@@ -90,59 +88,44 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
 }
 
 function hintsAfterLoad(height: number, { loadedAsSaved }: ReplayOutcome): string[] {
-  const older = `a sequencer passes over the snapshot: --to ${height} tries an older one`;
+  const older = `a sequencer would skip this snapshot; --to ${height} tries an older one`;
   if (loadedAsSaved) return [OTHER_HISTORY, older];
   return [LOSSY, 'do not deploy it if the build that wrote the snapshot passes', `if that build fails too, ${older}`];
 }
 
-function presentPassed(
-  { version, compared }: ReplayOutcome,
-  passed: NonNullable<ReplayOutcome['passed']>,
-  fromSnapshot: boolean,
-): Result {
-  const ofOneLane = { lane: null, snapshotHeight: null, heightFrom: null, heightTo: null };
-  const warnings = passed.uncompared > 0 ? [`there was nothing to compare in ${count(passed.uncompared, 'lane')}`] : [];
-  if (passed.onlyLoaded > 0) warnings.push(`in ${count(passed.onlyLoaded, 'lane')}, ${ONLY_LOADED}`);
-  if (fromSnapshot && passed.withoutSnapshot > 0)
-    warnings.push(`in ${count(passed.withoutSnapshot, 'lane')}, the child began without a snapshot`);
-  return {
-    data: { ...ofOneLane, version: version ?? null, compared, lanesPassed: passed.count },
-    facts: [
-      ['version', version ?? 'not named'],
-      ['compared', comparedText(compared)],
-    ],
-    warnings,
-    verdict: ok(`the child got through ${count(passed.count, 'lane')}: ${agreementText(compared)}`),
-  };
+export function blocksOf({ retained, openedAt, applied }: ReplayOutcome): { retained: number; replayed: number } {
+  return { retained, replayed: Math.max(0, applied - (openedAt ?? applied)) };
 }
 
-function comparedText({ digests, results }: ReplayOutcome['compared']): string {
+export function comparedText({ digests, results }: ReplayOutcome['compared']): string {
   return `${count(digests, 'digest')}, and the results of ${count(results, 'block')}`;
 }
 
-function agreementText({ blocks }: ReplayOutcome['compared']): string {
-  return blocks === 0 ? 'nothing was compared' : `${count(blocks, 'block')} compared, all equal`;
+/** The block of a loaded snapshot counts as compared, also when it is just below the retained ones. */
+export function agreementText({ blocks }: ReplayOutcome['compared'], retained: number): string {
+  if (blocks === 0) return 'nothing was compared';
+  return `${Math.min(blocks, retained)} of ${count(retained, 'retained block')} compared, all equal`;
 }
 
 function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): string {
   if (applied === 0) return 'the store or backup holds no block of this lane yet';
-  if (hasBlocks) return 'no block has both a record in history and a digest or results from this child';
+  if (hasBlocks) return 'nothing could be compared, because no block has both a recorded and a new digest or result';
   return snapshot === undefined
-    ? 'the child got no block: the state with which it began includes them all'
+    ? 'the child was sent no block, because its own state already includes all of them'
     : `no block follows the snapshot, so what the child loaded is unchecked: --to ${snapshot} takes an older one`;
 }
 
-const NEW_LOGIC = 'do not deploy this build: let new logic begin at an item';
+const NEW_LOGIC = 'do not deploy this build; activate new logic with an item in the chain (docs/APPLICATIONS.md)';
 const IF_DEPLOYED =
-  'if this build leads already, it may have begun from a snapshot of older logic: check it with --from-snapshot';
+  'if this build is already deployed, it may have started from a snapshot of older logic; check it with --from-snapshot';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
 const OTHER_HISTORY =
   'this build loads the state that was saved, but history has another: --trust-state may have replaced it since';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
-const ONLY_LOADED = 'no item follows the snapshot, so how this build applies items is unchecked';
+export const NO_ITEM_AFTER_SNAPSHOT = 'no item follows the snapshot, so how this build applies items is unchecked';
 const NO_SNAPSHOT = {
-  'no-feature': 'the child got no snapshot: it has not named the feature "snapshot"',
-  'none-fits': 'the child got no snapshot: the store or backup has none that fits',
+  'no-feature': 'the child was offered no snapshot, because its hello does not list the feature "snapshot"',
+  'none-fits': 'the child got no snapshot: the store or backup has no usable one',
   declined: 'the child began without a snapshot: it declined each one that it was offered',
 };
 

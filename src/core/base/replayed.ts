@@ -1,6 +1,7 @@
 // What a child made of the chain in `seq replay` (core/replay/replay.ts).
 import type { Applied } from './state-history.js';
 import type { Height } from '../protocol/types.js';
+import type { SeqError } from './errors.js';
 import type { CommittedBlock } from './ports.js';
 import type { SeqStep } from './steps.js';
 
@@ -12,6 +13,7 @@ export type ReplayEnd =
   | { end: 'failed'; why: string; height: Height; block?: CommittedBlock | undefined; isSaving: boolean };
 
 export type Replayed = ReplayEnd & {
+  saidHello: boolean;
   version: string | undefined;
   /** The height of the snapshot that the child was offered last. */
   snapshot: Height | undefined;
@@ -29,13 +31,22 @@ export type Replayed = ReplayEnd & {
   loadedAsSaved: boolean;
 };
 
-/** Of several lanes it is that of the last one. If that got through too, `compared` counts all of them. */
 export type ReplayOutcome = Replayed & {
   lane: string;
-  /** With `--lanes`: how many lanes got through, and how many of them were checked only in part, for each reason. */
-  passed?: { count: number; of: number; uncompared: number; onlyLoaded: number; withoutSnapshot: number };
+  /** How many blocks of the lane the store or the backup has. */
+  retained: number;
   /** The child differs, and a sequencer would have given it a later snapshot to begin from. */
   hasLaterSnapshot?: boolean;
   /** The command for the lanes that were left out. */
   forOtherLanes?: SeqStep;
 };
+
+/** `missing`: the lane is open, and the source does not have it. `not-run`: the child could not be started. */
+export type LaneReplay = { lane: string } & (
+  | { result: 'passed' | 'different' | 'failed'; outcome: ReplayOutcome }
+  | { result: 'error'; error: SeqError }
+  | { result: 'removed' | 'missing' | 'not-run' }
+);
+
+/** Sorted by name. */
+export type FleetReplay = readonly LaneReplay[];

@@ -1,238 +1,74 @@
-// Which lanes, blocks and snapshots of a store or a backup does `seq replay` give to a child? The child gets a copy of
-// a snapshot: it may write into the folder, and a running sequencer may remove the original.
-import type { RecordedBlock } from './read-ahead.js';
-import { replay, type ReplayOptions } from './replay.js';
+// The lanes of `seq replay`: one, or with `--lanes` every requested lane, each with a new child and a result of its own.
 import { DEFAULT_LANE } from '../base/default-lane.js';
-import { SeqError } from '../base/errors.js';
-import type { ReplayOutcome } from '../base/replayed.js';
-import type { ScratchFolder, SnapshotSource } from '../base/snapshots.js';
-import { advice, seq, type SeqStep, type StepFlags } from '../base/steps.js';
+import { amended, SeqError } from '../base/errors.js';
+import type { FleetReplay, LaneReplay, ReplayOutcome } from '../base/replayed.js';
 import { lanePattern } from '../fleet/pattern.js';
-import { decodeBlockData } from '../format/items.js';
-import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/snapshot.js';
-import type { Height } from '../protocol/types.js';
+import { replayOne, replayStep, type ReplayRequest } from './replay-source.js';
 
-export interface ReplayRequest extends Pick<ReplayOptions, 'spawn' | 'clock' | 'signal' | 'progress' | 'warn'> {
-  /** The child's command line, for suggested commands. */
-  child: readonly string[];
-  scratch(): Promise<ScratchFolder>;
-  store: string | undefined;
-  backup: string | undefined;
-  lane: string;
-  fromSnapshot: boolean;
-  to: Height | undefined;
-  /** The lanes of the store or the backup, all but the default lane, to which a fleet gives no child. */
-  namedLanes(): Promise<string[]>;
-  openLane(lane: string, onClose: (close: () => Promise<void> | void) => void): Promise<Source>;
-}
+export type { ReplayRequest, Source } from './replay-source.js';
 
-export interface Source {
-  /** Completes "block 5 is not in …". */
-  name: string;
-  chain: { cluster: string; lane: string; generation: number };
-  first: Height;
-  head: Height;
-  /** See `HistoryMark`. In a backup or a restored store, only the snapshots say it. */
-  trustedFrom?: Height | undefined;
-  snapshots: SnapshotSource;
-  read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
-}
+/** These concern one lane. Any other error would stop the next lane too. */
+const ERRORS_OF_ONE_LANE = ['BLOCK_TRIMMED', 'BACKUP_DAMAGED', 'STORE_DAMAGED', 'SNAPSHOT_DAMAGED', 'FORMAT_NEWER'];
 
 /** Without a lane and without anything to compare, the application may well run in the other lanes. */
 export async function replayLane(request: ReplayRequest): Promise<ReplayOutcome> {
   const outcome = await replayOne(request);
   if (outcome.lane !== DEFAULT_LANE || outcome.end !== 'through' || outcome.compared.blocks > 0) return outcome;
-  const others = await request.namedLanes();
-  return others.length === 0 ? outcome : { ...outcome, forOtherLanes: replayStep(request, { lanes: '*' }) };
+  const { held } = await request.listLanes();
+  return held.length === 0 ? outcome : { ...outcome, forOtherLanes: replayStep({ ...request, lanes: '*' }) };
 }
 
-/** One lane after the other, each with a new child, up to the first that differs or fails. Progress counts lanes. */
-export async function replayLanes(request: ReplayRequest, pattern: string): Promise<ReplayOutcome> {
-  const wanted = lanePattern(pattern);
-  const held = await request.namedLanes();
-  const lanes = held.filter(wanted).sort();
-  const compared = { blocks: 0, digests: 0, results: 0 };
-  const passed = { count: 0, of: lanes.length, uncompared: 0, onlyLoaded: 0, withoutSnapshot: 0 };
-  let outcome: ReplayOutcome | undefined;
-  for (const lane of lanes) {
-    const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
-    outcome = await replayOne({ ...request, lane, warn, progress() {} });
-    if (outcome.end !== 'through') return { ...outcome, passed };
-    for (const part of ['blocks', 'digests', 'results'] as const) compared[part] += outcome.compared[part];
-    if (outcome.compared.blocks === 0) passed.uncompared++;
-    else if (outcome.onlyLoaded) passed.onlyLoaded++;
-    if (outcome.snapshot === undefined) passed.withoutSnapshot++;
-    request.progress(++passed.count, lanes.length);
-  }
-  if (outcome === undefined) throw noLaneFits(request, pattern, held);
-  return { ...outcome, compared, passed };
-}
+/** Progress counts lanes. If the first lane that does not pass could not be read, its error is thrown at the end. */
+export async function replayLanes(request: ReplayRequest, pattern: string): Promise<FleetReplay> {
+  const { held, registry } = await request.listLanes();
+  const matches = lanePattern(pattern);
+  const open = [...registry.values()].filter(({ state }) => state === 'open').map(({ name }) => name);
+  const names = [...new Set([...held, ...open])].filter(matches).sort();
+  const isRemoved = (lane: string): boolean => ['closed', 'removed'].includes(registry.get(lane)?.state ?? '');
+  const named = pattern.split(',').flatMap((part) => (/[*?]/.test(part) ? [] : part.trim()));
+  const unknown = named.find((lane) => !held.includes(lane) && !registry.has(lane));
+  if (unknown !== undefined || !held.some(matches)) throw noLaneMatches(request, unknown ?? pattern, held);
 
-/** The source is closed with its lane, so that a thousand lanes do not hold a thousand readers. */
-async function replayOne(request: ReplayRequest): Promise<ReplayOutcome> {
-  const closers: (() => Promise<void> | void)[] = [];
-  try {
-    return await replaySource(await request.openLane(request.lane, (close) => closers.push(close)), request);
-  } finally {
-    for (const close of closers) await close();
-  }
-}
-
-async function replaySource(source: Source, request: ReplayRequest): Promise<ReplayOutcome> {
-  const { cluster, lane, generation } = source.chain;
-  const { to = source.head } = request;
-  if (to > source.head) throw beyondHead(source, request);
-  const damages: string[] = [];
-  const snapshots = snapshotCopies(source, to, request, (text) => damages.push(text));
-  const trial = await request.scratch().catch(() => undefined);
-  try {
-    const replayed = await replay({
-      ...request,
-      identity: { cluster: `${cluster}.${Math.max(1, generation)}`, lane },
-      produces: await isOfProducer(source),
-      head: source.head,
-      to,
-      trialFolder: trial?.path,
-      read(from) {
-        if (from < source.first) throw trimmed(source, from, request, damages);
-        return source.read(from, to);
-      },
-      nextSnapshot: async () => (await snapshots.next()).value ?? undefined,
-      async recordAt(height) {
-        if (height >= source.first) for await (const { record } of source.read(height, height)) return record;
-        return undefined;
-      },
-    });
-    const mayNeedSnapshot =
-      replayed.end === 'different' && !request.fromSnapshot && replayed.whyNoSnapshot === 'none-fits';
-    const held = mayNeedSnapshot ? await source.snapshots.list().catch(() => []) : [];
-    return { ...replayed, lane, hasLaterSnapshot: held.some((id) => heightOfSnapshot(id) > (replayed.openedAt ?? 0)) };
-  } finally {
-    await snapshots.return();
-    await trial?.remove();
-  }
-}
-
-/** The same command with other flags. */
-function replayStep({ store, backup, lane, fromSnapshot, child }: ReplayRequest, flags: StepFlags = {}): SeqStep {
-  const own = { store, backup, lane: lane === DEFAULT_LANE ? undefined : lane, 'from-snapshot': fromSnapshot };
-  return { ...seq('replay', own, flags), child };
-}
-
-/** A lane has one producer, and each block of a child says so. */
-async function isOfProducer({ read, head }: Source): Promise<boolean> {
-  if (head === 0) return true;
-  for await (const { block } of read(head, head)) return decodeBlockData(block.data).format === 'exec';
-  return false;
-}
-
-/** The sound snapshots from which the child can reach block `to`, the newest first. Each is removed before the next. */
-async function* snapshotCopies(source: Source, to: Height, request: ReplayRequest, onDamage: (text: string) => void) {
-  // The block that `--to` names is to be replayed, so it must not be in the snapshot.
-  const highest = request.to === undefined ? to : to - 1;
-  const { cluster, lane } = source.chain;
-  const ids = await snapshotIds(source, highest, request);
-  const tried = new Set<string>();
-  for (let id = ids.shift(); id !== undefined; id = ids.shift()) {
-    tried.add(id);
-    const height = heightOfSnapshot(id);
-    if (height > highest || height + 1 < source.first) continue;
-    const scratch = await request.scratch();
-    try {
-      const manifest = decodeManifest(id, await source.snapshots.manifest(id));
-      for await (const { block } of source.read(height + 1, Math.min(height + 1, source.head)))
-        if (block.parent !== manifest.hash)
-          throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
-      const copies = scratch.snapshots({ cluster, lane });
-      await copies.install(source.snapshots, id);
-      yield {
-        height,
-        path: copies.pathOf(id),
-        version: manifest.version,
-        state: manifest.state,
-        bytes: bytesOf(manifest),
-      };
-    } catch (error) {
-      if (!(error instanceof SeqError) || error.code !== 'SNAPSHOT_DAMAGED') throw error;
-      const held = await snapshotIds(source, highest, { ...request, warn() {} });
-      if (held.includes(id)) {
-        const damage = `the snapshot at block ${height} is damaged: ${error.why}`;
-        request.warn(damage);
-        onDamage(damage);
-      } else {
-        // A running sequencer has removed it, and has newer ones.
-        ids.splice(0, ids.length, ...held.filter((one) => !tried.has(one)));
-      }
-    } finally {
-      await scratch.remove();
+  const lanes: LaneReplay[] = [];
+  let canStart = true;
+  for (const lane of names) {
+    if (isRemoved(lane)) lanes.push({ lane, result: 'removed' });
+    else if (!held.includes(lane)) lanes.push({ lane, result: 'missing' });
+    else if (!canStart) lanes.push({ lane, result: 'not-run' });
+    else {
+      const replayed = await replayOrError(request, lane);
+      lanes.push(replayed);
+      // A command that does not even say hello would cost every further lane the same timeout.
+      if ('outcome' in replayed) canStart = replayed.outcome.saidHello;
     }
+    request.progress(lanes.length, names.length);
+  }
+  const [first, ...others] = lanes.filter(({ result }) => ['different', 'failed', 'error'].includes(result));
+  if (first?.result !== 'error') return lanes;
+  for (const one of others)
+    request.warn(`lane ${one.lane} did not pass either (${'error' in one ? one.error.code : one.result})`);
+  const passed = lanes.filter(({ result }) => result === 'passed').length;
+  const why = `${first.error.why}. ${passed} of ${lanes.length} lanes passed`;
+  throw amended(first.error, { message: `lane ${first.lane}: ${first.error.message}`, why });
+}
+
+async function replayOrError(request: ReplayRequest, lane: string): Promise<LaneReplay> {
+  const warn = (text: string): void => request.warn(`lane ${lane}: ${text}`);
+  try {
+    const outcome = await replayOne({ ...request, lane, warn, progress() {} });
+    return { lane, result: outcome.end === 'through' ? 'passed' : outcome.end, outcome };
+  } catch (error) {
+    if (!(error instanceof SeqError) || !ERRORS_OF_ONE_LANE.includes(error.code)) throw error;
+    return { lane, result: 'error', error };
   }
 }
 
-/** No build passes both the records that `--trust-state` has written and those below. So it begins at that seam. */
-async function snapshotIds(source: Source, highest: Height, request: ReplayRequest): Promise<string[]> {
-  const { snapshots } = source;
-  if (request.fromSnapshot) return snapshots.list();
-  const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots));
-  if (trustedFrom === 0 || trustedFrom > highest) return [];
-  request.warn(
-    `a build was accepted with --trust-state after block ${trustedFrom}, so the child is offered the oldest ` +
-      'snapshot from there on, and older blocks are not compared',
-  );
-  return (await snapshots.list()).filter((id) => heightOfSnapshot(id) >= trustedFrom).reverse();
-}
-
-/** What the newest readable snapshot says. A replay of the chain needs no snapshot, so it does not fail for one. */
-async function trustedFromOf(snapshots: SnapshotSource): Promise<Height> {
-  for (const id of await snapshots.list().catch(() => [])) {
-    const manifest = await snapshots
-      .manifest(id)
-      .then((bytes) => decodeManifest(id, bytes))
-      .catch(() => undefined);
-    if (manifest !== undefined) return manifest.trustedFrom ?? 0;
-  }
-  return 0;
-}
-
-function noLaneFits(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {
+function noLaneMatches(request: ReplayRequest, pattern: string, held: readonly string[]): SeqError {
   return new SeqError({
     code: 'LANE_NOT_FOUND',
     message: `no lane in ${request.store ?? request.backup} matches ${pattern}`,
-    why: `it holds ${held.length} ${held.length === 1 ? 'lane' : 'lanes'} besides the default one`,
+    why: `it has ${held.length} ${held.length === 1 ? 'lane' : 'lanes'} besides the default lane`,
     changed: 'nothing',
-    next: [replayStep(request, held.length > 0 ? { lanes: '*' } : {})],
-  });
-}
-
-function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {
-  return new SeqError({
-    code: 'HEIGHT_NOT_FOUND',
-    message: `block ${request.to} is not in ${name}`,
-    why: `it ends at block ${head}`,
-    changed: 'nothing',
-    next: [replayStep(request)],
-  });
-}
-
-function trimmed(
-  { name, first }: Source,
-  height: Height,
-  request: ReplayRequest,
-  damages: readonly string[],
-): SeqError {
-  const why =
-    request.fromSnapshot || damages.length > 0
-      ? 'the older blocks were removed, and the child has loaded no snapshot that leads to the others'
-      : 'the older blocks were removed, and without --from-snapshot the child is offered no snapshot';
-  const elsewhere =
-    damages.length > 0
-      ? "replay another sequencer's store, or a backup that has a valid snapshot or the older blocks"
-      : 'replay a backup that has the older blocks, or a build that can load one of the snapshots';
-  return new SeqError({
-    code: 'BLOCK_TRIMMED',
-    message: `the child needs block ${height}, but ${name} begins at block ${first}`,
-    why: [why, ...damages].join('; '),
-    changed: 'nothing',
-    next: request.fromSnapshot ? [advice(elsewhere)] : [replayStep(request, { 'from-snapshot': true, to: request.to })],
+    next: [replayStep({ ...request, lanes: held.length > 0 ? '*' : undefined })],
   });
 }

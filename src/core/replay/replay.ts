@@ -23,7 +23,7 @@ export interface ReplayOptions {
   head: Height;
   to: Height;
   read(from: Height, to: Height): AsyncIterable<RecordedBlock>;
-  /** Each call gives an older one. Undefined: the child begins without a snapshot. */
+  /** Each call gives another one. Undefined: the child begins without a snapshot. */
   nextSnapshot(): Promise<SnapshotOffer | undefined>;
   /** An empty folder for the snapshot at the end. Undefined: none could be made. */
   trialFolder: string | undefined;
@@ -58,6 +58,7 @@ class Replay {
   private loadedAsSaved = false;
   private openedAt: Height | undefined;
   private applied: Height = 0;
+  private saidHello = false;
   private version: string | undefined;
   private whyNoSnapshot: Replayed['whyNoSnapshot'] = 'no-feature';
   private hasAppliedItem = false;
@@ -94,7 +95,10 @@ class Replay {
     });
     this.session = {
       ...identity,
-      greeted: ({ version }) => (this.version = version),
+      greeted: ({ version }) => {
+ this.saidHello = true;
+ this.version = version;
+},
       snapshot: () => this.offer(),
       hear: (message) => this.hear(message),
       broken: (why) => this.fail(why),
@@ -122,7 +126,8 @@ class Replay {
       );
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
-    return { ...outcome, version, snapshot, whyNoSnapshot, openedAt, applied, compared, onlyLoaded, loadedAsSaved };
+    const start = { saidHello: this.saidHello, version, snapshot, whyNoSnapshot, openedAt, loadedAsSaved };
+    return { ...outcome, ...start, applied, compared, onlyLoaded };
   }
 
   private async offer(): ReturnType<Session['snapshot']> {
@@ -172,8 +177,8 @@ class Replay {
     if (message.type === 'ack') this.compare(message);
     else if (message.type === 'opened') this.opened(message);
     else if (message.type === 'snapshotted' && this.isSaving) this.finish({ end: 'through' });
-    else if (message.type === 'failed') this.fail(`it gave the lane up: ${message.reason}`);
-    else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} unasked`}`);
+    else if (message.type === 'failed') this.fail(`it gave up on the lane: ${message.reason}`);
+    else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} without a request`}`);
   }
 
   private opened({ height, declined, state }: Extract<LaneMessage, { type: 'opened' }>): void {
@@ -200,7 +205,7 @@ class Replay {
 
   private compare(ack: Ack): void {
     const owed = this.feed.owed;
-    if (owed === undefined) return this.fail('it acknowledged a block that it was not told of');
+    if (owed === undefined) return this.fail('it acknowledged a block that it was not sent');
     const { block, record } = this.sent.shift()!;
     this.digest = ack.state;
     if (owed.items > 0) {
@@ -260,7 +265,7 @@ class Replay {
     if (outcome.end !== 'through' || this.applied === 0 || !this.host.has('snapshot')) return this.finish(outcome);
     const { trialFolder, warn } = this.options;
     if (trialFolder === undefined) {
-      warn('how this build saves its state is unchecked: set TMPDIR to a folder that can be written');
+      warn('the trial snapshot was skipped, so saving is unchecked; set TMPDIR to a writable folder');
       return this.finish(outcome);
     }
     this.isSaving = true;

@@ -1,0 +1,91 @@
+// What `seq replay --lanes` found: one row for each lane, and the details of the first lane that did not pass.
+import type { FleetReplay, LaneReplay, ReplayOutcome } from '../../core/base/replayed.js';
+import { ok } from '../../core/base/verdicts.js';
+import { agreementText, blocksOf, comparedText, count, NO_ITEM_AFTER_SNAPSHOT, presentReplay } from './replay.js';
+import type { Result, Table } from './result.js';
+
+const COLUMNS: Table['columns'] = [
+  { key: 'lane' },
+  { key: 'result' },
+  { key: 'snapshotHeight', label: 'SNAPSHOT', align: 'right', spare: 1 },
+  { key: 'retained', align: 'right' },
+  { key: 'replayed', align: 'right', spare: 2 },
+  { key: 'compared', align: 'right' },
+  { key: 'reason', prose: true },
+];
+const WHY_SKIPPED = {
+  removed: 'skipped, because the lane was removed',
+  missing: 'the lane is open, but this store or backup does not have it',
+  'not-run': 'skipped, because the child does not start',
+};
+
+export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): Result {
+  const outcomes = lanes.flatMap((one) => ('outcome' in one ? one.outcome : []));
+  const passed = outcomes.filter(({ end }) => end === 'through');
+  const sum = (part: (outcome: ReplayOutcome) => number): number =>
+    outcomes.reduce((total, outcome) => total + part(outcome), 0);
+  const blocks = { retained: sum((one) => one.retained), replayed: sum((one) => blocksOf(one).replayed) };
+  const rows = lanes.map((one) => rowOf(one, fromSnapshot));
+  const shared = { lanesPassed: passed.length, lanes: rows };
+  const tables = [{ columns: COLUMNS, rows }];
+  const warnings = warningsOf(lanes, passed, fromSnapshot);
+  const bad = outcomes.find(({ end }) => end !== 'through');
+  if (bad !== undefined) {
+    const first = presentReplay(bad, fromSnapshot);
+    const tried = lanes.filter(({ result }) => result !== 'removed').length;
+    return {
+      ...first,
+      data: { ...(first.data as object), ...shared },
+      verdict: { ...first.verdict!, reason: `lane ${bad.lane}: ${first.verdict!.reason}` },
+      facts: [...first.facts!, ['lanes', `${passed.length} of ${tried} passed`]],
+      tables,
+      warnings: [...first.warnings!, ...warnings],
+    };
+  }
+  const compared = {
+    blocks: sum((one) => one.compared.blocks),
+    digests: sum((one) => one.compared.digests),
+    results: sum((one) => one.compared.results),
+  };
+  const { version } = outcomes.at(-1) ?? {};
+  const ofOneLane = { lane: null, snapshotHeight: null, heightFrom: null, heightTo: null };
+  return {
+    data: { ...ofOneLane, version: version ?? null, compared, blocks, ...shared },
+    facts: [
+      ['version', version ?? 'not named'],
+      ['compared', comparedText(compared)],
+    ],
+    tables,
+    warnings,
+    verdict: ok(`the build passed in ${count(passed.length, 'lane')}: ${agreementText(compared, blocks.retained)}`),
+  };
+}
+
+function rowOf(one: LaneReplay, fromSnapshot: boolean): Table['rows'][number] {
+  const { lane, result } = one;
+  if (!('outcome' in one)) {
+    const reason = 'error' in one ? one.error.message : WHY_SKIPPED[one.result];
+    return { lane, result, snapshotHeight: null, retained: null, replayed: null, compared: null, reason };
+  }
+  const { outcome } = one;
+  const reason = result === 'passed' ? null : presentReplay(outcome, fromSnapshot).verdict!.reason;
+  const snapshotHeight = outcome.snapshot ?? null;
+  return { lane, result, snapshotHeight, ...blocksOf(outcome), compared: outcome.compared.blocks, reason };
+}
+
+function warningsOf(lanes: FleetReplay, passed: readonly ReplayOutcome[], fromSnapshot: boolean): string[] {
+  const counted = (found: readonly unknown[], text: (lanes: string) => string): string[] =>
+    found.length === 0 ? [] : [text(count(found.length, 'lane'))];
+  const missing = lanes.filter(({ result }) => result === 'missing');
+  const uncompared = passed.filter(({ compared }) => compared.blocks === 0);
+  const onlyLoaded = passed.filter((one) => one.compared.blocks > 0 && one.onlyLoaded);
+  const withoutSnapshot = passed.filter(({ snapshot }) => fromSnapshot && snapshot === undefined);
+  const isAllRemoved = lanes.every(({ result }) => result === 'removed');
+  return [
+    ...(isAllRemoved ? ['every lane that matches was removed, so the build is unchecked'] : []),
+    ...counted(missing, (n) => `this store or backup lacks ${n} that the pattern matches; the build is unchecked there`),
+    ...counted(uncompared, (n) => `there was nothing to compare in ${n}`),
+    ...counted(onlyLoaded, (n) => `in ${n}, ${NO_ITEM_AFTER_SNAPSHOT}`),
+    ...counted(withoutSnapshot, (n) => `in ${n}, the child began without a snapshot`),
+  ];
+}
