@@ -41,6 +41,7 @@ const ORDER = [
   'startup',
   'lanes',
   'fleet',
+  'state',
   'rent',
 ];
 const CHECK_LIMIT_S = 1500;
