@@ -120,9 +120,10 @@ export class ChildHost {
     this.digests = new LateDigests(options.clock, () => this.run?.scheduler.hasRoomForDigest === false);
   }
 
-  /** No request is unanswered. */
+  /** No request is unanswered, and no slow one has just ended. */
   get isIdle(): boolean {
-    return this.run?.pending.head === undefined;
+    const { run } = this;
+    return run === null || (run.pending.head === undefined && !run.scheduler.wasJustBusy);
   }
 
   /** The previous session of the lane must have ended. A session whose snapshot was declined is opened once more. */

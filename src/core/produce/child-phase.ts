@@ -12,7 +12,7 @@ export type Phase =
   | { phase: 'down'; why: string }
   | { phase: 'closed' };
 
-export const BUSY = 'the producer is busy with a snapshot or with other lanes';
+export const BUSY = 'the producer is busy with a snapshot or other work';
 
 interface Progress {
   /** The snapshot that the child was offered. */

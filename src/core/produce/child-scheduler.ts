@@ -20,6 +20,7 @@ const SLOW_MS = 100;
 /** After a slow request, the serving lanes have the child to themselves for this share of its time. */
 const PAUSE_SHARE = 0.25;
 const MAX_PAUSE_MS = 1000;
+const JUST_BUSY_MS = 1000;
 
 /** A limit on requests in flight. It grows by one with each quick reply, and halves with each slow one. */
 class Window {
@@ -54,6 +55,7 @@ export class ChildScheduler {
   private trial: Request | undefined;
   /** The lane whose turn it is to send one block. */
   private granted: string | undefined;
+  private slowUntil = -Infinity;
   private servedAt = -Infinity;
   /** The last expensive request delayed a serving lane. */
   private isContended = false;
@@ -65,6 +67,11 @@ export class ChildScheduler {
 
   get laneOnTrial(): string | undefined {
     return this.trial?.lane;
+  }
+
+  /** The child has just finished slow work, which may have used up the lease of a lane that waited for it. */
+  get wasJustBusy(): boolean {
+    return this.options.clock.now() < this.slowUntil;
   }
 
   /** A digest has the lowest priority. */
@@ -109,7 +116,9 @@ export class ChildScheduler {
     const wasExpensive = this.expensive.delete(request);
     const wasCatchingUp = this.catchingUp.delete(request);
     if (this.trial === request) this.trial = undefined;
-    if (ownMs === undefined || !(wasExpensive || wasCatchingUp)) return;
+    if (ownMs === undefined) return;
+    if (ownMs >= SLOW_MS) this.slowUntil = clock.now() + JUST_BUSY_MS;
+    if (!wasExpensive && !wasCatchingUp) return;
     const latencyMs = clock.now() - request.sentAt;
     if (wasCatchingUp) return this.blockWindow.record(ownMs, latencyMs);
     if (request.kind === 'open') this.openWindow.record(ownMs, latencyMs);

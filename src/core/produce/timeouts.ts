@@ -20,11 +20,11 @@ const MIN_DELAYED_PRODUCE_MS = 1000;
 
 export const FLUSH_HINT = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
 
-/** Undefined for a message that needs no reply. `mustWait`: older requests are unanswered. */
+/** Undefined for a message that needs no reply. `isDelayed`: the child has other work, or has just had some. */
 export function requestOf(
   message: SeqMessage,
   timeouts: Partial<Timeouts>,
-  mustWait: boolean,
+  isDelayed: boolean,
 ): Pick<Request, 'kind' | 'id' | 'bytes' | 'timeoutMs'> | undefined {
   switch (message.type) {
     case 'open': {
@@ -36,7 +36,7 @@ export function requestOf(
       return { kind: 'committed', id: message.block.height, timeoutMs: timeouts.ackMs ?? DEFAULT_TIMEOUTS.ackMs };
     case 'produce': {
       const { height, deadlineMs } = message.request;
-      const timeoutMs = Math.max(Math.floor(deadlineMs), mustWait ? MIN_DELAYED_PRODUCE_MS : 0);
+      const timeoutMs = Math.max(Math.floor(deadlineMs), isDelayed ? MIN_DELAYED_PRODUCE_MS : 0);
       return { kind: 'produce', id: height, timeoutMs };
     }
     case 'query':
