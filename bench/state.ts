@@ -68,7 +68,9 @@ class Fleet {
   }
 
   async snapshot(name: string, lane: string): Promise<void> {
-    const { status, body } = await this.cluster.http(name, 'POST', `/v1/lanes/${lane}/snapshots`, { limitMs: LIMIT_MS });
+    const { status, body } = await this.cluster.http(name, 'POST', `/v1/lanes/${lane}/snapshots`, {
+      limitMs: LIMIT_MS,
+    });
     if (status >= 300) throw new Error(`no snapshot of ${lane}: ${body}`);
   }
 
@@ -152,7 +154,12 @@ async function restart(on: Measuring, fleet: Fleet, bytes: number): Promise<void
   const loadingMs = await ownLoadingMs(cluster.dataDirectory(name));
   on.figure({ what: `${size}: the start without state`, value: emptyMs, unit: 'ms' });
   on.figure({ what: `${size}: the child's own loading time`, value: loadingMs, unit: 'ms' });
-  on.figure({ what: `${size}: restart → all ready`, value: fullMs, unit: 'ms', goal: atMost(1.5 * loadingMs + emptyMs) });
+  on.figure({
+    what: `${size}: restart → all ready`,
+    value: fullMs,
+    unit: 'ms',
+    goal: atMost(1.5 * loadingMs + emptyMs),
+  });
   on.figure({ what: `${size}: failures of the child`, value: failures, unit: '', goal: atMost(0) });
   on.figure({ what: `${size}: the sequencer's peak memory above that without state`, value: grownMb, unit: 'MB' });
 }

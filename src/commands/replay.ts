@@ -19,7 +19,7 @@ export default class Replay extends SeqCommand {
     'Starts the command after -- as a child, sends it the blocks of a lane, and compares its digests and results with ' +
       'the recorded ones. It needs no cluster and does not change the store or backup, which may be in use.',
     'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed.',
-    "Exits with 0 if the build passes. Otherwise it exits with 1, and names the first block that differs or fails.",
+    'Exits with 0 if the build passes. Otherwise it exits with 1, and names the first block that differs or fails.',
     'The child really runs. If it keeps its own state or writes to another system, point it at a copy.',
   ].join('\n');
   static override examples = [

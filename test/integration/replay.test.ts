@@ -222,7 +222,12 @@ describe('replay', () => {
       });
       expect(await replay([...source, '--lanes', '*'], change)).toMatchObject({
         code: 1,
-        data: { lane: 't-2', lanesPassed: 3, failedAt: { height: '77' }, lanes: ['passed', 'failed', 'passed', 'passed'].map((result) => ({ result, retained: 200 })) },
+        data: {
+          lane: 't-2',
+          lanesPassed: 3,
+          failedAt: { height: '77' },
+          lanes: ['passed', 'failed', 'passed', 'passed'].map((result) => ({ result, retained: 200 })),
+        },
       });
       // The backup of a store without a cluster's settings has the first layout, which keeps no history.
       expect(await replay([...source, '--lanes', 't-*', snapshot], change)).toMatchObject({
@@ -252,7 +257,10 @@ describe('replay', () => {
     const change = 'if (lane === "t-1") process.exit(1)';
     expect(await replay(['--store', dir, '--lanes', 't-*'], change)).toMatchObject({
       code: 0,
-      data: { lanesPassed: 1, lanes: [{ result: 'removed' }, { result: 'passed', compared: 180 }, { result: 'missing' }] },
+      data: {
+        lanesPassed: 1,
+        lanes: [{ result: 'removed' }, { result: 'passed', compared: 180 }, { result: 'missing' }],
+      },
       warnings: [expect.stringContaining('lacks 1 lane')],
     });
     expect(await replay(['--store', dir, '--lanes', '*'], change)).toMatchObject({

@@ -61,24 +61,30 @@ test('100 lanes load for 600 ms each → ready after their sum, with progress an
 test.each<[string, Times, number, number]>([
   ['load', { open: 600 }, 0, 600],
   ['catch up', { committed: 200 }, 100, 400],
-])('the other lanes %s → a query of a serving lane waits for one or two of their requests', async (_, times, backlog, ms) => {
-  const { clock, lanes, failures, timed, isReady } = fleet(50, times, backlog);
-  await clock.runUntil(2000);
-  const ask = () => timed(lanes[0]!.machine.query('1', 0, 60_000));
-  expect(await ask()).toBeLessThanOrEqual(2 * ms + 2);
-  for (let round = 0; round < 20; round++) {
-    await clock.runUntil(clock.now() + 170);
-    expect(await ask()).toBeLessThanOrEqual(ms + 2);
-  }
-  expect([isReady(), failures]).toEqual([false, []]);
-});
+])(
+  'the other lanes %s → a query of a serving lane waits for one or two of their requests',
+  async (_, times, backlog, ms) => {
+    const { clock, lanes, failures, timed, isReady } = fleet(50, times, backlog);
+    await clock.runUntil(2000);
+    const ask = () => timed(lanes[0]!.machine.query('1', 0, 60_000));
+    expect(await ask()).toBeLessThanOrEqual(2 * ms + 2);
+    for (let round = 0; round < 20; round++) {
+      await clock.runUntil(clock.now() + 170);
+      expect(await ask()).toBeLessThanOrEqual(ms + 2);
+    }
+    expect([isReady(), failures]).toEqual([false, []]);
+  },
+);
 
-test.each(['during', 'after'])('a produce %s a long snapshot outlasts the lease → the lane stays open', async (when) => {
-  const { clock, lanes, timed, isReady } = fleet(2, { snapshot: 20_000, produce: 300 });
-  await clock.runUntil(100);
-  const snapshot = lanes[1]!.machine.replica.snapshot('draft');
-  if (when === 'after') await timed(snapshot);
-  const made = lanes[0]!.produce({ height: 1, parent: '', epoch: 1, deadlineMs: 20, items: [] });
-  await timed(made);
-  expect([(await made).taken, isReady(), lanes[0]!.machine.replica.report().failure]).toEqual([0, true, undefined]);
-});
+test.each(['during', 'after'])(
+  'a produce %s a long snapshot outlasts the lease → the lane stays open',
+  async (when) => {
+    const { clock, lanes, timed, isReady } = fleet(2, { snapshot: 20_000, produce: 300 });
+    await clock.runUntil(100);
+    const snapshot = lanes[1]!.machine.replica.snapshot('draft');
+    if (when === 'after') await timed(snapshot);
+    const made = lanes[0]!.produce({ height: 1, parent: '', epoch: 1, deadlineMs: 20, items: [] });
+    await timed(made);
+    expect([(await made).taken, isReady(), lanes[0]!.machine.replica.report().failure]).toEqual([0, true, undefined]);
+  },
+);

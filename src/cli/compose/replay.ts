@@ -38,8 +38,13 @@ async function listLanes({ store, backup = '', signal, onClose }: Place): Return
     return listed(folder.lanes, folder.registry);
   }
   const { requireCatalog } = await import('../../core/backup/catalog.js');
-  const { chains, registry } = await requireCatalog(await (await import('./backups.js')).openTarget(backup, signal, onClose));
-  return listed(chains.map(({ lane }) => lane), registry);
+  const { chains, registry } = await requireCatalog(
+    await (await import('./backups.js')).openTarget(backup, signal, onClose),
+  );
+  return listed(
+    chains.map(({ lane }) => lane),
+    registry,
+  );
 }
 
 async function storeSource(dir: string, lane: string, onClose: Place['onClose']): Promise<Source> {

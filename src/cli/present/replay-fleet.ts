@@ -83,7 +83,10 @@ function warningsOf(lanes: FleetReplay, passed: readonly ReplayOutcome[], fromSn
   const isAllRemoved = lanes.every(({ result }) => result === 'removed');
   return [
     ...(isAllRemoved ? ['every lane that matches was removed, so the build is unchecked'] : []),
-    ...counted(missing, (n) => `this store or backup lacks ${n} that the pattern matches; the build is unchecked there`),
+    ...counted(
+      missing,
+      (n) => `this store or backup lacks ${n} that the pattern matches; the build is unchecked there`,
+    ),
     ...counted(uncompared, (n) => `there was nothing to compare in ${n}`),
     ...counted(onlyLoaded, (n) => `in ${n}, ${NO_ITEM_AFTER_SNAPSHOT}`),
     ...counted(withoutSnapshot, (n) => `in ${n}, the child began without a snapshot`),

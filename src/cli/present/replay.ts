@@ -40,7 +40,8 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     const { forOtherLanes } = replayed;
     if (forOtherLanes) warnings.push(OTHER_LANES);
     else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
-    else if (replayed.onlyLoaded) warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} begins before that snapshot`);
+    else if (replayed.onlyLoaded)
+      warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} begins before that snapshot`);
     const verdict = ok(`the build passed: ${agreementText(compared, replayed.retained)}`);
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }

@@ -88,7 +88,13 @@ async function replaySource(source: Source, request: ReplayRequest): Promise<Rep
 
 /** The typed command without `--to`, for the same lanes. */
 export function replayStep({ store, backup, lane, lanes, fromSnapshot, child }: ReplayRequest): SeqStep {
-  const own = { store, backup, lane: lanes !== undefined || lane === DEFAULT_LANE ? undefined : lane, lanes, 'from-snapshot': fromSnapshot };
+  const own = {
+    store,
+    backup,
+    lane: lanes !== undefined || lane === DEFAULT_LANE ? undefined : lane,
+    lanes,
+    'from-snapshot': fromSnapshot,
+  };
   return { ...seq('replay', own), child };
 }
 
@@ -114,7 +120,8 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
     try {
       const manifest = decodeManifest(id, await source.snapshots.manifest(id));
       for await (const { block } of source.read(height + 1, Math.min(height + 1, source.head)))
-        if (block.parent !== manifest.hash) throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
+        if (block.parent !== manifest.hash)
+          throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
       const copies = scratch.snapshots({ cluster, lane });
       await copies.install(source.snapshots, id);
       yield {
@@ -180,11 +187,7 @@ function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {
   });
 }
 
-function trimmed(
-  { name, first }: Source,
-  height: Height,
-  damages: readonly string[],
-): SeqError {
+function trimmed({ name, first }: Source, height: Height, damages: readonly string[]): SeqError {
   const why = 'the older blocks were removed, and the child has not loaded a snapshot from which it can reach the rest';
   const elsewhere =
     damages.length > 0

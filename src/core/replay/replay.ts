@@ -96,9 +96,9 @@ class Replay {
     this.session = {
       ...identity,
       greeted: ({ version }) => {
- this.saidHello = true;
- this.version = version;
-},
+        this.saidHello = true;
+        this.version = version;
+      },
       snapshot: () => this.offer(),
       hear: (message) => this.hear(message),
       broken: (why) => this.fail(why),
