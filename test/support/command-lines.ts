@@ -199,5 +199,8 @@ const PROSE = new Set([
   'supports',
   'use',
   'waits',
+  'limits',
+  'reads',
+  'shows',
 ]);
 const FOLLOWING = new Set(['and', 'shows', 'or', 'that', 'when', 'again', 'in', 'knows']);

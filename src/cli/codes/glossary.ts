@@ -105,6 +105,12 @@ export const CONCEPTS: Record<string, Term[]> = {
       'The first set-up of a cluster or a lane on empty nodes, as done by `seq cluster init`.',
       'seq cluster init --help',
     ),
+    term(
+      'node timeout, timeout',
+      'The time that one request to a node may take: --node-timeout, 100 ms by default. A request that times ' +
+        'out may still have been executed. --timeout limits a whole command.',
+      'seq explain NO_ANSWER',
+    ),
   ],
   Data: [
     term(
@@ -219,6 +225,15 @@ export const CONCEPTS: Record<string, Term[]> = {
       'A diagnostic file written by `seq stream export`, with the state and streams of all nodes. Read-only ' +
         'commands can examine it offline with --from-bundle. It is not a backup.',
       'seq stream export --help',
+    ),
+    term(
+      'sync, synced, fsync, durable',
+      'A block is synced when a sequencer has flushed it to the disk of its store, so that it survives a power cut.',
+    ),
+    term(
+      'propose, proposed, proposal',
+      'The leader proposes a block by sending it to the nodes. The block is uncommitted until a quorum has ' +
+        'accepted it.',
     ),
   ],
   Leadership: [
@@ -378,13 +393,19 @@ export const CONCEPTS: Record<string, Term[]> = {
     term(
       'doubt',
       'In a recovery plan, a reason why acknowledged blocks might be lost, such as a store that could not be ' +
-        'read. A plan with doubts needs --accept-possible-loss.',
-      'seq cluster recover --dry-run',
+        'read. A plan with doubts needs --accept-possible-loss, unless its risk of data loss is none.',
+      'seq cluster recover --dry-run -o wide',
     ),
     term(
       'plan, plan digest, digest',
       'A plan lists the changes that a command would make, and its digest is a hash of that list. `--confirm ' +
         'DIGEST` applies the plan only if it is still the same.',
+    ),
+    term(
+      'risk of data loss, risk, data loss',
+      'The first line of a recovery plan. It is none if no acknowledged item can be lost, possible if a named ' +
+        'store was not read and may hold newer items, and unknown if it cannot be established which stores exist.',
+      'seq cluster recover --dry-run',
     ),
   ],
   Applications: [
@@ -416,6 +437,12 @@ export const CONCEPTS: Record<string, Term[]> = {
       'The key layout that a command reads. `--dialect fuel` reads the Redis streams of fuel-core, and never ' +
         'writes to them.',
       'docs/FUEL.md',
+    ),
+    term(
+      'outvoted',
+      'A replica is outvoted when a majority of the replicas report another state digest for the same block. It ' +
+        'then neither leads nor answers queries.',
+      'seq explain STATE_DIVERGED',
     ),
   ],
 };
