@@ -44,7 +44,7 @@ class CanonicalWriter {
 
   hash(state: object): CanonicalHash {
     const value = this.convert(state, '');
-    if (value === undefined) throw new TypeError('the state has no JSON text');
+    if (value === undefined) throw new TypeError('the state cannot be serialised as JSON');
     this.value(value);
     this.flush();
     const { length, isPlainJson, tables } = this;

@@ -32,7 +32,7 @@ interface Lane {
   digests: Digests;
 }
 
-const NEEDS_APPLY = 'the kit applies items and makes no blocks: run it with --apply, on a lane of batches';
+const NEEDS_APPLY = 'the kit applies items but does not produce blocks; run it with --apply, on a lane of batches';
 /** The same words on every Node version, because results are compared with history. */
 const NOT_JSON = '{"error":"the value is not JSON"}';
 

@@ -133,7 +133,7 @@ export class Digests {
       this.everyBlocks = 2 ** Math.max(0, Math.ceil(Math.log2(hashed.length / HASHED_PER_BLOCK)));
       return hashed;
     } catch (error) {
-      tell(`warning: this state needs a function "digest", and goes without digests: ${String(error)}`);
+      tell(`warning: state digests are disabled, because this state needs a "digest" function: ${String(error)}`);
       this.everyBlocks = Infinity;
       return undefined;
     }

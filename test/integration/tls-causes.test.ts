@@ -32,15 +32,15 @@ interface Scene {
 }
 
 test.each<[string, Scene, RegExp]>([
-  ['another authority', { server: 'good', authority: 'other' }, /not signed by an authority .* tls\.ca \(SEQ_TLS_CA\)/],
-  ['an expired certificate', { server: 'expired' }, /has expired: renew it on that server/],
-  ['the certificate of another name', { server: 'elsewhere' }, /is for another name: .*tls\.serverName/],
+  ['another authority', { server: 'good', authority: 'other' }, /not signed by a trusted CA.* tls\.ca \(SEQ_TLS_CA\)/],
+  ['an expired certificate', { server: 'expired' }, /has expired; renew it on that server/],
+  ['the certificate of another name', { server: 'elsewhere' }, /is for another name; .*tls\.serverName/],
   [
     'a server that wants a client certificate',
     { server: 'good', serves: { requestCert: true, rejectUnauthorized: true } },
-    /asks for a client certificate.*tls\.cert and tls\.key/,
+    /requires a client certificate.*tls\.cert and tls\.key/,
   ],
-  ['a port without TLS', { server: '' }, /does not speak TLS at this port/],
+  ['a port without TLS', { server: '' }, /does not speak TLS on this port/],
 ])('tls: %s → the setting that fixes it', async (_name, { server, serves, authority = 'ca' }, told) => {
   const listening: Server =
     server === ''

@@ -84,7 +84,7 @@ test("wrong snapshot: an empty store has begun behind it → a peer's older one 
   const b = await replicas.start('b', [], MENDED);
   expect([await total(replicas, b), offers(b)]).toEqual([21, [wrong, sound]]);
   expect(Number((await replicas.status(b))['firstHeight'])).toBeGreaterThan(sound + 1);
-  await told(replicas, /b: the snapshot at height \d+ gives a wrong state.*It was passed over/);
+  await told(replicas, /b: the snapshot at height \d+ gives a wrong state.*That snapshot was skipped/);
   await replicas.untilFinding(null);
 });
 
@@ -131,7 +131,7 @@ test('wrong snapshot: the running build has written it → a finding, and --keep
   await replicas.kill(second);
   const third = await replicas.start('a', ['--keep', '2'], BAD);
   for (const item of [4, 5, 6, 7]) await saved(replicas, third, [item]);
-  await told(replicas, /SNAPSHOT_FAILED.*gives a wrong state.*mend how it saves or loads/);
+  await told(replicas, /SNAPSHOT_FAILED.*gives a wrong state.*fix how it saves or loads/);
   await replicas.kill(third);
   const a = await replicas.start('a', [], sound);
   expect([await total(replicas, a), offers(a).at(-1)]).toEqual([28, base]);

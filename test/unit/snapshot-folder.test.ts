@@ -134,7 +134,7 @@ test.each([
 test('a source gives another lane, a newer format, too many bytes or more than the disk holds → refused', async () => {
   const folder = snapshotFolder(newDir(), CHAIN);
   await expect(folder.install(...sourceOf({ lane: 'other' }))).rejects.toMatchObject({
-    why: expect.stringContaining('of lane "other"'),
+    why: expect.stringContaining('to lane "other"'),
   });
   await expect(folder.install(...sourceOf({ format: 2 }))).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
   await expect(folder.install(...sourceOf({}, 'xx'))).rejects.toMatchObject({

@@ -1,10 +1,9 @@
 // The causes of failed TLS connections, each with the setting that fixes it. Waiting fixes none of these.
 
-const AUTHORITY =
-  'its certificate is not signed by an authority that is trusted here: name that one in tls.ca (SEQ_TLS_CA)';
+const AUTHORITY = 'its certificate is not signed by a trusted CA; set tls.ca (SEQ_TLS_CA) to the CA that signed it';
 const CLIENT =
-  'it asks for a client certificate, or refuses this one: set tls.cert and tls.key (SEQ_TLS_CERT, SEQ_TLS_KEY)';
-const PLAIN = 'it does not speak TLS at this port: name it with redis://, or name its TLS port';
+  'it requires a client certificate, or rejects this one; set tls.cert and tls.key (SEQ_TLS_CERT, SEQ_TLS_KEY)';
+const PLAIN = 'it does not speak TLS on this port; use redis://, or use its TLS port';
 
 /** In the codes and messages of OpenSSL and Node. */
 const CERTIFICATE =
@@ -17,11 +16,11 @@ export const TLS_CAUSES: Readonly<Record<string, string>> = {
   UNABLE_TO_GET_ISSUER_CERT: AUTHORITY,
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY: AUTHORITY,
   CERT_SIGNATURE_FAILURE: AUTHORITY,
-  CERT_HAS_EXPIRED: 'its certificate has expired: renew it on that server, or set the clock of this machine right',
+  CERT_HAS_EXPIRED: "its certificate has expired; renew it on that server, or correct this machine's clock",
   CERT_NOT_YET_VALID:
-    'its certificate is not valid yet: set the clock of this machine, or of the one that signed, right',
+    'its certificate is not valid yet; correct the clock of this machine, or of the one that signed it',
   ERR_TLS_CERT_ALTNAME_INVALID:
-    'its certificate is for another name: use that name in the address, or set tls.serverName (SEQ_TLS_SERVER_NAME)',
+    'its certificate is for another name; use that name in the address, or set tls.serverName (SEQ_TLS_SERVER_NAME)',
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: CLIENT,
   ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE: CLIENT,
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: CLIENT,

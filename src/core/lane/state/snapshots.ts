@@ -134,7 +134,7 @@ export class Snapshots implements SnapshotApi {
   async prepared(): Promise<void> {
     const next = this.options.store.head().height + 1;
     if (this.attempts++ > 0 && this.wasAsked && (await this.fetch.hasFrom(next))) {
-      this.child.reopen('it begins anew from a later snapshot, because its next blocks could not be had');
+      this.child.reopen('restarting from a later snapshot, because its next blocks are not available');
       this.fetch.again();
     }
     await this.fetch.outcome();
@@ -222,7 +222,7 @@ export class Snapshots implements SnapshotApi {
     const readiness = this.options.producer.ready();
     if (obstacle !== '') return stateInDoubt(obstacle);
     if (this.child.toldHeight !== null && !this.child.takesSnapshots)
-      return noSnapshots('its child has not named the feature "snapshot" in hello');
+      return noSnapshots('its child process did not declare the feature "snapshot" in its hello message');
     if (!readiness.ready) return snapshotFailed(readiness.why);
     return this.child.toldHeight === 0 ? snapshotFailed('the chain has no block yet') : undefined;
   }

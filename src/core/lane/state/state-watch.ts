@@ -317,7 +317,11 @@ export class StateWatch {
     this.kept = this.kept
       .then(() => (dispute === this.current ? snapshots?.folder.keepDispute(dispute) : undefined))
       .catch(({ message }: Error) =>
-        emit({ type: 'alarm', code: 'STATE_DIVERGED', reason: `the verdict will not outlive a restart: ${message}` }),
+        emit({
+          type: 'alarm',
+          code: 'STATE_DIVERGED',
+          reason: `the result of the state comparison could not be saved, and is lost at the next restart: ${message}`,
+        }),
       );
   }
 
@@ -328,7 +332,9 @@ export class StateWatch {
       dispute = snapshots?.folder.readDispute() ?? null;
     } catch (error) {
       if ((error as { code?: string }).code === 'FORMAT_NEWER') throw error;
-      const reason = `an earlier verdict is lost, and the states are compared anew: ${(error as Error).message}`;
+      const reason =
+        'the saved result of an earlier state comparison is lost, so the states are compared again: ' +
+        `${(error as Error).message}`;
       emit({ type: 'alarm', code: 'STATE_DIVERGED', reason });
       this.keep(null);
     }
@@ -372,5 +378,5 @@ function othersOf(seen: ProbeResult, own: string): Others {
 
 function describeDispute({ height, standing, votes }: Dispute): string {
   const outcome = standing === 'outvoted' ? 'it is outvoted' : 'there is no majority';
-  return `its state differs from another's after block ${height}, and ${outcome} (${describeVotes(votes)})`;
+  return `its state differs from another replica's after block ${height}, and ${outcome} (${describeVotes(votes)})`;
 }
