@@ -11,12 +11,12 @@ import { unconfirmed, withFlags } from '../../core/base/given-step.js';
 export default class ClusterUpgrade extends ChangeCommand {
   static override summary = 'Raise the format level, once every sequencer runs this release';
   static override description = [
-    'Until the level is raised, sequencers of the previous release and of this one can both lead. Afterwards ' +
-      'older releases are locked out for good, sequencers and commands alike, and features that need the new ' +
-      'level work.',
-    'It shows the release of each sequencer, and refuses while an older sequencer runs. It covers every lane ' +
-      'on the servers; with --lane, only that one. Commits continue meanwhile. If it is interrupted, run the ' +
-      'same command again to continue.',
+    'Enables the features of the new format level, and permanently locks out sequencers and commands of releases ' +
+      'that do not know it. Until then, sequencers of the previous release and of this one can both lead.',
+    'The command refuses to run while an older sequencer is running. The plan lists the locks of seq lock that ' +
+      'are held, because a job that holds one through an older release is terminated.',
+    'It covers every lane on the servers, or only the lane of --lane. Commits continue meanwhile. If it is ' +
+      'interrupted, run it again.',
   ].join('\n');
   static override examples = ['<%= config.bin %> cluster upgrade --dry-run', '<%= config.bin %> cluster upgrade --yes'];
   static override ownTimeoutMs = 60_000;

@@ -67,6 +67,8 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
       releases.warnings.push(
         `not running now: ${gone.join(', ')}; after the upgrade they cannot be started with an older release`,
       );
+    if (lanes.some(({ lane, state }) => lane === DEFAULT_LANE && state === 'planned'))
+      releases.warnings.push(...(await heldLocks(options)));
     return releases.warnings;
   };
   const done = await changeEveryLane({
@@ -83,6 +85,27 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
     if (left.length > 0) throw unfinished(left, options.again);
   }
   return { ...releases, ...done };
+}
+
+/** A lease does not say which release holds it, so the warning names every lock that is held. */
+async function heldLocks(options: UpgradeOptions): Promise<string[]> {
+  const nodes = await openFound(options, await findLane(options, DEFAULT_LANE));
+  try {
+    const replies = await askAll(
+      nodes,
+      (node) => node.call({ script: 'read_locks', name: '' }, options.limitMs),
+      options,
+    );
+    const leases = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.leases : []));
+    const held = [...new Set(leases.map(({ name, owner }) => `${name} (${owner.split('/')[0]})`))].sort();
+    if (held.length === 0) return [];
+    return [
+      `these locks are held: ${held.join(', ')}; a job that holds one through the seq lock of an older release ` +
+        'is terminated by the upgrade',
+    ];
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
 }
 
 function lanesOptions(options: UpgradeOptions, names: readonly string[]): EveryLaneOptions {
