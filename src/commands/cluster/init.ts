@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { advice } from '../../core/base/steps.js';
+import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../core/inspect/view/restart-safety.js';
 import type { Result } from '../../cli/present/result.js';
@@ -13,26 +13,26 @@ import { runStep } from '../../core/inspect/view/findings/facts.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 
 export default class ClusterInit extends SeqCommand {
-  static override summary = 'Make empty Redis servers one cluster';
+  static override summary = 'Create a cluster on empty Redis servers';
   static override description = [
-    'Every node must answer and be empty (no key of ours in this lane), or nothing is done. If it is ' +
-      'interrupted, run the same command again to finish.',
-    "The de-duplication window, the largest block and the producer are the cluster's from then on: every " +
-      'sequencer takes them, and a sequencer that is started with other values is refused. The first leader ' +
-      'decides those that are not named here.',
-    'It asks for no confirmation: empty nodes have nothing to lose, and other nodes are refused.',
+    'The recommended set-up is --auto-recover, so that the cluster comes back by itself after a power cut, and ' +
+      'seq lane add for more lanes. A lane that is created here with --lane is not recovered automatically.',
+    'Every node must respond and hold no seq data in this lane; otherwise nothing changes. So the command needs no ' +
+      'confirmation. If it is interrupted, run it again.',
+    'All sequencers share the de-duplication window, the block size and the producer. A sequencer that is started ' +
+      'with other values is refused. The first leader sets the values that you leave out here.',
   ].join('\n');
   static override examples = [
-    '<%= config.bin %> cluster init --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
+    '<%= config.bin %> cluster init --auto-recover --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
     '<%= config.bin %> cluster init -c prod --auto-recover --dry-run',
   ];
   static override flags = {
     'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'check everything, write nothing' }),
     'dedup-window': durationFlag({ description: 'how long a key is remembered (24h)' }),
-    'dedup-items': positiveFlag({ description: 'keys remembered at most (1000000)' }),
-    'max-block-bytes': sizeFlag({ description: 'largest payload of a block (1MiB; at most 16MiB)' }),
+    'dedup-items': positiveFlag({ description: 'maximum number of remembered keys (1000000)' }),
+    'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1MiB; at most 16MiB)' }),
     'auto-recover': Flags.boolean({
-      description: 'after a power cut the sequencers recover the nodes by themselves, when nothing can be lost',
+      description: 'recommended: after a power cut, the sequencers recover the nodes if nothing can be lost',
     }),
     producer: Flags.string({
       helpValue: 'batch|exec',
@@ -72,18 +72,13 @@ export default class ClusterInit extends SeqCommand {
         this.step('writing to every node');
       },
     });
-    const what = {
-      new: 'initialised',
-      finished: 'finished a bootstrap that was broken off:',
-      planned: 'would initialise',
-    }[made.how];
     return {
       data: { ...made, dryRun: made.how === 'planned' },
       facts: [
         [
           made.how === 'planned' ? 'would initialise' : 'initialised',
           `cluster ${made.cluster} on ${made.nodes.length} ` +
-            `nodes${made.how === 'finished' ? ` (${what} same nonce)` : ''}`,
+            `nodes${made.how === 'finished' ? ' (completed an interrupted initialisation)' : ''}`,
         ],
         ['quorum', `${made.quorum} of ${made.nodes.length}`],
         ['margin', marginText(made.margin, made.quorum)],
@@ -99,8 +94,19 @@ export default class ClusterInit extends SeqCommand {
         made.how === 'planned'
           ? givenCommand('cluster:init', this.argv)
           : runStep({ producer: agreed.producer.value }, { id: 'seq-a' }),
+        ...(flags['auto-recover'] ? [] : [recommendation(found.identity.lane, made.how === 'planned')]),
       ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },
     };
   }
+}
+
+function recommendation(lane: string, isPlan: boolean): NextStep {
+  if (lane !== DEFAULT_LANE)
+    return advice(
+      'automatic recovery cannot cover this lane; for more lanes in a cluster, seq lane add is recommended',
+    );
+  const why = 'so that the cluster comes back by itself after a power cut';
+  if (isPlan) return advice(`--auto-recover is recommended, ${why}`);
+  return advice(`recommended once the sequencers run, ${why}`, seq('cluster set', { 'auto-recover': 'on' }));
 }

@@ -10,6 +10,7 @@ import { deleteEpoch } from '../view/epochs.js';
 import { reachCommand } from '../view/reach-command.js';
 import { forecastOf, ofForecast, partOf } from './doctor-memory.js';
 import { ofNode } from './doctor-node.js';
+import { recoveryRecommendation } from './doctor-recovery.js';
 import { ofSequencers } from './doctor-sequencers.js';
 import type { Finding } from '../view/cluster-view.js';
 import type { CheckedNode, DoctorFinding, DoctorOptions, Severity } from './doctor-finding.js';
@@ -29,6 +30,7 @@ export function diagnose(nodes: readonly CheckedNode[], options: DoctorOptions):
     ...ofClocks(nodes, options),
     ...ofSequencers(nodes),
     ...ofForecast(nodes),
+    ...recoveryRecommendation(nodes, options),
     ...ofReach(nodes, options),
   ];
   return withOneMemoryLimit(found).sort((a, b) => RANK[a.severity] - RANK[b.severity]);
