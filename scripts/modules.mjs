@@ -29,7 +29,8 @@ export const DEPENDENCIES = {
   'core/lane/follow': 'core/lane/lead core/nodes',
   'core/lane': 'core/lane/follow core/lane/lead core/nodes core/read',
   'core/routing': '',
-  'core/host': 'core/change core/fleet core/inspect/view core/lane core/lane/follow core/lane/lead core/nodes',
+  'core/host':
+    'core/change core/fleet core/inspect/view core/lane core/lane/follow core/lane/lead core/nodes core/read',
 
   // What operators do stands above the view and the stream. A repair runs a leader's term; a leader never plans one.
   'core/change': 'core/fleet core/inspect/stream core/inspect/view core/lane/lead core/nodes core/read',
@@ -100,7 +101,7 @@ export const DEPENDENCIES = {
  */
 export const PUBLIC_FILES = {
   'core/protocol': `
-    backoff configuration copies describe divergence election fence leading ledger lock members no-answer
+    backoff configuration copies describe divergence election fence fork leading ledger lock members no-answer
     node-progress open-settings producers provenance quorum reconfigure refusals roster term term-codes term-state
     types`,
   'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',

@@ -121,7 +121,7 @@ test(
       rmSync(store, { recursive: true, force: true });
       cpSync(`${store}.original`, store, { recursive: true });
       await lab.startProcess('seq-b');
-      await statusWith(lab, /seq-b runs with another store/);
+      await statusWith(lab, /seq-b now runs with a different store/);
       const before = load.count;
       const { stores } = (await seq(lab, 'store', 'forget', '--dry-run')).data;
       expect(stores.map(({ state }: { state: string }) => state).sort()).toEqual(['absent', 'running', 'running']);
@@ -130,7 +130,7 @@ test(
 
       // Both the copy and the original are on the roster now, so a person decides.
       const offered = (await seq(lab, 'cluster', 'recover', '--dry-run')).data;
-      expect(JSON.stringify(offered.doubts)).toMatch(/of seq-b .* was not asked/);
+      expect(JSON.stringify(offered.doubts)).toMatch(/of seq-b .* was not read/);
       const confirm = ['--accept-possible-loss', '--confirm', offered.digest];
       expect((await seq(lab, 'cluster', 'recover', ...confirm)).warnings).toContainEqual(
         expect.stringMatching(/off the roster/),
@@ -198,7 +198,7 @@ test(
         const answer = await seq(lab, 'store', 'forget', 'seq-l', '--dry-run');
         return answer.ok ? answer : undefined;
       });
-      expect(JSON.stringify(warnings)).toContain('no sequencer runs lone, whose blocks');
+      expect(JSON.stringify(warnings)).toContain('no sequencer runs lone, so a power cut');
     }),
   LONG_MS,
 );

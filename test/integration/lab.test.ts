@@ -320,7 +320,7 @@ describe('lab: up again, with what is left', () => {
     {
       ended: 'down --keep',
       persist: 'everysec',
-      last: 'lost',
+      last: 'data loss: none',
       refused: /needs --confirm [0-9a-f]{8}/,
       confirmed: () => ['--yes'],
     },
@@ -328,14 +328,14 @@ describe('lab: up again, with what is left', () => {
       ended: 'down --keep',
       persist: 'none',
       last: 'the stores of the sequencers are the last copy',
-      refused: /needs --accept-possible-loss/,
+      refused: /needs --confirm [0-9a-f]{8}/,
       confirmed: (next: string) => next.split(' ').slice(5),
     },
     {
       ended: 'nothing of it lives any more',
       persist: 'none',
       last: 'the stores of the sequencers are the last copy',
-      refused: /needs --accept-possible-loss/,
+      refused: /needs --confirm [0-9a-f]{8}/,
       confirmed: (next: string) => next.split(' ').slice(5),
     },
   ])(

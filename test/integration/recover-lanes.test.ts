@@ -2,6 +2,7 @@
 // does what `next` says. A key must keep its receipt, or its lane must be known to be another chain.
 import { cpSync, renameSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
 import {
   ALL,
   cluster,
@@ -22,12 +23,15 @@ endAllAfterEach();
 
 const GONE = ['--old-server-is-gone', 'r1,r2,r3'];
 
-/** Begins with a dry run, and runs each recovery that is offered next. Returns the last answer. */
+const dataLossIn = (data: unknown) => (data as { dataLoss: DataLoss }).dataLoss;
+
+/** Begins with a dry run, runs each recovery that is offered, and accepts its risk. Returns the last answer. */
 async function recover(nodes: Nodes, ...args: string[]): Promise<Document> {
   let last = await seq(nodes, 'cluster', 'recover', ...args, '--dry-run');
   for (let steps = 0; steps < 6; steps += 1) {
-    const offered = last.error?.next ?? (last.data as { next?: string[] }).next ?? [];
-    const line = offered.find((one) => one.startsWith('seq cluster recover'));
+    const { next = [], advice = [] } = (last.error ?? last.data) as { next?: string[]; advice?: string[] };
+    const accepting = advice.flatMap((one) => /seq cluster recover.* --accept-possible-loss.*/.exec(one) ?? []);
+    const line = [...next, ...accepting].find((one) => one.startsWith('seq cluster recover'));
     if (line === undefined || last.error?.code === 'PARTIAL') break;
     last = await typed(line.replaceAll("'", '').split(' ').slice(1));
   }
@@ -130,18 +134,20 @@ test(
       return records.flat().length === 0 || undefined;
     });
 
-    const plan = async (...args: string[]): Promise<string> =>
-      JSON.stringify(await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n'));
-    const doubt = `${first.id} may have run this lane`;
-    expect(await plan('--lane', 'late')).toContain(doubt);
-    expect(await plan('--lanes', 'late')).toContain(doubt);
-    expect(await plan('--lanes', '*')).toContain(`no store of ${first.id} was read`);
-    expect(await plan('--lanes', 'late', '--store', first.store)).not.toContain('may have run this lane');
+    const holders = async (...args: string[]): Promise<string[]> => {
+      const { data } = await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n');
+      return dataLossIn(data).holders.map(({ lane, holder }) => `${lane}: ${holder}`);
+    };
+    const missed = `late: the store of ${first.id}`;
+    expect(await holders('--lane', 'late')).toContain(missed);
+    expect(await holders('--lanes', 'late')).toContain(missed);
+    expect(await holders('--lanes', '*')).toContain(`t-1: the store of ${first.id}`);
+    expect(await holders('--lanes', 'late', '--store', first.store)).toEqual([]);
     for (const flags of [[], ['--accept-possible-loss']]) {
       const { error } = await seq(nodes, 'cluster', 'recover', '--store', second.store, ...GONE, ...flags);
       expect(error).toMatchObject({ code: 'CONFIRMATION_NEEDED' });
       expect(error!.next.join()).not.toContain('--confirm');
-      expect(JSON.stringify(error)).toContain('only to give up what the stores that were not read hold');
+      expect(JSON.stringify(error)).toMatch(/--accept-possible-loss --confirm/);
     }
   },
   LONG_MS,
@@ -276,7 +282,7 @@ test(
       const plan = await seq(nodes, 'cluster', 'recover', '--store', behind.store, ...peers, '-n');
       return plan.data && states(plan)['t-1'] === 'refused' && states(plan)['late'] === 'refused' ? plan : undefined;
     });
-    expect(JSON.stringify(elsewhere)).toContain(`run this command on elsewhere, with --store ${ahead.store}:`);
+    expect(JSON.stringify(elsewhere)).toContain(`run this command on elsewhere with --store ${ahead.store}`);
     const there = await recover(nodes, '--store', ahead.store, ...peers);
     expect(states(there)).toMatchObject({ 't-1': 'changed', late: 'changed' });
     expect([await behind.submit('t-1', 'k2'), await behind.submit('late', 'k2')]).toEqual(kept);
@@ -317,9 +323,7 @@ test(
     });
     const { error, warnings = [] } = await recover(nodes, '--store', first.store, ...GONE);
     expect(error).toBeNull();
-    expect(warnings.filter((line) => line.includes('is off the roster'))).toEqual([
-      expect.stringContaining('another store has its path: keep that one'),
-    ]);
+    expect(warnings.filter((line) => line.includes('off the roster'))).toEqual([expect.stringContaining('SAVE')]);
     expect(await second.submit('t-1', 'k1')).toBe(height);
   },
   LONG_MS,
@@ -366,7 +370,7 @@ test(
 );
 
 test(
-  'the dumps are older than the first sequencer of a lane → the plan names that lane, and its store brings the items back',
+  'the dumps are older than the first sequencer of a lane → the risk is unknown, and its store brings the items back',
   async () => {
     const nodes = await cluster(['t-1', 'late']);
     const fleet = await run(nodes, ['--lanes', 't-*']);
@@ -378,10 +382,10 @@ test(
     await Promise.all(Object.values(nodes).map((server) => server.restart()));
     const words = ['cluster', 'recover', '--store', fleet.store, '--accept-possible-loss'];
     const plan = await done(nodes, ...words, '--dry-run');
-    expect(JSON.stringify(plan)).toContain('only dumps were read of late:');
+    expect(dataLossIn(plan.data)).toMatchObject({ risk: 'unknown', storesRead: [fleet.store] });
     const whole = await runSeq(newHome(), [...words, '--store', late.store, '-n', '-o', 'plain', ...flagsOf(nodes)]);
     expect(whole.stdout).toContain(`stores read\t${[fleet.store, late.store].sort().join(', ')}\n`);
-    expect(whole.stdout).toMatch(/^evidence\t\d+ doubts?, in late/m);
+    expect(whole.stdout).toMatch(/^evidence\t\d+ doubts?$/m);
     await done(nodes, ...words, '--confirm', plan.data!.digest);
     for (const scope of [
       ['--lane', 'late'],
@@ -458,11 +462,7 @@ test(
     }
     await wipe(nodes);
     const stores = before.flatMap(({ store }) => ['--store', store]);
-    const plan = await recover(nodes, ...stores);
-    expect(states(plan)).toMatchObject({ added: 'planned', own: 'planned' });
-    // The document of a command with --lanes has no steps.
-    const confirmed = ['--lanes', '*', '--accept-possible-loss', '--confirm', plan.data!.digest];
-    const last = await seq(nodes, 'cluster', 'recover', ...stores, ...GONE, ...confirmed);
+    const last = await recover(nodes, ...stores);
     expect(last.error).toMatchObject({ code: 'PARTIAL', message: expect.stringMatching(/^2 of 3 lanes are done/) });
     expect((await seq(nodes, 'status')).data).toMatchObject({ reasonCode: 'NOT_INITIALISED' });
     for (const { lane, store, height } of before)

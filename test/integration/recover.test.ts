@@ -266,7 +266,7 @@ describe('recover', () => {
         await lab.startProcess('r2');
         const plan = await recover(lab, '--dry-run');
         expect(plan.data.nodes.map(({ action }) => action)).toEqual(['keep', 'refill', 'left-out']);
-        expect(plan.data.doubts.join('\n')).toMatch(/r2 holds nothing .*\nr3 did not answer/);
+        expect(plan.data.doubts.join('\n')).toMatch(/r2 holds no usable blocks .*\nr3 did not respond/);
         expect(await recover(lab, '--confirm', plan.data.digest, '--accept-possible-loss')).toMatchObject({
           code: 0,
           data: { result: 'recovered' },

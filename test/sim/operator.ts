@@ -256,7 +256,7 @@ export class Operator {
     // The operator refuses such a plan: here no node has forgotten anything that a quorum does not know.
     if (
       plan.nodes.some((node) => node.action === 'left-out') ||
-      plan.doubts.some(({ kind }) => kind === 'contradiction' || kind === 'outdone')
+      plan.doubts.some(({ kind, remedy }) => kind === 'contradiction' || (kind === 'unread' && remedy !== undefined))
     )
       throw refusal('CONFIRMATION_NEEDED', doubts);
     await carryOut(plan, evidence, options);

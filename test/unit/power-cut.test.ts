@@ -1,6 +1,7 @@
 // What `seq status` says of a power cut, by the posts of the stores.
 import { expect, test } from 'vitest';
-import { advice, redis, seq } from '../../src/core/base/steps.js';
+import { stepLine } from '../../src/core/base/step-lines.js';
+import { redis, seq } from '../../src/core/base/steps.js';
 import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
@@ -31,15 +32,15 @@ test.each([
   ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 stores/],
   ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /wait for store b/],
   ['a store has just stopped', seenWith({ a: {}, b: { hasStopped: true } }), false, /wait for store b/],
-  ['a store may just have been killed', seenWith({ a: {}, b: { ageMs: 2000 } }), null, /late/],
-  ['only locks', seenWith({}), false, /no sequencer runs/],
-  ['only newcomers', seenWith({ a: { joined: false } }), false, /is a member/],
+  ['a store may just have been killed', seenWith({ a: {}, b: { ageMs: 2000 } }), null, /no recent heartbeat from b/],
+  ['only locks', seenWith({}), false, /no sequencer is running/],
+  ['only newcomers', seenWith({ a: { joined: false } }), false, /has a store on the roster/],
   ['one store lacks what a drained one had', seenWith({ a: { lacks: ['x'] }, b: {} }), true, /all 2/],
   ['all stores lack it', seenWith({ a: { lacks: ['x'] }, b: { lacks: ['x'] } }), false, /blocks of x/],
   ['a doubt in this lane', seenWith({ a: { doubts: new Map([['', 'why']]) } }), false, /^why$/],
   ['a doubt in another lane', seenWith({ a: { doubts: new Map([['x', 'why']]) } }), false, /^x: why$/],
   ['a hold stands', withHold(6000), false, /hold would keep every sequencer from leading x/],
-  ['a hold has ended', withHold(4000), true, /one store/],
+  ['a hold has ended', withHold(4000), true, /only store/],
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
@@ -75,20 +76,25 @@ test.each([
     reason: expect.stringMatching(reason),
     next: [
       seq('wait', { for: 'leader', timeout }),
-      ...(ageMs === 0 ? [advice(expect.stringContaining('cluster recover --dry-run'))] : []),
+      ...(ageMs === 0 ? [{ kind: 'advice', command: seq('cluster recover', { 'dry-run': true }) }] : []),
     ],
   });
 });
 
 test.each([
-  ['b', '/copy', 'start a on h with its store /s; if that was emptied or restored, it is lost'],
-  ['a', '/s', 'a runs with another store: an emptied, copied or restored one'],
-  ['a', '/copy', 'a runs with /copy, and both stores count: run seq cluster recover --dry-run on h, with --store /s'],
+  ['b', '/copy', 'start a on h with its store /s; an emptied or restored store counts as lost'],
+  ['a', '/s', 'a now runs with a different store, which was emptied, copied or restored'],
+  [
+    'a',
+    '/copy',
+    'a runs with /copy, but the recovery also needs its other store; run on h: seq cluster recover --store /s --dry-run',
+  ],
 ])('status while the store /s of a is away, and %s runs with %s â†’ %s', (name, dir, text) => {
   const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
   const roster = seenWith({ a: { isLive: false }, b: {} });
   roster.roster.stores.set('b', { name, host: 'h', dir });
-  expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).next[0]).toEqual(advice(text));
+  const [step] = withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).next;
+  expect(stepLine(step!)).toEqual({ label: 'advice', text });
 });
 
 test.each([
@@ -121,7 +127,7 @@ test.each([
     const nodes = states.split(' ').map((state, at) => ({ id: `r${at + 1}`, state, admission: null }));
     const facts = { cluster: 'c.1', lane: '', configured: nodes.length, nodes };
     const { reason, next } = withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster });
-    expect(reason).toMatch(/too few answer$/);
+    expect(reason).toMatch(/too few of the members that the stores know respond$/);
     expect(next.slice(1)).toEqual(silent.map((id) => redis(`redis://${id}`, 'ping')));
   },
 );
@@ -146,7 +152,7 @@ test('power cut: a node holds the chain in whose place the lane was made anew â†
   const facts = { lane: 'x', isAgreed: true, isAnswered: true, isKnown: true, seen: seenWith({ a: {} }), nowMs: 0 };
   expect(powerCutOf({ ...facts, foreign: withReplacedChain({ cluster, nodes }) })).toEqual({
     recovers: false,
-    why: expect.stringContaining('another chain on r1 may'),
+    why: expect.stringContaining('r1 may restart with the data of another chain'),
   });
 });
 

@@ -3,6 +3,7 @@
 // marked by a recovery that was broken off; `p`: being filled again by a leader. docs/PROTOCOL.md section 8.
 import { describe, expect, test } from 'vitest';
 import type { Chain, Evidence, NodeEvidence, StoreEvidence } from '../../src/core/change/recovery/evidence.js';
+import { dataLossOf } from '../../src/core/change/recovery/data-loss.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import { evidenceOf } from '../../src/core/change/recovery/roster-evidence.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
@@ -106,14 +107,14 @@ const ROWS: Row[] = [
     'c.2 e10 5:fill,keep,keep',
     [/r1 is 2 blocks behind/, /r2 had lost its data/],
   ],
-  ['one node silent', ['r 5', 'r 5', '-'], [], 'c.2 e10 5:keep,keep,left-out', [/r3 did not answer/]],
-  ['one node wiped', ['r 5', 'r 5', 'w'], [], 'c.2 e10 5:keep,keep,refill', [/r3 holds nothing/]],
+  ['one node silent', ['r 5', 'r 5', '-'], [], 'c.2 e10 5:keep,keep,left-out', [/r3 did not respond/]],
+  ['one node wiped', ['r 5', 'r 5', 'w'], [], 'c.2 e10 5:keep,keep,refill', [/r3 holds no usable blocks/]],
   [
     'two nodes wiped',
     ['r 5', 'w', 'w'],
     ['5'],
     'c.2 e10 5:keep,refill,refill',
-    [/r2 holds nothing/, /r3 holds nothing/],
+    [/r2 holds no usable blocks/, /r3 holds no usable blocks/],
   ],
   ['one node far behind', ['r 9', 'r 9', 'r 5'], [], 'c.2 e10 9:keep,keep,fill', [/r3 is 4 blocks behind/]],
   [
@@ -202,10 +203,10 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     ['dumps, and both stores', 'r 5', DUMP, ['5', '4'], []],
     ['dumps, and an empty store in the place of one', 'r 5', DUMP, ['5', '0'], ['unread']],
     ['dumps, and both stores end below them', 'r 5', DUMP, ['3', '3'], ['unread']],
-    ['dumps from before the first block', 'r 0', { ...DUMP, absent: [] }, [], ['unknown']],
+    ['dumps from before the first block', 'r 0', { ...DUMP, absent: [] }, [], ['unread']],
     ['dumps that name no sequencer any more', 'r 5', { ...DUMP, absent: [] }, [], ['unread']],
     ['append-only files', 'r 5', { ...DUMP, info: { aof_enabled: '1' } }, [], []],
-    ['a recovery was interrupted before it had filled them', 'm 5', MARKED, [], ['outdone']],
+    ['a recovery was interrupted before it had filled them', 'm 5', MARKED, [], ['unread']],
     ['a recovery was interrupted after it had filled them', 'm 25', MARKED, [], []],
   ])('%s → the kinds of doubt', (_, text, more, stores, kinds) => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, text));
@@ -214,64 +215,58 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     expect(decision).toMatchObject({ plan: { doubts: kinds.map((kind) => ({ kind })) } });
   });
 
+  const missedStores = (evidence: Omit<Evidence, 'oldGone'>, named = 'c.1') => {
+    const decision = decideRecovery({ ...evidence, oldGone: ['r1', 'r2', 'r3'] }, named);
+    if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
+    return dataLossOf([{ lane: '', ...decision.plan }], []).holders.map(({ holder }) => holder.split(' ').at(-1));
+  };
+
   test.each([
     ['no store was read', ['r 5', 'r 5', 'r 5'], [], ['seq-0', 'seq-1']],
     ['one store was read', ['r 5', 'r 5', 'r 5'], ['5'], ['seq-1']],
     ['one store was read, and a node is silent', ['-', 'r 5', 'r 5'], ['5'], ['seq-1']],
     ['both stores were read', ['r 5', 'r 5', 'r 5'], ['5', '4'], []],
-  ])('append-only files agree, %s → the sequencers that may hold more', (_, texts, heads, unreadSequencers) => {
-    const nodes = texts.map((text, at) => node(`r${at + 1}`, text));
-    for (const { view } of nodes) Object.assign(view ?? {}, DUMP, { info: { aof_enabled: '1' } });
-    const stores = heads.map((head, at) => ({ ...store(head, at), owner: `seq-${at}` }));
-    const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
-    expect(decision).toMatchObject({ plan: { unreadSequencers } });
-  });
-
-  test.each([
-    ['two are empty', ['w', 'w', 'r 5'], ['5'], true],
-    ['two are empty, and no store was read', ['w', 'w', 'r 5'], [], true],
-    ['one is empty, and one silent', ['w', '-', 'r 5'], ['5'], true],
-    ['all have lost their newest block', ['r 5', 'r 5', 'r 5'], ['6'], true],
-    ['two are empty, and both stores were read', ['w', 'w', 'r 5'], ['5', '5'], false],
-    ['one is empty', ['w', 'r 5', 'r 5'], ['5'], false],
-  ])('append-only nodes name two sequencers, %s → whether a store is missed', (_, texts, stores, isMissed) => {
+    ['two nodes are empty', ['w', 'w', 'r 5'], ['5'], ['seq-1']],
+    ['two are empty, and no store was read', ['w', 'w', 'r 5'], [], ['seq-0', 'seq-1']],
+    ['one is empty, and one silent', ['w', '-', 'r 5'], ['5'], ['seq-1']],
+    ['all have lost their newest block', ['r 5', 'r 5', 'r 5'], ['6'], ['seq-1']],
+    ['two are empty, and both stores were read', ['w', 'w', 'r 5'], ['5', '5'], []],
+  ])('append-only nodes name two sequencers, %s → the stores that may hold more', (_, texts, heads, missed) => {
     const nodes = texts.map((text, at) => node(`r${at + 1}`, text));
     Object.assign(nodes[2]!.view!, { absent: DUMP.absent });
-    const decision = decideRecovery({ nodes, stores: stores.map(store), oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
-    const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
-    expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-1 was read') }] : []);
+    const stores = heads.map((head, at) => ({ ...store(head, at), owner: `seq-${at}` }));
+    expect(missedStores({ nodes, stores })).toEqual(missed);
   });
 
   test.each([
-    ['one store is given', ['5'], [], true],
-    ['the other store is empty', ['5', '0'], [], true],
-    ['both stores are given', ['5', '4'], [], false],
-    ['the other store has only lanes of a fleet', ['5'], [{}], false],
-  ])('empty nodes refused two sequencers, %s → whether a store is missed', (_, heads, fleetStoresWithout, isMissed) => {
-    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
-    for (const one of nodes) Object.assign(one.view!, DUMP);
-    const stores = heads.map((head, at) => ({ ...store(head, at), id: `/stores/${at}` }));
-    const decision = decideRecovery({ nodes, stores, fleetStoresWithout, oldGone: ['r1', 'r2', 'r3'] }, '');
-    const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
-    expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-0, seq-1') }] : []);
-  });
+    ['one store is given', ['5'], [], ['seq-0', 'seq-1']],
+    ['the other store is empty', ['5', '0'], [], ['seq-0', 'seq-1']],
+    ['both stores are given', ['5', '4'], [], []],
+    ['the other store has only lanes of a fleet', ['5'], [{}], []],
+  ])(
+    'empty nodes refused two sequencers, %s → the stores that may hold more',
+    (_, heads, fleetStoresWithout, missed) => {
+      const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+      for (const one of nodes) Object.assign(one.view!, DUMP);
+      const stores = heads.map((head, at) => ({ ...store(head, at), id: `/stores/${at}` }));
+      expect(missedStores({ nodes, stores, fleetStoresWithout }, '')).toEqual(missed);
+    },
+  );
 
   describe.each([
     ['empty nodes', 'w'],
     ['dumps', 'r 5'],
   ])('%s name two sequencers', (_, held) => {
     test.each([
-      ['the store of each', ['seq-0', 'seq-1'], false],
-      ['one store and its copy', ['seq-0', 'seq-0'], true],
-      ['one store, and that of a third sequencer', ['seq-0', 'seq-2'], true],
-      ['one store, and one of an earlier release', ['seq-0', undefined], false],
-    ])('given: %s → whether the other store is named as missing', (_, owners, isMissed) => {
+      ['the store of each', ['seq-0', 'seq-1'], []],
+      ['one store and its copy', ['seq-0', 'seq-0'], ['seq-1']],
+      ['one store, and that of a third sequencer', ['seq-0', 'seq-2'], ['seq-1']],
+      ['one store, and one of an earlier release', ['seq-0', undefined], []],
+    ])('given: %s → the stores that may hold more', (_, owners, missed) => {
       const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, held));
       for (const one of nodes) Object.assign(one.view!, DUMP);
       const stores = owners.map((owner, at) => ({ ...store('5', at), id: `/stores/${at}`, owner }));
-      const decision = decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, 'c.1');
-      const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
-      expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('of seq-1 was read') }] : []);
+      expect(missedStores({ nodes, stores })).toEqual(missed);
     });
   });
 
@@ -297,18 +292,12 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   });
 
   test.each([
-    ['w', ['seq-b'], true],
-    ['w', [], false],
-    ['r 5', ['seq-b'], false],
-  ])('nodes "%s", and the unread processes are %j → whether a store is missed', (held, unreadProcesses, isMissed) => {
+    ['w', ['seq-b']],
+    ['w', []],
+    ['r 5', ['seq-b']],
+  ])('nodes "%s", and the unread processes are %j → their stores may hold more', (held, unreadProcesses) => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, held));
-    const decision = decideRecovery(
-      { nodes, stores: [store('5', 0)], unreadProcesses, oldGone: ['r1', 'r2', 'r3'] },
-      '',
-    );
-    const unread = decision.outcome === 'plan' && decision.plan.doubts.filter(({ kind }) => kind === 'unread');
-    expect(unread).toMatchObject(isMissed ? [{ text: expect.stringContaining('seq-b') }] : []);
-    expect(decision).toMatchObject({ plan: { unreadSequencers: held === 'w' ? [] : unreadProcesses } });
+    expect(missedStores({ nodes, stores: [store('5', 0)], unreadProcesses }, '')).toEqual(unreadProcesses);
   });
 
   test.each([
@@ -362,7 +351,7 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
 
   test.each([
     ['r1 r2 r3', []],
-    ['r1 r2 r3 r4 r5', [expect.stringMatching(/^a store also knows r4, r5 among the members/)]],
+    ['r1 r2 r3 r4 r5', [expect.stringMatching(/^a store also lists r4, r5 as members/)]],
   ])('empty nodes, and a store that knows the members %s → the doubts about members', (ids, texts) => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
     const members = ids.split(' ').map((id) => `${id}=-@redis://${id}`);
@@ -383,7 +372,7 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
     const decision = decideRecovery({ nodes, stores: [{ ...store('5', 0), isLossAccepted: true }] }, 'c.1');
     const text = expect.stringMatching(/^the store of seq-0 has a damaged journal/) as unknown;
-    expect(decision).toMatchObject({ plan: { doubts: [{ kind: 'unknown', text }] } });
+    expect(decision).toMatchObject({ plan: { doubts: [{ kind: 'unread', text }] } });
   });
 
   test.each([
@@ -415,7 +404,7 @@ describe('recover: which servers end the old generation', () => {
     const decide = (...texts: string[]) => decideRecovery({ nodes: texts.map(placed), stores: [] }, 'c.1');
     expect(decide('r 5')).toMatchObject({ code: 'NO_QUORUM' });
     expect(decide('r 5', 'r 5')).toMatchObject({
-      plan: { doubts: [{ text: expect.stringMatching(/^r3 did not answer/) }] },
+      plan: { doubts: [{ text: expect.stringMatching(/^r3 did not respond/) }] },
     });
   });
 
@@ -519,7 +508,7 @@ describe('recover: chains rank by generation, then by height', () => {
     ['it was abandoned, and is trimmed', ['1+ 20..25', '2+ 5bfrom4'], '5 from seq-1', []],
     ['it continues the later generation', ['1+ 25', '2+ 3'], '25 from seq-0', []],
     ['an older release wrote the abandoned one', ['2? 25', '2+ 5bfrom4'], '5 from seq-1', ['contradiction']],
-    ['an older release wrote both', ['2? 25', '2? 5bfrom4'], '25 from seq-0', ['outdone']],
+    ['an older release wrote both', ['2? 25', '2? 5bfrom4'], '25 from seq-0', ['contradiction']],
     ['a generation was given out again, later', ['5+t1 25', '2+t2 5bfrom4'], '5 from seq-1', ['contradiction']],
     [
       'the same, and the earlier store has also posted its head',
@@ -528,7 +517,7 @@ describe('recover: chains rank by generation, then by height', () => {
       ['contradiction', 'contradiction'],
     ],
     ['a store is far behind', ['2+ 50..90', '2? 3'], '90 from seq-0', []],
-    ['it is far behind a chain that is not proven', ['2? 50..90', '2? 3'], '90 from seq-0', ['unknown']],
+    ['it is far behind a chain that is not proven', ['2? 50..90', '2? 3'], '90 from seq-0', ['unread']],
     ['the same, and no recovery was ever made', ['1? 50..90', '1? 3'], '90 from seq-0', []],
     ['a posted head was abandoned', ['2+ 5', '1+! 25bfrom4'], '5 from seq-0', []],
     ['a posted head is higher', ['2+ 5', '2+! 9'], 'run on far', []],
@@ -580,4 +569,72 @@ test.each([
   const decision = decideRecovery({ nodes, stores, oldGone: ['r0', 'r1', 'r2'] }, named);
   const refused = decision.outcome === 'impossible' && decision.replacedOn?.map(({ id }) => id);
   expect(decision.outcome === 'plan' ? decision.plan.cluster : refused).toEqual(outcome);
+});
+
+describe('recover: the risk of data loss', () => {
+  const config = '5.0 dedup-ms=1 dedup-items=1 max-block=1024 auto-recover=on | r1=n0@redis://r1';
+  const URLS = ['redis://r1', 'redis://r2', 'redis://r3'];
+  const ALL_READ = { isVouched: false, givenUp: undefined, least: undefined, home: '', others: [], isCurrent: true };
+  const AWAY = [{ id: 'b', text: 'store b', seat: { name: 'b', host: 'h', dir: '/b' }, isRunning: false }];
+  const MEMBER = { ...store('9', 0), config };
+
+  function planned(held: string, roster: object | undefined, stores: StoreEvidence[] = [MEMBER]) {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, held));
+    const evidence = { nodes, stores, roster: roster && { ...ALL_READ, ...roster }, oldGone: ['r1', 'r2', 'r3'] };
+    const decision = decideRecovery(evidence, 'c.1');
+    if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
+    return { lane: '', ...decision.plan };
+  }
+
+  test.each<[string, Parameters<typeof planned>, string[], string, [string, number][]]>([
+    ['empty nodes, every store of the roster', ['w', {}], [], 'none', []],
+    ['a store of the roster is away', ['w', { others: AWAY }], [], 'possible', [['store b', 9]]],
+    ['only a copy of a store', ['w', { copies: ['store a'] }], [], 'possible', [['the original of store a', 9]]],
+    [
+      'a forgotten store had more',
+      ['w', { least: { generation: 1, height: 12 } }],
+      [],
+      'possible',
+      [['a store that was drained or forgotten', 9]],
+    ],
+    [
+      'a store has another chain',
+      ['w', {}, [MEMBER, store('7bfrom4', 1)]],
+      [],
+      'possible',
+      [['the store of seq-1', 3]],
+    ],
+    ['no member has shown the roster', ['w', { isCurrent: false }], [], 'unknown', []],
+    ['the roster does not cover the lane', ['w', {}, [store('9', 0)]], [], 'unknown', []],
+    ['no roster', ['r 9', undefined], [], 'unknown', []],
+    ['no roster, and every node syncs each write', ['r 9', undefined], URLS, 'none', []],
+    ['no roster, and one node may not', ['r 9', undefined], URLS.slice(1), 'unknown', []],
+    ['nodes that sync each write are empty', ['w', undefined], URLS, 'unknown', []],
+  ])('%s', (_, evidence, durableUrls, risk, holders) => {
+    const loss = dataLossOf([planned(...evidence)], durableUrls);
+    expect([loss.risk, loss.holders.map(({ holder, aboveHeight }) => [holder, aboveHeight])]).toEqual([risk, holders]);
+  });
+
+  test('several lanes → the worst of them, and the stores that were read', () => {
+    const none = planned('w', {});
+    const possible = planned('w', { others: AWAY });
+    const unknown = planned('w', undefined);
+    expect(dataLossOf([none, possible], []).risk).toBe('possible');
+    expect(dataLossOf([unknown, possible, none], [])).toMatchObject({ risk: 'unknown', storesRead: ['seq-0'] });
+  });
+
+  test.each([
+    ['no store', [], 6, 'store b of b (h:/b)'],
+    ['the store of the other chain', [1], 9, 'the chain of generation 2 on the nodes'],
+    ['stores of both chains', [0, 1], 6, 'store b of b (h:/b)'],
+  ])('a fork at height 4, and %s passed → the head that is kept, and what is at risk', (_, given, head, holder) => {
+    const stores = [
+      { ...store('6bfrom4', 0), config, cluster: 'c.2', provenance: { generation: 2, timeUs: '2' } },
+      { ...store('9', 1), config, provenance: { generation: 1, timeUs: '1' } },
+    ].map((one, at) => ({ ...one, isGiven: given.includes(at as never) }));
+    const other = { store: { id: 'b', ...AWAY[0]!.seat }, head: { height: 9, hash: hash(9) } };
+    const plan = planned('w', { fork: { generation: 2, timeUs: '2', height: 4, isExact: true, ...other } }, stores);
+    expect(plan.top.height).toBe(head);
+    expect(dataLossOf([plan], []).holders).toContainEqual({ lane: '', holder, aboveHeight: 3 });
+  });
 });

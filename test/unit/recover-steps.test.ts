@@ -1,119 +1,89 @@
 // Which steps of `seq cluster recover` are commands. A person who pastes only those must lose nothing that can be had.
 import { expect, test } from 'vitest';
 import { SeqError } from '../../src/core/base/errors.js';
-import { stepLine } from '../../src/core/base/step-lines.js';
-import { given } from '../../src/core/base/steps.js';
+import { stepFields, stepLine } from '../../src/core/base/step-lines.js';
+import { given, seq, type NextStep } from '../../src/core/base/steps.js';
 import {
   insteadOfRecovery,
   lostTogether,
   stepsForFormerMembers,
   stepsToApply,
+  withoutDefaultLane,
 } from '../../src/core/change/recovery/next-steps.js';
-import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 
 const command = given('cluster recover');
-const ON = { ...EMPTY_ROSTER, switched: 1, others: [] };
-const AWAY = { ...ON, others: [{ id: 's', text: '', seat: { name: 'b', host: 'h', dir: '/b' }, isRunning: false }] };
+const CONFIRM = 'seq cluster recover --confirm 12345678';
 const ACCEPT = 'seq cluster recover --accept-possible-loss --confirm 12345678';
-
-function stepsFor(
-  kinds: readonly string[],
-  idleHere: readonly string[],
-  roster: typeof ON | typeof AWAY | undefined,
-  namesStores = false,
-  { unreadSequencers = [] as string[], areNodesDurable = false } = {},
-) {
-  const doubts = kinds.map((kind) => ({ kind, text: '' }));
-  const lanes = [
-    { lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts, unreadSequencers } } },
-  ] as never[];
-  const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
-  return stepsToApply(plan, { command, acceptsLoss: false, namesStores, idleHere, roster, areNodesDurable });
-}
-
-const commandsIn = (steps: ReturnType<typeof stepsFor>) =>
-  steps.map((step) => stepLine(step)).flatMap(({ label, text }) => (label === 'next' ? text : []));
-
 const WIDER = 'seq cluster recover --store /a --store /b --dry-run';
 
-test.each([
-  ['no doubt', [], [], ON, false, ['seq cluster recover --confirm 12345678']],
-  ['every store has answered', ['unknown'], [], ON, false, [ACCEPT]],
-  ['a store is away', ['unknown'], [], AWAY, false, []],
-  ['a store is away, and the operator has chosen the others', ['unknown'], [], AWAY, true, [ACCEPT]],
-  ['stores lie here', ['unknown'], ['/a', '/b'], AWAY, false, [WIDER]],
-  ['stores lie here, and the operator has chosen others', ['unknown'], ['/a', '/b'], AWAY, true, [WIDER, ACCEPT]],
-  ['no store was read', ['unread'], [], ON, true, []],
-  ['a store holds more', ['outdone'], [], ON, true, []],
-])('%s → the commands after a dry run', (_, kinds, idleHere, roster, namesStores, commands) => {
-  const steps = stepsFor(kinds, idleHere, roster, namesStores);
-  expect(commandsIn(steps)).toEqual(commands);
-  expect(stepLine(steps.at(-1)!).text).toContain('--confirm 12345678');
-});
+function planWith(risk: string, needsAcceptance: boolean, more: object = {}) {
+  const plan = { doubts: [{ kind: 'gap', text: '' }], unproven: [], ...more };
+  const lanes = [{ lane: '', state: 'planned', result: { outcome: 'plan', plan } }];
+  return { lanes, recovers: lanes, relists: false, digest: '1234567890', dataLoss: { risk }, needsAcceptance } as never;
+}
+
+const commandsIn = (steps: readonly NextStep[]) => stepFields(steps).next;
 
 test.each([
-  [[], true, ['seq cluster recover --confirm 12345678']],
-  [[], false, []],
-  [['gap'], true, []],
-  [['unread'], false, []],
-])('an unread store, the doubts %j, durable nodes %s → a command, or its name', (kinds, areNodesDurable, commands) => {
-  const steps = stepsFor(kinds, [], undefined, true, { unreadSequencers: ['seq-b'], areNodesDurable });
-  expect(stepLine(steps[0]!).text).toContain(commands[0] ?? 'seq-b may hold acknowledged blocks');
+  ['none', false, ['/a', '/b'], [CONFIRM], CONFIRM],
+  ['unknown', false, [], [CONFIRM], CONFIRM],
+  ['unknown', true, [], [], ACCEPT],
+  ['possible', false, [], [], CONFIRM],
+  ['possible', true, [], [], ACCEPT],
+  ['possible', true, ['/a', '/b'], [WIDER], ACCEPT],
+])('risk %s, flag needed %s, idle stores %j → the commands, and the last step', (risk, needs, idle, commands, last) => {
+  const steps = stepsToApply(planWith(risk, needs), command, idle);
   expect(commandsIn(steps)).toEqual(commands);
+  expect(stepLine(steps.at(-1)!).text).toContain(last);
+});
+
+test('any command that accepts a loss → advice', () => {
+  const steps = [given('lab up', '--accept-possible-loss'), seq('cluster recover', { 'accept-possible-loss': true })];
+  expect(commandsIn(steps)).toEqual([]);
+});
+
+test('a forked lane → no command passes a store, because that would choose a side', () => {
+  expect(commandsIn(stepsToApply(planWith('possible', true, { isForked: true }), command, ['/a']))).toEqual([]);
 });
 
 test('a store knows more members than are listed → the next command lists them all, and confirms nothing', () => {
   const members = ['r1', 'r2', 'r3'].map((id) => ({ id, url: `redis://${id}` }));
-  const doubts = [{ kind: 'unknown', text: '', members }];
-  const lanes = [
-    { lane: '', state: 'planned', result: { outcome: 'plan', plan: { doubts, unreadSequencers: [] } } },
-  ] as never[];
+  const plan = planWith('possible', true, { doubts: [{ kind: 'unread', text: '', members }] });
   const listed = { ...command, words: ['--node', 'r1=redis://r1', '--store', '/a', '--old-server-is-gone=r1'] };
-  const plan = { lanes, recovers: lanes, relists: false, digest: '1234567890' };
-  expect(
-    commandsIn(
-      stepsToApply(plan, { command: listed, acceptsLoss: false, namesStores: true, idleHere: [], roster: ON }),
-    ),
-  ).toEqual([
+  expect(commandsIn(stepsToApply(plan, listed, []))).toEqual([
     'seq cluster recover --store /a --node r1=redis://r1 --node r2=redis://r2 --node r3=redis://r3 --dry-run',
   ]);
 });
 
-test.each([
-  ['a roster', ON, 1],
-  ['no roster', undefined, 2],
-])('the nodes have lost blocks, with %s → the operator is asked for other stores first', (_, roster, count) => {
-  const steps = stepsFor(['gap'], [], roster);
-  expect(steps).toHaveLength(count);
-  expect(stepLine(steps.at(-1)!).text).toBe(ACCEPT);
+function refused(lane: string, code: 'NOTHING_TO_RECOVER_FROM' | 'NOT_INITIALISED') {
+  const next = insteadOfRecovery(code, lane, command);
+  const error = new SeqError({ code, exit: 76, message: '', why: '', changed: 'nothing', next });
+  return { lane, state: 'refused' as const, text: '', error };
+}
+
+test('nothing shows two lanes → one step gives both up, and it is advice', () => {
+  const [first] = lostTogether(['x', 'y'].map((lane) => refused(lane, 'NOTHING_TO_RECOVER_FROM')));
+  expect(stepFields(first!.error!.steps)).toEqual({
+    next: [],
+    advice: [expect.stringContaining('--store DIR'), expect.stringMatching(/seq lane add x y --anew$/)],
+  });
 });
 
-test.each([
-  ['every store of the roster runs', ON, ['seq lane add x --anew --dry-run']],
-  ['a store of the roster is away', AWAY, []],
-  ['there is no roster', undefined, []],
-])('nothing shows a lane, and %s → the commands', (_, roster, commands) => {
-  const next = insteadOfRecovery('NOTHING_TO_RECOVER_FROM', 'x', command);
-  const error = new SeqError({
-    code: 'NOTHING_TO_RECOVER_FROM',
-    exit: 76,
-    message: '',
-    why: '',
-    changed: 'nothing',
-    next,
-  });
-  const commandsWith = (...listed: string[]) => {
-    const [lane] = lostTogether([{ lane: 'x', state: 'refused', text: '', error }], roster, new Set(listed));
-    return commandsIn([...lane!.error!.steps]);
-  };
-  expect(commandsWith('x')).toEqual(commands);
-  expect(commandsWith(), 'no roster has the stores of a lane that is not listed').toEqual([]);
+test('a store has one lane, and nothing shows a default lane → both readings are advice', () => {
+  const lanes = [{ lane: 'x', state: 'planned' as const, text: '' }, refused('', 'NOT_INITIALISED')];
+  const { next, advice } = stepFields(withoutDefaultLane(lanes, { command, stores: [] }).at(-1)!.error!.steps);
+  expect(next).toEqual([]);
+  expect(advice!.slice(0, 2)).toEqual([expect.stringContaining("--lanes '*'"), expect.stringContaining('--lane x')]);
 });
 
 test.each([
   ['the same members', ['r1', 'r2'], undefined],
   ['a further member', ['r1', 'r2', 'r3'], undefined],
-  ['other members', ['r2', 'r3'], 'the members are r2=redis://r2 r3=redis://r3: take r1 out of the nodes that'],
+  [
+    'other members',
+    ['r2', 'r3'],
+    'remove r1 from the context, --node or SEQ_NODE; the members are now r2=redis://r2 r3=redis://r3',
+  ],
 ])('r1 and r2 were sought, and the recovery has %s → the first advice', (_, ids, text) => {
   const at = (names: string[]) => names.map((id) => ({ id, url: `redis://${id}` }));
   const [first] = stepsForFormerMembers(at(['r1', 'r2']), at(ids)).map((step) => stepLine(step).text);

@@ -22,6 +22,6 @@ test.each([
     newest: parseConfiguration(text(newest)),
   };
   expect(rosterDoubts({ roster, stores: [] }, plan).map(({ text }) => text)).toEqual(
-    isDoubted ? ['the nodes know other members than the stores'] : [],
+    isDoubted ? ['the nodes and the stores list different members'] : [],
   );
 });

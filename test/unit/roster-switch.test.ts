@@ -21,7 +21,7 @@ test.each([
 ])('off: the members have synced the switches %j → refused: %s', (switches, isRefused) => {
   const posts = switches.map((switched, at) => ({ id: `${at}`, joined: true, roster: { ...EMPTY_ROSTER, switched } }));
   const check = () => requireOffInStore({ posts, roster: { ...EMPTY_ROSTER, switched: 2 } } as never);
-  if (isRefused) expect(check).toThrow(/no store of the roster has synced/);
+  if (isRefused) expect(check).toThrow(/no store on the roster has saved/);
   else expect(check).not.toThrow();
 });
 

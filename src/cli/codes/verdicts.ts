@@ -168,6 +168,20 @@ export const VERDICTS = {
     causes: ['it is paused or overloaded', 'it cannot reach a quorum in time', 'its producer is slow'],
     todo: ['run `seq status --watch` to see whether it recovers', 'do not restart a node now'],
   },
+  FORKED: {
+    meaning:
+      'A lane has two chains, and both may have acknowledged items. The lane has stopped until an operator chooses ' +
+      'the chain that continues.',
+    causes: [
+      'forgotten stores started first after a power cut and recovered their old chain, and a current store then ' +
+        'returned with different blocks',
+    ],
+    todo: [
+      'copy the stores of both sides, and do not empty or forget any of them yet',
+      'seq status prints one recovery for each chain; run the one for the chain that you keep (docs/RECOVERY.md)',
+      'then give the sequencers of the other side empty stores, and have clients resubmit the lost items',
+    ],
+  },
   TWO_LEADERS: {
     meaning:
       'Two sequencers lead different nodes of one cluster, each with its own membership. This is a split brain. ' +

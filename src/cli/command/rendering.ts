@@ -18,11 +18,11 @@ import type { MachineFormat } from './asked-format.js';
 
 const PART_LENGTH = 256 * 1024;
 
-/** The recovery rehearsal subscribes to this channel, so that it follows typed steps and not their wording. */
-const SHOWN_STEPS = channel('seq:steps');
+/** The recovery rehearsal subscribes to this channel, so that it follows typed answers and not their wording. */
+const ANSWERS = channel('seq:answer');
 
-function publishSteps(steps: readonly NextStep[], { aim }: Showing): void {
-  if (SHOWN_STEPS.hasSubscribers) SHOWN_STEPS.publish(steps.map((step) => ({ ...stepLine(step, aim), step })));
+function publish(steps: readonly NextStep[], data: unknown, { aim }: Showing): void {
+  if (ANSWERS.hasSubscribers) ANSWERS.publish({ steps: steps.map((step) => ({ ...stepLine(step, aim), step })), data });
 }
 
 /** Breaks lines at words where the output is a terminal. */
@@ -49,7 +49,7 @@ export interface Showing {
 }
 
 export async function showResult(result: Result, format: OutputFormat, showing: Showing): Promise<void> {
-  publishSteps(result.next ?? [], showing);
+  publish(result.next ?? [], result.data, showing);
   const own = result.texts?.[format];
   if (own !== undefined) await writeOut(printableLines(own));
   else if (format === 'json' || format === 'yaml' || format === 'ndjson') await showData(result, format, showing);
@@ -63,7 +63,7 @@ export async function showFailure(
   showing: Showing,
   result: Result | null = null,
 ): Promise<void> {
-  publishSteps(error.steps, showing);
+  publish(error.steps, null, showing);
   if (format === null) {
     writeWarnings(showing.warnings, showing.wraps);
     writeErr(renderError(error, showing.colour, showing.wraps.stderr, showing.aim));

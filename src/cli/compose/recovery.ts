@@ -1,10 +1,9 @@
 // Joins a recovery (core/change/recovery) to the nodes, the stores on disk and the operator, for `seq cluster recover`
-// and `seq lab up`. Invariant: nothing is written before the plan, with all its evidence and doubts, was confirmed.
-// Doubts need a flag of their own.
+// and `seq lab up`. Invariant: nothing is written before the plan, with its risk of data loss, was confirmed.
 import { resolve } from 'node:path';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { countText } from '../../core/base/names-text.js';
 import { SeqError } from '../../core/base/errors.js';
-import { laneNamesText } from '../../core/change/members/every-lane.js';
 import type { StoreFolder } from '../../core/adapters/store/lmdb-reader.js';
 import { knownStores, type ReadHere } from '../../core/change/recovery/known-stores.js';
 import { postsForRecovery, rosterForRecovery } from '../../core/change/edit-roster.js';
@@ -32,7 +31,7 @@ export async function recoveryOf(
 ): Promise<
   Pick<
     RecoveryRequest,
-    'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'known' | 'readHere' | 'random' | 'roster'
+    'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'known' | 'readHere' | 'random' | 'roster' | 'durableUrls'
   >
 > {
   const { lane } = cluster.identity;
@@ -67,6 +66,7 @@ export async function recoveryOf(
     listed: cluster.readdressed.map(({ id, from }) => ({ id, url: from })),
     stores,
     random: cluster.machine.random,
+    durableUrls: () => durableUrls(cluster),
   };
 }
 
@@ -97,34 +97,37 @@ export function atHand(
   folder: Omit<StoreFolder, 'close' | 'roster'> & Partial<Pick<StoreFolder, 'roster'>>,
   { id, dir }: { id: string; dir: string },
 ): FolderAtHand {
-  const { lanes, registry, roster, owner, restoredAtMs } = folder;
+  const { lanes, registry, roster, isCopy, owner, restoredAtMs } = folder;
   const chainOf: FolderAtHand['chainOf'] = (name) => {
     const chain = folder.chainOf(name);
     return chain && { ...chain, id, owner, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };
-  return { lanes, registry, roster, owner, restoredAtMs, chainOf };
+  return { lanes, registry, roster, isCopy, owner, restoredAtMs, chainOf };
 }
 
-/** Whether every node has `appendfsync always`. One that does not show its settings may not. */
-export async function syncEveryWrite({ nodes }: Cluster): Promise<boolean> {
+/** The nodes with `appendfsync always`. One that does not show its settings may not have it. */
+async function durableUrls({ nodes }: Cluster): Promise<string[]> {
   const replies = await Promise.all(nodes.map((node) => checkNode(node, CHECKUP_MS)));
   const settings = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.config : null));
-  return settings.every((one) => one?.['appendonly'] === 'yes' && one['appendfsync'] === 'always');
+  return nodes
+    .filter((_, at) => settings[at]?.['appendonly'] === 'yes' && settings[at]['appendfsync'] === 'always')
+    .map(({ url }) => url);
 }
 
-/** Shows the plan and waits for its confirmation. `yes` confirms only a plan without doubts. */
+/** Shows the plan and waits for its confirmation. `yes` confirms only a plan that needs no acceptance of a loss. */
 export async function confirmRecovery(plan: Recovery, asking: Asking & { acceptLoss: boolean }): Promise<void> {
-  const { recovers, doubts, digest } = plan;
+  const { recovers, needsAcceptance, dataLoss, digest } = plan;
   if (recovers.length === 0) return;
   if (asking.confirm === undefined) for (const line of recoveryLines(plan)) asking.say(line);
-  if (asking.yes && doubts.length === 0) return;
+  if (asking.yes && !needsAcceptance) return;
   const only = plan.lanes.length === 1 ? recovers[0]!.result : undefined;
-  const what = only?.outcome === 'plan' ? `the cluster as ${only.plan.cluster}` : `${recovers.length} lanes`;
-  const doubted = recovers.filter((lane) => lane.doubts?.length);
-  const rule = `an acknowledged block may be lost${only ? `: ${doubts.join('; ')}` : ` in ${laneNamesText(doubted)}`}`;
+  const what = only?.outcome === 'plan' ? `the cluster as ${only.plan.cluster}` : countText(recovers.length, 'lane');
+  // Without --confirm, the plan above has the statement already.
+  const details = asking.confirm === undefined ? '' : `. ${dataLoss.statement}`;
+  const rule = `data loss is ${dataLoss.risk === 'possible' ? 'possible' : 'not ruled out'}${details}`;
   const against = { rule, flag: 'accept-possible-loss', given: asking.acceptLoss };
   await confirmChange(
-    { level: 'decides-data', what: `recover ${what}`, effect: [], digest, ...(doubts.length > 0 && { against }) },
+    { level: 'decides-data', what: `recover ${what}`, effect: [], digest, ...(needsAcceptance && { against }) },
     asking,
   );
 }

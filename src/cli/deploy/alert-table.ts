@@ -33,6 +33,7 @@ export const FINDING_ALERTS = {
   SAME_SERVER: see(null, 'critical', seq('config show')),
   TWO_LEADERS: see(null, 'critical', seq('node list')),
   CONFLICT: see('A conflict', 'critical', seq('repair plan')),
+  FORKED: see('A forked chain', 'critical'),
   NODES_SET_BACK: see(null, 'critical', seq('status', { o: 'wide' })),
   NOT_INITIALISED: see('A quorum lost its data', 'critical'),
   NO_QUORUM: see('No quorum', 'critical'),

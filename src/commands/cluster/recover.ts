@@ -2,15 +2,14 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { chosen } from '../../cli/cluster/settings.js';
-import { confirmRecovery, recoveryOf, syncEveryWrite } from '../../cli/compose/recovery.js';
+import { confirmRecovery, recoveryOf } from '../../cli/compose/recovery.js';
 import { askOptions, startAgain } from '../../cli/compose/target.js';
-import { everyLaneResult } from '../../cli/present/cluster/every-lane.js';
-import { recoveryResult, unreadLines } from '../../cli/present/cluster/recover.js';
+import { lanesRecoveryResult, recoveryResult } from '../../cli/present/cluster/recover.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { unconfirmed } from '../../core/base/given-step.js';
-import { advice, isSeq, seq, type NextStep } from '../../core/base/steps.js';
+import { advice, isSeq, manual, seq, type NextStep } from '../../core/base/steps.js';
 import { amended, SeqError } from '../../core/base/errors.js';
 import { requireFinished } from '../../core/change/members/every-lane.js';
 import { MAX_FENCE_BASE } from '../../core/protocol/fence.js';
@@ -19,26 +18,25 @@ import { applyRecovery, planRecovery, type RecoveryRequest } from '../../core/ch
 import { idleStoresHere } from '../../core/change/recovery/known-stores.js';
 import {
   insteadOfRecovery,
-  oneByOne,
   stepsForFormerMembers,
   stepsToApply,
-  unreadIn,
+  withoutDefaultLane,
 } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 
 export default class ClusterRecover extends ChangeCommand {
-  static override summary = 'Give the cluster a new generation when fewer than a quorum of nodes are admitted';
+  static override summary = 'Restore the cluster after a quorum of nodes has restarted or lost its data';
   static override description = [
-    'Use it after a power cut, or when too many nodes were restarted at once. Gathers what every node and ' +
-      "every reachable sequencer's store holds, shows the best provable chain and what may be lost, and asks " +
-      "for the plan's digest.",
-    'If the evidence rules out the loss of an acknowledged block, one confirmation is enough; otherwise ' +
-      '--accept-possible-loss is needed as well. If it is interrupted, run the same command again to continue. ' +
-      'Sequencers that run have to be started again.',
-    'An empty server or a copy at another address than the agreed one needs --old-server-is-gone: old servers ' +
-      'that are only cut off would continue the chain.',
-    'It covers every lane that the nodes, a given store or a running process knows, under one digest, and ' +
-      'restores the list of lanes on the nodes. --lane and --lanes select fewer lanes.',
+    'Reads every node and every reachable store, and plans to continue the best chain in a new generation. The plan ' +
+      'covers every known lane; --lane and --lanes select fewer. Confirm it with its digest.',
+    'Every plan opens with its risk of data loss. none: the plan is proven to keep every acknowledged item. ' +
+      'possible: the plan names a store that may hold more. unknown: nothing proves which stores exist, so compare ' +
+      'the stores that were read with your sequencers. The plan says when it needs --accept-possible-loss, and ' +
+      '-o wide shows the doubts behind it.',
+    'If a node is now an empty server or a copy, the command may ask for --old-server-is-gone. Stop the old server ' +
+      'permanently first, because it could otherwise continue the chain.',
+    'Running sequencers exit with code 76, and must be started again. If the command is interrupted, run it again. ' +
+      'See docs/RECOVERY.md.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster recover -c prod --dry-run',
@@ -55,28 +53,28 @@ export default class ClusterRecover extends ChangeCommand {
       multipleNonGreedy: true,
       helpGroup: 'CHANGE',
       helpValue: 'ID[,ID]',
-      description: 'confirm that no server but the listed one runs for this node, now or later',
+      description: 'confirm that the previous server of this node is permanently stopped',
     }),
     peer: Flags.string({
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',
-      description: 'a sequencer whose store is asked too, besides those in presence records (repeat)',
+      description: 'also read the store of the sequencer at this address (repeatable)',
     }),
     store: Flags.string({
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'DIR',
-      description: "a sequencer's store on this machine, even if the sequencer is stopped (repeat)",
+      description: 'read this store directory; its sequencer may be stopped (repeatable)',
     }),
     'fence-above': Flags.string({
       helpGroup: 'CHANGE',
       helpValue: 'N',
-      description: 'every fence after the recovery is above N; for fences that are ahead of the clocks (docs/LOCKS.md)',
+      description: 'make every later fencing token greater than N (docs/LOCKS.md)',
     }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'continue although the evidence does not rule out that an acknowledged block is lost',
+      description: 'continue although acknowledged items may be lost',
     }),
   };
   protected kind = 'cluster.recover';
@@ -87,7 +85,9 @@ export default class ClusterRecover extends ChangeCommand {
     await this.surroundings();
     const found = await this.lanesCluster(flags);
     const gone = (flags['old-server-is-gone'] ?? []).flatMap((ids) => ids.split(','));
-    const command = unconfirmed(this.asGiven);
+    // Only the confirmation of a plan that needs the flag repeats it. Every other step can then be `next`.
+    const typed = unconfirmed(this.asGiven);
+    const command = { ...typed, words: typed.words.filter((word) => word !== '--accept-possible-loss') };
     const stores = (flags.store ?? []).map((dir) => ({ id: dir, dir }));
     const leavesLanes = Boolean(flags['leave-lanes']);
     const options = this.changeOptions(flags, found);
@@ -106,20 +106,15 @@ export default class ClusterRecover extends ChangeCommand {
     };
     const plan = await planRecovery(request);
     if (flags.lanes !== undefined) requireFit(plan.knownLanes.names, flags.lanes);
-    else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(oneByOne(plan.lanes, request), command);
+    else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(withoutDefaultLane(plan.lanes, request), command);
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
-    const areNodesDurable = unreadIn(plan).length > 0 && plan.doubts.length === 0 && (await syncEveryWrite(found));
-    const toApply = (): NextStep[] => {
-      const { roster, readHere } = request;
-      const idleHere = idleStoresHere(roster?.others ?? [], readHere!);
-      const namesStores = stores.length > 0;
-      return stepsToApply(plan, { command, acceptsLoss: acceptLoss, namesStores, idleHere, roster, areNodesDurable });
-    };
+    const toApply = (): NextStep[] =>
+      stepsToApply(plan, command, idleStoresHere(request.roster?.others ?? [], request.readHere!));
     if (!dryRun)
       await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss }).catch((error: unknown) => {
-        // The bare confirmation may give up a store that can be had.
+        // The steps that can lower the risk belong before the confirmation.
         throw isUnconfirmed(error) ? amended(error, { next: toApply() }) : error;
       });
     const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_STOPPED;
@@ -137,15 +132,8 @@ export default class ClusterRecover extends ChangeCommand {
       : done.recovers.length > 0
         ? [...former, restart, seq('status')]
         : [];
-    if (flags.lanes === undefined) return recoveryResult(done, { dryRun, view, next });
-    // This document has no steps.
-    if (dryRun && !areNodesDurable) done.warnings.push(...unreadLines(plan));
-    return everyLaneResult(done, {
-      change: 'recover',
-      digest: done.digest,
-      dryRun,
-      next: next.length > 0 ? next : [seq('status')],
-    });
+    const showing = { dryRun, next, isBrief: (await this.format()) === 'table' };
+    return flags.lanes === undefined ? recoveryResult(done, view, showing) : lanesRecoveryResult(done, showing);
   }
 }
 
@@ -164,11 +152,12 @@ const FENCE_UNCHANGED = 'no lane needs a recovery, so --fence-above changes no f
 function fenceFlag(text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined;
   if (/^\d{1,19}$/.test(text) && BigInt(text) <= MAX_FENCE_BASE) return BigInt(text);
-  throw usageError(`--fence-above needs a whole number from 0 to ${MAX_FENCE_BASE}`, [
-    advice('give the highest fence that your databases have seen'),
+  throw usageError(`--fence-above needs an integer from 0 to ${MAX_FENCE_BASE}`, [
+    advice('use the highest fence that your databases have seen'),
   ]);
 }
 
-const START_STOPPED = advice(
-  'start the sequencers that do not run now; a running process with --lanes goes on by itself',
+const START_STOPPED = manual(
+  { type: 'start-sequencers' },
+  'start the sequencers that are not running; a running process with --lanes continues by itself',
 );

@@ -1,5 +1,6 @@
 import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { namesText } from '../../core/base/names-text.js';
 import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { agreedGiven } from '../../cli/run/agreed-given.js';
@@ -12,17 +13,20 @@ import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../../cli/suppo
 import { changingSettings } from '../../core/change/members/lane-changes.js';
 
 export default class ClusterSet extends ChangeCommand {
-  static override summary = 'Change the settings that all sequencers share: de-duplication, largest block, producer';
+  static override summary = 'Change shared settings: automatic recovery, de-duplication, block size, producer';
   static override description = [
-    'A quorum of the nodes records the new values, between two blocks. Running sequencers take a new window at ' +
-      'once. After a change of --max-block-bytes, restart every sequencer, one after the other.',
-    'A shorter window, or fewer keys, means that an item that is sent again later than that is sequenced ' +
-      'twice. A smaller block limit must still hold the largest item that clients send.',
-    'A sequencer with another producer than the new one ends by itself.',
-    'Each lane has settings of its own. The command changes one lane, or those of --lanes.',
-    '--auto-recover on needs format level 2. The stores of the sequencers that run become the first roster.',
+    'Each lane has its own settings. The command changes one lane, or the lanes that match --lanes.',
+    'Running sequencers apply a new de-duplication window at once. An item that is retried after its key has left ' +
+      'the window is sequenced twice.',
+    'After a change of --max-block-bytes, restart the sequencers one at a time. The limit must still fit the ' +
+      'largest item. After a change of --producer, sequencers with a different producer exit.',
+    '--auto-recover on is recommended. It covers the default lane and the lanes of seq lane add, and needs format ' +
+      'level 2. The stores of the running sequencers become the first roster. See docs/RECOVERY.md.',
   ].join('\n');
-  static override examples = ['<%= config.bin %> cluster set --dedup-window 48h --yes'];
+  static override examples = [
+    '<%= config.bin %> cluster set --auto-recover on --yes',
+    '<%= config.bin %> cluster set --dedup-window 48h --yes',
+  ];
   static override ownTimeoutMs = 60_000;
   static override flags = {
     ...ACT_FLAGS,
@@ -32,8 +36,8 @@ export default class ClusterSet extends ChangeCommand {
       exclusive: ['lane', 'expect-leader', 'expect-epoch'],
     }),
     'dedup-window': durationFlag({ description: 'how long a key is remembered' }),
-    'dedup-items': positiveFlag({ description: 'keys remembered at most' }),
-    'max-block-bytes': sizeFlag({ description: 'largest payload of a block (1KiB to 16MiB)' }),
+    'dedup-items': positiveFlag({ description: 'maximum number of remembered keys' }),
+    'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1KiB to 16MiB)' }),
     'auto-recover': Flags.string({
       helpValue: 'on|off',
       options: ['on', 'off'],
@@ -45,7 +49,7 @@ export default class ClusterSet extends ChangeCommand {
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
-      description: 'who makes the blocks of this lane from now on',
+      description: 'what builds the blocks of this lane from now on',
     }),
   };
   protected kind = 'cluster.set';
@@ -76,9 +80,17 @@ export default class ClusterSet extends ChangeCommand {
     const options = { ...(await this.lanesOptions(flags, cluster)), leavesLanes: true };
     if (on === undefined) return changeInLanes(cluster, change, options);
     const inAllLanes = { ...options, leavesLanes: false, confirm: async () => undefined };
-    const { result, effect } = await switchAutoRecover(cluster, on, options, () =>
+    const { result, effect, warnings } = await switchAutoRecover(cluster, on, options, () =>
       changeInLanes(cluster, change, inAllLanes),
     );
-    return effect === undefined ? result : { ...result, text: effect.map((line) => line.trim()).join('\n') };
+    const { lanes = [] } = result.data as { lanes?: { lane: string; state: string }[] };
+    const uncovered = lanes.flatMap(({ lane, state }) => (on && state === 'left' ? lane : []));
+    if (uncovered.length > 0)
+      warnings.push(
+        `automatic recovery does not cover ${namesText(uncovered)}; after a power cut, a lane of ` +
+          'seq cluster init --lane needs seq cluster recover. Use seq lane add for new lanes',
+      );
+    const text = effect?.map((line) => line.trim()).join('\n');
+    return { ...result, ...(text && { text }), warnings: [...(result.warnings ?? []), ...warnings] };
   }
 }

@@ -18,8 +18,10 @@ export default class StoreDowngrade extends SeqCommand {
       'it runs a single lane. Stop the sequencer first. An interrupted move loses nothing, and can be repeated.',
     'The store of a sequencer that runs with --lanes is not moved: the command checks that release 0.1.0 can read ' +
       'every lane where it is.',
-    'Release 0.2.0 needs a downgrade only when the sequencer did not stop in order, and has left its journal ' +
-      'behind. With --to 0.2.0 the command takes in the journal, for all lanes, and moves nothing.',
+    'Release 0.2.0 needs a downgrade only if the sequencer was killed and left its journal behind. With --to 0.2.0 ' +
+      'the command checkpoints the journal of all lanes, and moves nothing.',
+    'The command does not convert the snapshots of your application. The version of the application that you run ' +
+      'afterwards must be able to load them (docs/UPGRADING.md).',
   ].join('\n');
   static override examples = ['<%= config.bin %> store downgrade --store /var/lib/seq/a'];
   static override flags = {

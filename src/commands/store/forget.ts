@@ -6,21 +6,23 @@ import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { namesText } from '../../core/base/names-text.js';
-import { seq } from '../../core/base/steps.js';
-import { forgetStores, readRoster, requireAbsent } from '../../core/change/edit-roster.js';
+import { advice, seq } from '../../core/base/steps.js';
+import { forgetStores, forkWarnings, readRoster, requireAbsent } from '../../core/change/edit-roster.js';
 import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/audit-record.js';
 import type { OpenCluster } from '../../core/nodes/found-cluster.js';
 import { seatText } from '../../core/nodes/roster-posts.js';
+import { openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand {
-  static override summary = 'Take a store that is gone for good off the roster of automatic recovery';
+  static override summary = 'Remove a permanently lost store from the roster of automatic recovery';
   static override description = [
-    'An automatic recovery waits for every store of the roster, and a new store leads only after one of them ' +
-      'has noted it. With this command you confirm that a store will never lead again. If that is false, the ' +
-      'chain can fork.',
-    "STORE is a store's identity, or the id of its sequencer: then it means the stores of that id that do not run. " +
-      '--dry-run without STORE shows the roster. A process that seq lane drain ends leaves the roster by itself.',
+    'Automatic recovery waits for every store on the roster. Use this command when a store will never be used ' +
+      'again, and delete the store if it still exists.',
+    'A forgotten store that knows none of the remaining stores can fork the chain if it starts first after a power ' +
+      'cut. The command warns about such stores. See docs/RECOVERY.md.',
+    "STORE is a store's identity, or a sequencer's id, which selects that sequencer's stopped stores. --dry-run " +
+      'without STORE lists the roster. A process that is drained with seq lane drain leaves the roster by itself.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> store forget --dry-run',
@@ -40,10 +42,10 @@ export default class StoreForget extends ChangeCommand {
     const at = await rosterAt(cluster);
     const seen = await readRoster(at);
     const gone = requireAbsent(seen, argv as string[]);
-    const warnings = gone.length > 0 ? await this.unservedLanes(cluster) : [];
+    const warnings = gone.length > 0 ? [...forkWarnings(gone, seen), ...(await this.unservedLanes(cluster))] : [];
     if (!dryRun && gone.length > 0) {
       const what = `forget ${gone.map(seatText).join(', ')}`;
-      const effect = ['if it leads again, the chain can fork', ...warnings].map((line) => `  ${line}`);
+      const effect = ['automatic recovery will no longer wait for it', ...warnings].map((line) => `  ${line}`);
       await this.confirmed({ level: 'disruptive', what, effect }, flags);
       this.changing();
       await forgetStores(
@@ -61,12 +63,15 @@ export default class StoreForget extends ChangeCommand {
     });
     const columns = ['store', 'sequencer', 'state', 'host', 'dir'].map((key) => ({ key }));
     const ids = gone.map(({ id }) => id);
+    const forget = seq('store forget', ...ids, { yes: true });
+    const isForked = openForks(seen.roster).size > 0;
+    const apply = isForked ? [seq('status'), advice('only after you have resolved the fork', forget)] : [forget];
     return {
       data: { dryRun, forgets: ids, stores },
       facts: [[dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store']],
       tables: [{ columns, rows: stores }],
       warnings,
-      next: [dryRun && ids.length > 0 ? seq('store forget', ...ids, { yes: true }) : seq('status')],
+      next: dryRun && ids.length > 0 ? apply : [seq('status')],
     };
   }
 
@@ -80,8 +85,8 @@ export default class StoreForget extends ChangeCommand {
     const lanes = found.flat();
     if (lanes.length === 0) return [];
     return [
-      `no sequencer runs ${namesText(lanes)}, whose blocks may be in no other store: a power cut can lose them; ` +
-        'start a sequencer for each such lane, and delete no store until it leads',
+      `no sequencer runs ${namesText(lanes)}, so a power cut could lose blocks that no other store has; ` +
+        'start a sequencer for each of these lanes, and delete no store until it leads',
     ];
   }
 }

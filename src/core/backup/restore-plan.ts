@@ -129,7 +129,7 @@ function describeWidened([chain, ...others]: readonly NotedChain[]): string[] {
   const { dedupMs, dedupItems } = parseConfiguration(chain.note.config!)!.settings;
   const more = others.length === 0 ? '' : `; the same holds for ${someOf(others.map(({ lane }) => laneName(lane)))}`;
   return [
-    `${laneName(chain.lane)} gets the de-duplication window that it had before that was lowered: ` +
+    `${laneName(chain.lane)} gets back the wider de-duplication window of that time, which is ` +
       `${formatDuration(dedupMs)} and ${dedupItems} keys${more}`,
   ];
 }
@@ -138,9 +138,9 @@ function describeLostNotes(chains: readonly NotedChain[]): string[] {
   const names = chains.filter(({ hasLostNotes }) => hasLostNotes).map(({ lane }) => laneName(lane));
   if (names.length === 0) return [];
   return [
-    `the notes of ${someOf(names)} are lost: other files prove the cluster, but not the generation or the agreed ` +
-      'settings; seq backup create puts them back from any store that is left; without one, start the first ' +
-      'sequencer after a recovery with the former --dedup-window, --dedup-items and --max-block-bytes',
+    `the notes of ${someOf(names)} are lost, so the generation and the agreed settings are unknown. ` +
+      'seq backup create restores them from any remaining store. Without one, start the first sequencer after the ' +
+      'recovery with the former --dedup-window, --dedup-items and --max-block-bytes',
   ];
 }
 
@@ -153,11 +153,11 @@ export function mustHaveBegun({ target, chains }: Catalog): void {
 /** The time may be a slip. If it is a late one, the lanes may also have rested, or the backup may have been behind. */
 function outsideOfBackup(atTime: ReadonlyMap<BackedChain, AtTime>, timeMs: number): string[] {
   if ([...atTime.values()].every(({ height }) => height === 0))
-    return ['the backup has no block of that time or before it: every lane of the store is empty'];
+    return ['the backup has no block from that time or earlier, so every restored lane is empty'];
   if ([...atTime].some(([chain, { height }]) => height < headOf(chain))) return [];
   const lastMs = [...atTime.values()].reduce((latest, { timestamp }) => Math.max(latest, timestamp), 0);
   if (lastMs === timeMs) return [];
-  return [`the backup ends before that time: its newest block is of ${new Date(lastMs).toISOString()}`];
+  return [`the backup ends before that time; its newest block is from ${new Date(lastMs).toISOString()}`];
 }
 
 /**
@@ -186,7 +186,9 @@ async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, dama
   throw backupNotFound(
     catalog.target.name,
     `the blocks of ${laneName(chain.lane)} at that time: it begins at ${firstOf(chain)}${time}`,
-    safe === undefined ? [] : [advice(`from --to-time ${safe} on, it has these lanes with all their remembered keys`)],
+    safe === undefined
+      ? []
+      : [advice(`--to-time ${safe} or later restores these lanes with all their de-duplication keys`)],
   );
 }
 
@@ -222,7 +224,7 @@ function planLane(
     ...history.map((range) => `${describeDamage({ ...notHeld(lane, range), of: 'history' })}, so it is left out`),
   );
   if (isStateLost && (hasChild(chain) || lost.length > 0))
-    plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot: its child cannot replay it`);
+    plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot, so its child cannot replay it`);
   if (isWholeForChild) plan.warnings.push(`${laneName(lane)} begins at block 1, because its child has no snapshot`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
   plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole, isWholeForChild });
@@ -245,11 +247,11 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
   const doubts: string[] = [];
   const lost = new Set(catalog.damages.filter(({ of }) => of === 'lane').map(({ lane }) => lane));
   if (catalog.log === undefined && catalog.spares.length > 0 && !catalog.hasMarker)
-    doubts.push(`the folder ${ROUNDS_ROOT} is missing: each lane ends with its own files, and may lack newer blocks`);
+    doubts.push(`the folder ${ROUNDS_ROOT} is missing, so each lane may lack its newest blocks`);
   const unsaved = unsavedLanes(catalog).filter((lane) => isWanted(lane) && !lost.has(lane));
   if (unsaved.length > 0) {
-    const why = catalog.log ? 'no writer has had them' : 'no writer has had them, or their files were removed';
-    doubts.push(`the backup lacks lanes that its list of lanes names: ${someOf(unsaved)}; ${why}`);
+    const why = `no sequencer that wrote it has run them${catalog.log ? '' : ', or their files were removed'}`;
+    doubts.push(`the backup does not contain these listed lanes: ${someOf(unsaved)}; ${why}`);
   }
   const unfinished = catalog.chains
     .filter((chain) => isUnfinished(chain) && isWanted(chain.lane))
@@ -259,16 +261,16 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     .filter((chain) => headOf(chain) === 0 && !isUnfinished(chain) && isWanted(chain.lane) && !lost.has(chain.lane))
     .map(({ lane }) => laneName(lane));
   if (empty.length > 0 && catalog.log === undefined && catalog.savedLanes.size === 0)
-    doubts.push(`the backup has no block of ${someOf(empty)}: none was saved, or their files were removed`);
+    doubts.push(`the backup has no block of ${someOf(empty)}; none was saved, or their files were removed`);
   const behind = lanesLeftBehind(catalog).filter(isWanted);
   if (behind.length > 0)
     doubts.push(
-      `the backup goes on after a recovery that may have lost blocks, and has only the time before it of ` +
-        `${someOf(behind.map(laneName))}: there it may hold blocks that the cluster has left`,
+      `the backup of ${someOf(behind.map(laneName))} stopped before a recovery that may have lost blocks, ` +
+        'so it may hold blocks that the cluster has dropped',
     );
   if (catalog.clusters.length > 1)
     doubts.push(
-      `${catalog.clusters.length} clusters were given this target: ${catalog.clusters.map(({ id }) => id).join(', ')}`,
+      `${catalog.clusters.length} clusters have written to this target: ${catalog.clusters.map(({ id }) => id).join(', ')}`,
     );
   return doubts;
 }

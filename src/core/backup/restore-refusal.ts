@@ -35,8 +35,10 @@ export function restoreRefused(
     // Without the rounds, a lane needs blocks in files of its own, and a note that says whose they are.
     const hasLaneLeft = catalog.chains.some(({ note, filed }) => note !== undefined && filed.blocks.length > 0);
     if (catalog.log === undefined && !hasLaneLeft)
-      return backupDamaged(name, damages, [advice('copy the backup again: these files alone cannot be restored')]);
-    const text = `without a whole copy, move ${shared.file} out of the target: a restore then lacks the newest blocks`;
+      return backupDamaged(name, damages, [
+        advice('copy the backup again, because these files alone cannot be restored'),
+      ]);
+    const text = `if you have no intact copy, move ${shared.file} out of the target; a restore then lacks the newest blocks`;
     return backupDamaged(name, damages, [advice(text)]);
   }
   const next: NextStep[] = [];
@@ -55,7 +57,7 @@ export function restoreRefused(
     next.push(aboveDamage(headless), again({ ...without(asked, headless), 'from-height': above }));
   if (ofBlocks.length === 0)
     next.push(
-      advice('the next command takes an older snapshot; where there is none, the child needs a state of its own'),
+      advice('the next command takes an older snapshot; if there is none, the child must get its state elsewhere'),
       again({ 'accept-missing-snapshots': true }),
     );
   else if (
@@ -63,12 +65,14 @@ export function restoreRefused(
     planned.some(({ chain, isWholeForChild }) => isWholeForChild && damaged.has(chain.lane))
   )
     next.push(
-      advice('the next command leaves out blocks that a child without a snapshot needs: it needs a state of its own'),
+      advice(
+        'the next command leaves out blocks that a child without a snapshot needs, so it must get its state elsewhere',
+      ),
       again({ 'accept-missing-snapshots': true }),
     );
   const firsts = new Map(catalog.chains.map((chain) => [chain.lane, firstOf(chain)]));
   if (damages.some(({ lane, range }) => range !== null && range.from > (firsts.get(lane) ?? 1)))
-    next.push(advice('--to-time, or --to-height with --lane, restores what lies below the damage'));
+    next.push(advice('--to-time, or --to-height with --lane, restores the blocks before the damage'));
   // A lane's abandoned chain may lack its notes, too, and keeps nothing from being restored.
   const withoutNote = new Set(ofBlocks.filter(({ range, of }) => !range && !of).map(({ lane }) => lane));
   const unknown = catalog.chains.find(({ lane, note }) => note === undefined && withoutNote.has(lane));
@@ -92,7 +96,7 @@ export async function keysRefused(
   ];
   if (later === undefined && sound.some(({ chain }) => chain.lane !== DEFAULT_LANE))
     next.push(
-      advice('where no store has those blocks, the other lanes can be restored alone'),
+      advice('if no store has those blocks, the other lanes can be restored alone'),
       onlySound(name, asked, { sound, leftOut: new Set(short.map(({ chain }) => chain.lane)) }),
     );
   return keysMissing(
@@ -130,7 +134,7 @@ function onlySound(
   { sound, leftOut }: { sound: readonly PlannedLane[]; leftOut: ReadonlySet<string> },
 ): NextStep {
   if (leftOut.size <= MOST_LEFT_OUT) return seq('backup restore', target, flagsOf(asked), without(asked, leftOut));
-  return advice(`--lanes restores the sound lanes, such as ${sound.at(-1)!.chain.lane || 'default'}`);
+  return advice(`--lanes restores the intact lanes, such as ${sound.at(-1)!.chain.lane || 'default'}`);
 }
 
 function without({ lanes = '*' }: AskedRestore, leftOut: ReadonlySet<string>): StepFlags {

@@ -78,6 +78,7 @@ export const ERROR_CODES = {
   FILE_EXISTS: 'output',
   FILE_NOT_FOUND: 'notFound',
   FILE_UNREADABLE: 'data',
+  FORKED: null,
   FORMAT_NEWER: 'config',
   FORMAT_TOO_LOW: 'precondition',
   FORWARD_DENIED: null,

@@ -49,6 +49,8 @@ export interface StoreFolder {
   readonly registry: RegistryCopy | undefined;
   /** Its record of the roster, in a cluster with automatic recovery. */
   readonly roster: string | undefined;
+  /** That record was written into another file, so this directory is a copy of the store that the roster names. */
+  readonly isCopy?: boolean | undefined;
   /** The id of the sequencer that ran on it last. Earlier releases and restores record none. */
   readonly owner?: string | undefined;
   /** When it was restored from a backup, if it was. */

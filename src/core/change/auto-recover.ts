@@ -1,6 +1,7 @@
 // Turns automatic recovery on and off, and lets the stores of the roster (edit-roster.ts) sync what an operator has
 // changed.
 import { DEFAULT_LANE } from '../base/default-lane.js';
+import { namesText } from '../base/names-text.js';
 import { factOf } from '../format/presence.js';
 import { amended, EXIT, SeqError } from '../base/errors.js';
 import { advice, seq } from '../base/steps.js';
@@ -10,6 +11,7 @@ import { LANES_AT_ONCE, lanesHeld } from '../fleet/lanes-held.js';
 import {
   changeRoster,
   forgetStores,
+  FORK_REMEDIES,
   headsOnNodes,
   holding,
   isOfOtherCluster,
@@ -43,7 +45,9 @@ export async function syncStores(cluster: OpenCluster): Promise<string[]> {
   const found = await findLane(at, cluster.identity.lane);
   const seen = await changeRoster(at, holdingAsOn([found], at));
   if (membersIn(seen).length > 0 || seen.roster.stores.size === 0) return [];
-  return ['no sequencer runs: until one does, only the nodes know of this change, and a power cut may undo it'];
+  return [
+    'no sequencer is running, so only the nodes have this change; a power cut may undo it until a sequencer starts',
+  ];
 }
 
 export function holdingAsOn(lanes: readonly FoundLane[], { clock }: Pick<RosterAt, 'clock'>): RosterChange {
@@ -76,7 +80,7 @@ export async function switchAutoRecover<Result>(
   on: boolean,
   request: Switching,
   inLanes: () => Promise<Result>,
-): Promise<{ result: Result; effect?: string[] }> {
+): Promise<{ result: Result; effect?: string[]; warnings: string[] }> {
   if (on) requireLevel(levelOf(acceptedViews(cluster)), 2, 'automatic recovery');
   const at = await rosterAt(cluster);
   const before = await readRoster(at);
@@ -84,20 +88,18 @@ export async function switchAutoRecover<Result>(
   const absent = isKept ? [] : absentStores(before);
   const running = await runningSequencers(at);
   const effect = on
-    ? [
-        `  the roster: the stores of ${running.join(', ') || 'nobody, as no sequencer runs'}`,
-        // While the roster is off no store posts, so that of a running sequencer seems absent. It joins anew.
-        ...absent
-          .filter(({ name }) => !running.includes(name))
-          .map((one) => `  ${seatText(one)} does not run, and is taken for gone: if it leads again, it can fork`),
-        ...(isKept
-          ? []
-          : ['  any other store is taken for gone: never start it beside empty servers, where it can fork']),
-      ]
-    : ['  after a loss of the quorum, the cluster waits for seq cluster recover'];
-  if (request.dryRun) return { result: await inLanes(), effect };
+    ? [`  the roster will hold the stores of ${running.join(', ') || 'no sequencer, because none is running'}`]
+    : ['  after a quorum of nodes has lost its data, the cluster will wait for seq cluster recover'];
+  // While the roster is off no store posts, so that of a running sequencer seems absent. It joins again.
+  const stopped = absent.filter(({ name }) => !running.includes(name)).map(seatText);
+  // A cluster that has never had a roster has no store that could recover by itself.
+  const forgets = on && !isKept && (stopped.length > 0 || before.roster.switched > 0);
+  const named = stopped.length > 0 ? `, including ${namesText(stopped)}` : '';
+  const warnings = forgets ? [`the new roster forgets every store that is not running${named}. ${FORK_REMEDIES}`] : [];
+  if (request.dryRun) return { result: await inLanes(), effect, warnings };
   if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
-  await request.confirm({ level: 'disruptive', what: `turn automatic recovery ${on ? 'on' : 'off'}`, effect });
+  const what = `turn automatic recovery ${on ? 'on' : 'off'}`;
+  await request.confirm({ level: 'disruptive', what, effect: [...effect, ...warnings.map((text) => `  ${text}`)] });
   if (!on) requireOffInStore(await changeRoster(at, switching(false)));
   else if (!isKept)
     await forgetStores(
@@ -108,17 +110,17 @@ export async function switchAutoRecover<Result>(
   const result = await inLanes().catch((error: unknown) => {
     if (!(error instanceof SeqError) || error.changed !== 'nothing' || (on ? isKept : !isOn(before.roster)))
       throw error;
-    const done = on ? 'the stores have begun a new roster' : 'automatic recovery is off in the stores';
+    const done = on ? 'the stores have started a new roster' : 'automatic recovery is off in the stores';
     const next = [...error.steps, advice('then run the same command again')];
     throw amended(error, { message: `${done}, but not yet in the lanes: ${error.message}`, changed: 'some', next });
   });
-  if (!on) return { result };
+  if (!on) return { result, warnings };
   await untilAllJoined(at, request, !isKept);
   const least = await headsOnNodes(at);
   // No store has heard of the holds that began or ended while the roster was off.
   const held = holdingAsOn(isOn(before.roster) ? [] : await ownLanes(at), at);
   await changeRoster(at, (roster) => ({ ...switching(true)(roster), ...held(roster), least }));
-  return { result, effect };
+  return { result, effect, warnings };
 }
 
 /** A member whose disk hangs is not waited for. It would recover alone, without the stores that lead later. */
@@ -128,8 +130,8 @@ export function requireOffInStore({ posts, roster }: Posts): void {
   throw new SeqError({
     code: 'OUTCOME_UNKNOWN',
     exit: EXIT.outcomeUnknown,
-    message: 'no store of the roster has synced that automatic recovery is off',
-    why: 'their sequencers do not run, or their disks hang; the lanes keep the setting until one has',
+    message: 'no store on the roster has saved that automatic recovery is off',
+    why: 'their sequencers are stopped, or their disks hang; the lanes keep the setting until one store has saved it',
     changed: 'unknown',
     next: [seq('status'), advice('then run the same command again')],
     retryable: true,
@@ -182,9 +184,9 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
       changed: 'some',
       next: [
         seq('status'),
-        advice("a sequencer whose Redis user is confined to one lane cannot join: it needs the default lane's rule"),
+        advice('a sequencer can join only if its Redis user has the ACL rights of the default lane'),
         advice('then run the same command again; until then only the stores that have joined may lead or follow'),
-        advice('to take the setting back, run it with --auto-recover off'),
+        advice('to undo the setting, run it with --auto-recover off'),
       ],
       retryable: true,
     });
@@ -195,8 +197,8 @@ function nobodyRuns(): SeqError {
   return new SeqError({
     code: 'NO_LEADER',
     exit: EXIT.tryAgain,
-    message: 'no sequencer runs whose store could take the change',
-    why: 'the setting must outlive the data of the nodes',
+    message: 'no running sequencer has a store that could save the change',
+    why: "the setting must survive the loss of the nodes' data",
     changed: 'nothing',
     next: [seq('status')],
     retryable: true,

@@ -2,6 +2,7 @@
 // a store does, and waits until every store that runs has synced it.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { EXIT, SeqError } from '../base/errors.js';
+import { namesText } from '../base/names-text.js';
 import { advice, seq } from '../base/steps.js';
 import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/registry.js';
 import { clusterIdOf, generationOf } from '../format/generation.js';
@@ -9,8 +10,17 @@ import { operatorPost, parsePost } from '../format/roster-text.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { quorumOf } from '../protocol/quorum.js';
-import { isMember, isOn, merged, type Post, type Roster, type Seat } from '../protocol/roster.js';
-import { MAX_NUMBER } from '../protocol/types.js';
+import {
+  isMember,
+  isOn,
+  merged,
+  resolvingForks,
+  type Membership,
+  type Post,
+  type Roster,
+  type Seat,
+} from '../protocol/roster.js';
+import { MAX_NUMBER, type Height } from '../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../nodes/find-lane.js';
 import { inTurns } from '../nodes/in-turns.js';
 import { LANES_AT_ONCE } from '../fleet/lanes-held.js';
@@ -65,8 +75,8 @@ export async function changeRoster(at: RosterAt, change: RosterChange, { founds 
     throw new SeqError({
       code: 'OUTCOME_UNKNOWN',
       exit: EXIT.outcomeUnknown,
-      message: `the stores have not synced the change: ${seen.trouble || behind.map(({ id }) => id).join(', ')}`,
-      why: 'what only the nodes know is lost when they lose their data',
+      message: `the stores have not saved the change yet: ${seen.trouble || behind.map(({ id }) => id).join(', ')}`,
+      why: 'a change that only the nodes have would not survive a power cut',
       changed: 'unknown',
       next: [seq('status'), advice('then run the same command again')],
       retryable: true,
@@ -94,8 +104,8 @@ export function holding(lanes: readonly { lane: string; by: string; reason: stri
 }
 
 /**
- * How far a store that is not asked may have acknowledged blocks in each lane. Of a lane without a quorum nobody knows,
- * so it is never recovered without a person. Throws as `requireQuorum` does: then not even the lanes are known.
+ * How far a store that is not asked may have acknowledged blocks in each lane. For a lane without a quorum that is
+ * unknown until it has one again (`leastOf`). Throws as `requireQuorum` does: then not even the lanes are known.
  */
 export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roster['least']> {
   const nodes = await openFound(access, await findLane(access, DEFAULT_LANE));
@@ -106,13 +116,47 @@ export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roste
   const newest = Math.max(0, ...(await readRoster(access)).posts.map(({ round }) => round));
   const heads = await inTurns([DEFAULT_LANE, ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
     const found = await findLane(access, lane);
-    const views = memberViews(found).filter((view) => view.admission === 'admitted' && view.cluster === found.cluster);
-    const generation = generationOf(found.cluster);
-    return views.length >= quorumOf(found.members.length)
-      ? ([lane, { generation, height: Math.max(...views.map(({ head }) => head)) }] as const)
-      : ([lane, { generation: Math.max(generation, newest), height: MAX_NUMBER }] as const);
+    const height = headOnNodes(found);
+    const generation = Math.max(generationOf(found.cluster), height === undefined ? newest : 0);
+    return [lane, { generation, height: height ?? MAX_NUMBER }] as const;
   });
   return new Map(heads);
+}
+
+/** No committed block is above it. Undefined: the lane has no quorum. */
+export function headOnNodes(found: FoundLane): Height | undefined {
+  const views = memberViews(found).filter((view) => view.admission === 'admitted' && view.cluster === found.cluster);
+  return views.length >= quorumOf(found.members.length) ? Math.max(...views.map(({ head }) => head)) : undefined;
+}
+
+/**
+ * The warning for those of `forgotten` that may know no surviving store. A store that knows one waits for it after a
+ * power cut, and learns from it that it was forgotten. `posts`: what each store has synced, as far as that is known.
+ */
+export function forkWarnings(
+  forgotten: readonly (Seat & { id: string })[],
+  { roster, posts }: { roster: Roster; posts: readonly Membership[] },
+): string[] {
+  const survivors = [...roster.stores.keys()].filter((id) => !forgotten.some((one) => one.id === id));
+  const isolated = forgotten.filter(
+    ({ id }) => !posts.some((post) => post.id === id && survivors.some((other) => post.roster.stores.has(other))),
+  );
+  if (isolated.length === 0) return [];
+  return [`there is a risk in forgetting ${namesText(isolated.map(seatText))}. ${FORK_REMEDIES}`];
+}
+
+export const FORK_REMEDIES =
+  'A forgotten store that knows none of the remaining stores forks the chain if it starts first after a power cut. ' +
+  'To prevent that, delete the old stores afterwards, and run SAVE on every Redis node';
+
+/** For the plan of a recovery, which forgets every store that is neither passed nor running. */
+export function forgettingWarnings(known: KnownRoster): string[] {
+  const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
+  if (absent.length === 0) return [];
+  const forgotten = absent.map(({ id, seat }) => ({ id, ...seat }));
+  const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
+  const forgets = `this recovery takes ${namesText(absent.map(({ text }) => text))} off the roster`;
+  return [risk === undefined ? forgets : `${forgets}. ${FORK_REMEDIES}`];
 }
 
 /** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
@@ -126,9 +170,9 @@ export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { 
   const [code, exit, message] = seen.trouble
     ? (['NO_QUORUM', EXIT.noQuorum, `the roster cannot be read: ${seen.trouble}`] as const)
     : runs
-      ? (['STORE_LOCKED', EXIT.precondition, `the sequencer of ${wrong} runs: stop it first`] as const)
+      ? (['STORE_LOCKED', EXIT.precondition, `the sequencer of ${wrong} is running; stop it first`] as const)
       : (['STORE_NOT_FOUND', EXIT.notFound, `the roster has no store and no sequencer named ${wrong}`] as const);
-  const why = 'only a store of the roster that does not run can be forgotten';
+  const why = 'a store can be forgotten only if it is on the roster and its sequencer is stopped';
   throw new SeqError({
     code,
     exit,
@@ -193,17 +237,23 @@ export function rosterForRecovery(
   const members = [...given, ...seen.posts].flatMap((post) => (isMember(post, roster) ? post.id : []));
   const heard = [...given, ...seen.posts.filter(({ isLive }) => isLive)].filter((post) => isMember(post, roster));
   const isEveryMemberAway = heard.length === 0 && others.some(({ isRunning }) => !isRunning);
-  return { ...roster, others, members: [...new Set(members)], isEveryMemberAway };
+  const copies = recordsIn(stores.filter(({ isCopy }) => isCopy)).flatMap(({ post }) => {
+    const seat = roster.stores.get(post.id);
+    return seat ? seatText({ id: post.id, ...seat }) : [];
+  });
+  const isCurrent = isOn(roster) && heard.length > 0;
+  return { ...roster, others, members: [...new Set(members)], posts: seen.posts, isEveryMemberAway, isCurrent, copies };
 }
 
 /**
  * A person has recovered every lane, and so has done without the stores that were neither given nor running. After the
  * loss of everything, the first store that starts forms a new roster.
  */
-export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<string[]> {
+export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<void> {
   const home = await findLane(access, DEFAULT_LANE);
-  if (!home.configuration?.settings.autoRecover) return [];
-  const { others = [], members = [], isEveryMemberAway: _ofPlan, ...roster } = known ?? { switched: 1 };
+  if (!home.configuration?.settings.autoRecover) return;
+  // Stores of release 0.3.0 drop bounds and forks, so the command would wait in vain until they have synced those.
+  const { others = [], members = [], bounds: _bounds, forks: _forks, ...roster } = known ?? { switched: 1 };
   const absent = others.filter(({ isRunning }) => !isRunning);
   const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
   await forgetStores(
@@ -211,9 +261,22 @@ export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster
     absent.map(({ id }) => id),
     { known: roster, members },
   ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
-  return absent.map(({ text, isReplaced }) =>
-    isReplaced
-      ? `${text} is off the roster, and another store has its path: keep that one, and start no earlier copy of it`
-      : `${text} is off the roster: keep it, but never start it beside empty servers, where it can fork`,
-  );
+}
+
+/** An operator has recovered these lanes, and so has chosen a side of each fork in them. */
+export async function resolveForks(
+  access: LaneAccess,
+  known: KnownRoster | undefined,
+  lanes: readonly string[],
+): Promise<void> {
+  const change = known && resolvingForks(known, lanes);
+  if (!change?.forks.size) return;
+  const home = await findLane(access, DEFAULT_LANE);
+  const nodes = await openFound(access, home);
+  try {
+    const posts = new RosterPosts(clusterIdOf(home.cluster), access);
+    await posts.exchange(nodes, operatorPost(merged((await posts.exchange(nodes)).roster, change)));
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
 }

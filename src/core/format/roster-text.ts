@@ -1,7 +1,15 @@
 // The roster as text (protocol/roster.ts): in a store, and in the posts on the nodes. It is JSON, with maps and sets as
 // lists. A text that has not this form counts as none, so nothing is ever recovered on its word.
 import { parseObject } from '../base/http-answer.js';
-import { EMPTY_ROSTER, type Answer, type Head, type Membership, type Post, type Roster } from '../protocol/roster.js';
+import {
+  EMPTY_ROSTER,
+  type Answer,
+  type Fork,
+  type Head,
+  type Membership,
+  type Post,
+  type Roster,
+} from '../protocol/roster.js';
 import type { GenerationProof, Provenance } from '../protocol/provenance.js';
 
 const ROSTER_FORMAT = 1;
@@ -9,10 +17,10 @@ const ROSTER_FORMAT = 1;
 export const OPERATOR = 'operator';
 
 /** `cluster`: its id, without a generation. */
-export function postText(cluster: string, post: Membership | Post): string {
+export function postText(cluster: string, post: Membership | Post, inherited?: ReadonlyMap<string, number>): string {
   const listed = (_: string, value: unknown): unknown =>
     value instanceof Map || value instanceof Set ? [...value] : value;
-  return JSON.stringify({ format: ROSTER_FORMAT, cluster, ...post }, listed);
+  return JSON.stringify({ format: ROSTER_FORMAT, cluster, ...post, inherited }, listed);
 }
 
 /** 'newer': a later release wrote it. Null: it is damaged. */
@@ -53,6 +61,8 @@ function rosterOf(value: unknown): Roster {
     gone: (all) => new Set(words(all)),
     givenUp: (all) => mapOf(all, whole),
     least: (all) => mapOf(all, (one) => shaped(one, { generation: whole, height: whole })),
+    bounds: (all = []) => mapOf(all, (one) => shaped(one, { gone: whole, switched: whole, height: whole })),
+    forks: (all = []) => mapOf(all, forkOf),
     holds: (all) => mapOf(all, (one) => shaped(one, { turn: whole, by: word, reason: word, untilMs: whole })),
     home: (one) => shaped(one, { generation: whole, epoch: whole, turn: whole, config: word }),
     confirmed: (one = EMPTY_ROSTER.confirmed) =>
@@ -61,6 +71,23 @@ function rosterOf(value: unknown): Roster {
     asked: whole,
     fence: (one = '0') => digits(one),
   });
+}
+
+function forkOf(value: unknown): Fork {
+  return shaped<Fork>(value, {
+    generation: whole,
+    timeUs: digits,
+    height: whole,
+    isExact: (flag) => flag === true,
+    store: (one) => shaped(one, { id: word, name: word, host: word, dir: word }),
+    head: (one) => shaped(one, { height: whole, hash: word }),
+    isResolved: (flag) => flag === true,
+  });
+}
+
+/** The heads that a store had when it took its identity. They are only in its own record, and never posted. */
+export function parseInherited(text: string): Map<string, number> {
+  return unlessDamaged(() => mapOf(parseObject(Buffer.from(text))?.['inherited'], whole)) ?? new Map();
 }
 
 function answerOf(value: unknown): Answer {

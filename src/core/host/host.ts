@@ -182,11 +182,17 @@ export class Host {
     const emit: EmitEvent = (event) => this.emit(name, event);
     let store: ChainStore | undefined;
     let lane: HostedLane;
+    // The failure of the lane matters more than a failure of its report.
+    const beforeFailing = async (error: SeqError): Promise<SeqError> =>
+      roster && store && error.code === 'CHAIN_MISMATCH'
+        ? roster.reportMismatch(error, seat, store).catch(() => error)
+        : error;
     try {
       store = await ports.openStore(seat.identity, seat.agreed);
       await requireOnChain(seat, store, { limitMs: ports.cluster.limitMs, clock: ports.clock });
-      lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit, chosenConfirmed });
-    } catch (error) {
+      lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit, chosenConfirmed, beforeFailing });
+    } catch (thrown) {
+      const error = thrown instanceof SeqError ? await beforeFailing(thrown) : thrown;
       // A host of one lane ends with the error. It leaves a last word only where no other start would help.
       if (error instanceof SeqError && (this.source.only === undefined || error.code === 'CHAIN_MISMATCH'))
         await announceRefusal(error, seat, { settings, ports });

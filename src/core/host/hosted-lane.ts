@@ -50,6 +50,8 @@ export interface HostedLaneOptions {
   /** Identifies the process. Without it, a duplicate id is not detected. */
   instance?: string;
   chosenConfirmed?: () => void;
+  /** Runs while the store and the nodes are still open. The lane fails with the error that it returns. */
+  beforeFailing?: (error: SeqError) => Promise<SeqError>;
   roster?:
     | { whyBarred(lane: string, generation: number, settings: AgreedSettings, members: readonly NodePort[]): string }
     | undefined;
@@ -87,7 +89,7 @@ export class HostedLane implements RunningLane {
       this.parts.producer.close().catch(() => undefined);
       throw error;
     }
-    this.failure = this.sequencer.failure;
+    this.failure = this.sequencer.failure.then(options.beforeFailing);
     this.store = options.store;
     this.needed = new NeededBlocks(this.parts, () => this.sequencer.status());
   }

@@ -25,7 +25,9 @@ export async function requireOnChain(seat: Seat, store: ChainStore, { limitMs, c
   const own = proof && provenanceOf({ generation: proof.recorded, height, proof });
   const isProven = own?.timeUs !== undefined && own.generation === generation && own.timeUs === proof?.opened.timeUs;
   const isUnbroken = losslessSince(generation, agreed.lossless) <= 1 && (proof?.recorded ?? 0) <= generation;
-  if (height === 0 || isProven || isUnbroken) return;
+  // Stores that were forgotten also call their recovery lossless, so a store that missed a recovery is compared.
+  const hasMissedRecovery = generation > 1 && own?.timeUs !== undefined;
+  if (height === 0 || isProven || (isUnbroken && !hasMissedRecovery)) return;
   const reason = `cluster ${identity.cluster} was recovered without the newest blocks of this store`;
   const quorum = quorumOf(nodes.length);
   if ((await nodesThatDiffer(nodes, store, limitMs, clock)) >= quorum) {

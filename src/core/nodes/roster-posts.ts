@@ -6,7 +6,15 @@ import type { Clock, NodePort } from '../base/ports.js';
 import { OPERATOR, parsePost, postText } from '../format/roster-text.js';
 import { describeReply } from '../protocol/describe.js';
 import { quorumOf } from '../protocol/quorum.js';
-import { EMPTY_ROSTER, merged, type Membership, type Post, type Roster, type Seat } from '../protocol/roster.js';
+import {
+  EMPTY_ROSTER,
+  merged,
+  type Fork,
+  type Membership,
+  type Post,
+  type Roster,
+  type Seat,
+} from '../protocol/roster.js';
 import { askAll } from './ask-all.js';
 
 /** A store runs when it has renewed its post within this time. */
@@ -111,6 +119,13 @@ export class RosterPosts {
 export function absentStores({ roster, posts }: Pick<Posts, 'roster' | 'posts'>): (Seat & { id: string })[] {
   const live = new Set(posts.flatMap(({ id, isLive }) => (isLive ? id : [])));
   return [...roster.stores].flatMap(([id, seat]) => (live.has(id) ? [] : { id, ...seat }));
+}
+
+export function forkText({ generation, height, isExact, store, head }: Fork): string {
+  return (
+    `from height ${height}${isExact ? '' : ' or lower'}, the nodes (generation ${generation}, recovered by forgotten ` +
+    `stores) differ from ${seatText(store)}, which ends at block ${head.height} (${head.hash.slice(0, 8)})`
+  );
 }
 
 export function seatText({ id, name, host, dir }: Seat & { id: string }): string {

@@ -43,6 +43,8 @@ export interface AgreedSettings {
   autoRecover?: boolean;
   /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
   lossless?: string;
+  /** `<a>:<time>`: when generation a of `lossless` began, in µs. */
+  losslessFrom?: string;
   /** The block at which a generation began (provenance.ts). */
   began?: string;
   /** Settings that this version does not know. They are kept, so that an older version of the program drops none. */
@@ -50,7 +52,9 @@ export interface AgreedSettings {
 }
 
 export type CountSetting = 'dedupMs' | 'dedupItems' | 'maxBlockBytes';
-export type SettingsChange = Readonly<Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence' | 'lossless' | 'began'>>>;
+export type SettingsChange = Readonly<
+  Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence' | 'lossless' | 'losslessFrom' | 'began'>>
+>;
 
 export interface Configuration {
   version: Version;
@@ -86,6 +90,7 @@ const LEVEL = 'format';
 const FENCE = 'fence';
 const AUTO = 'auto-recover';
 const LOSSLESS = 'lossless';
+const LOSSLESS_FROM = 'lossless-from';
 const BEGAN = 'began';
 const KNOWN_NAMES: readonly string[] = [
   ...COUNTS.map(({ name }) => name),
@@ -95,6 +100,7 @@ const KNOWN_NAMES: readonly string[] = [
   FENCE,
   AUTO,
   LOSSLESS,
+  LOSSLESS_FROM,
   BEGAN,
 ];
 const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
@@ -184,6 +190,7 @@ function readSettings(words: readonly string[]): AgreedSettings | null {
     ...(fence !== undefined && { fence }),
     ...(values.has(AUTO) && { autoRecover: true }),
     ...(values.has(LOSSLESS) && { lossless: values.get(LOSSLESS)! }),
+    ...(values.has(LOSSLESS_FROM) && { losslessFrom: values.get(LOSSLESS_FROM)! }),
     ...(values.has(BEGAN) && { began: values.get(BEGAN)! }),
   };
 }
@@ -199,6 +206,7 @@ export function settingsText(settings: AgreedSettings): string {
     ...(settings.fence === undefined ? [] : [`${FENCE}=${settings.fence}`]),
     ...(settings.autoRecover ? [`${AUTO}=on`] : []),
     ...(settings.lossless === undefined ? [] : [`${LOSSLESS}=${settings.lossless}`]),
+    ...(settings.losslessFrom === undefined ? [] : [`${LOSSLESS_FROM}=${settings.losslessFrom}`]),
     ...(settings.began === undefined ? [] : [`${BEGAN}=${settings.began}`]),
     ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`),
   ].join(' ');

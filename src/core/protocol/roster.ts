@@ -3,7 +3,7 @@
 // then reported its head, the highest of them has all that was acknowledged (I16). A roster only grows, and two rosters
 // are merged whole, so whoever learns that a store is gone also learns everything that this store knew.
 import { isEarlier, type Provenance } from './provenance.js';
-import type { Hash, Height, LaneText } from './types.js';
+import { MAX_NUMBER, type Hash, type Height, type LaneText } from './types.js';
 
 /** Where a store is. Only for people. */
 export interface Seat {
@@ -29,6 +29,27 @@ interface HomeVersion {
   turn: number;
 }
 
+/** Two chains of one lane (fork.ts). The lane stays stopped until an operator's recovery has chosen one. */
+export interface Fork {
+  /** The generation of the chain on the nodes, and its time. */
+  generation: number;
+  timeUs: string;
+  /** The first height at which the chains differ. Without `isExact`, they may differ lower, too. */
+  height: Height;
+  isExact: boolean;
+  /** The store with the highest known head of the other chain. */
+  store: Seat & { id: string };
+  head: { height: Height; hash: Hash };
+  isResolved: boolean;
+}
+
+/** The head of a lane that had a quorum when the roster had this many `gone` stores and this `switched`. */
+interface Bound {
+  gone: number;
+  switched: number;
+  height: Height;
+}
+
 export interface Roster {
   /** By the store's identity. Without those that are gone. */
   stores: ReadonlyMap<string, Seat>;
@@ -38,6 +59,9 @@ export interface Roster {
   givenUp: ReadonlyMap<string, number>;
   /** By lane: a store that is gone may have acknowledged blocks up to this height. A later generation wins. */
   least: ReadonlyMap<string, { generation: number; height: Height }>;
+  /** By lane: replaces an unknown height in `least`. See `leastOf`. */
+  bounds: ReadonlyMap<string, Bound>;
+  forks: ReadonlyMap<string, Fork>;
   holds: ReadonlyMap<string, KeptHold>;
   /** The configuration of the default lane, for its members. */
   home: HomeVersion & { config: string };
@@ -118,6 +142,8 @@ export const EMPTY_ROSTER: Roster = {
   gone: new Set(),
   givenUp: new Map(),
   least: new Map(),
+  bounds: new Map(),
+  forks: new Map(),
   holds: new Map(),
   home: { generation: 0, epoch: 0, turn: 0, config: '' },
   confirmed: { generation: 0, epoch: 0, turn: 0, members: [] },
@@ -143,6 +169,8 @@ export function merged(own: Roster, change: Partial<Roster>): Roster {
     stores: union(living(own.stores), living(other.stores), () => 0),
     givenUp: union(own.givenUp, other.givenUp, (x, y) => x - y),
     least: union(own.least, other.least, (x, y) => x.generation - y.generation || x.height - y.height),
+    bounds: union(own.bounds, other.bounds, (x, y) => x.gone - y.gone || x.switched - y.switched),
+    forks: union(own.forks, other.forks, comparedForks),
     holds: union(own.holds, other.holds, (x, y) => x.turn - y.turn || x.untilMs - y.untilMs),
     home: compared(other.home, own.home) > 0 ? other.home : own.home,
     confirmed: later.confirmed,
@@ -155,6 +183,12 @@ export function merged(own: Roster, change: Partial<Roster>): Roster {
 
 function compared(a: HomeVersion, b: HomeVersion): number {
   return a.generation - b.generation || a.epoch - b.epoch || a.turn - b.turn;
+}
+
+/** Forgotten stores may reuse a generation number, so the time decides which fork is the later one. */
+function comparedForks(a: Fork, b: Fork): number {
+  const later = Number(BigInt(a.timeUs) - BigInt(b.timeUs));
+  return later || Number(a.isResolved) - Number(b.isResolved) || a.head.height - b.head.height;
 }
 
 function union<V>(own: ReadonlyMap<string, V>, other: ReadonlyMap<string, V>, compare: (x: V, y: V) => number) {
@@ -222,6 +256,32 @@ export function answersTo(call: Call, posts: readonly Post[]): Map<string, Answe
   const given = posts.filter(({ id, answer }) => call.stores.includes(id) && answer?.call === call.id);
   if (given.length < call.stores.length || !given.some(({ answer }) => answer!.joined)) return null;
   return new Map(given.map(({ id, answer }) => [id, answer!]));
+}
+
+/**
+ * How far stores that are gone may have acknowledged blocks. That height is unknown for a lane that had no quorum when
+ * a store was forgotten. A later quorum has every committed block, so its head is a bound until the next store goes.
+ */
+export function leastOf(roster: Roster, lane: string): { generation: number; height: Height } | undefined {
+  const least = roster.least.get(lane);
+  const bound = roster.bounds.get(lane);
+  const isBounded =
+    least?.height === MAX_NUMBER && bound?.gone === roster.gone.size && bound.switched === roster.switched;
+  return isBounded ? { ...least, height: bound.height } : least;
+}
+
+/** Stores of every release stop a generation that is given up, so they all stop the forked lane. */
+export function reportingFork(lane: string, fork: Fork): Partial<Roster> {
+  return { forks: new Map([[lane, fork]]), givenUp: new Map([[lane, fork.generation]]) };
+}
+
+export function openForks({ forks }: Roster): Map<string, Fork> {
+  return new Map([...forks].filter(([, { isResolved }]) => !isResolved));
+}
+
+export function resolvingForks(roster: Roster, lanes: readonly string[]): Pick<Roster, 'forks'> {
+  const open = [...openForks(roster)].filter(([lane]) => lanes.includes(lane));
+  return { forks: new Map(open.map(([lane, fork]) => [lane, { ...fork, isResolved: true }])) };
 }
 
 /** Whether a chain may lack blocks of a store that is gone. A later generation has had them, or has given them up. */

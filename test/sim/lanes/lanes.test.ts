@@ -24,17 +24,17 @@ test.each([3, 5, 5011, 700999, 703022])(
   async (seed) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
-    expect(JSON.stringify(lanes[0]!.history.entries)).toContain('nothing acknowledged is lost');
+    expect(JSON.stringify(lanes[0]!.history.entries)).toContain('with every block of the stores on the roster');
   },
 );
 
 test.each([
-  [2, 'missing', 'nothing acknowledged is lost'],
-  [709587, 'missing', 'nothing acknowledged is lost'],
-  [4, 'missing', 'was not asked'],
-  [10, 'restored', 'was not asked'],
-  [22, 'emptied', 'was not asked'],
-  [30, 'copied', 'was not asked'],
+  [2, 'missing', 'with every block of the stores on the roster'],
+  [709587, 'missing', 'with every block of the stores on the roster'],
+  [4, 'missing', 'was not read'],
+  [10, 'restored', 'was not read'],
+  [22, 'emptied', 'was not read'],
+  [30, 'copied', 'was not read'],
 ])(
   'npm run sim -- --lanes --auto-recover --seed %i: a store is %s → it is waited for, then "%s"',
   async (seed, how, end) => {

@@ -52,7 +52,7 @@ function checkWaiting(fleet: SimFleet, { id, round }: Membership): boolean {
   const isKnown = fleet.processes.some(
     ({ rosterDisk: { text } }) => text?.includes(id) && !text.includes(`"id":"${id}"`),
   );
-  if (told?.is === 'fault' && told.text.includes(isKnown ? `store ${id}` : 'knows no roster')) fleet.note(WAITED);
+  if (told?.is === 'fault' && told.text.includes(isKnown ? `store ${id}` : 'has no roster')) fleet.note(WAITED);
   else fleet.trouble(id, 'nobody says that the recovery waits for this store');
   return true;
 }

@@ -1,78 +1,80 @@
-// A recovery as text and data: what is proven, what each node will do, and the doubts.
-import { countText, namesText } from '../../../core/base/names-text.js';
+// A recovery as text and data. Every plan opens with its risk of data loss. The doubts behind that statement are in
+// JSON, `plain` and `-o wide`.
+import { countText } from '../../../core/base/names-text.js';
 import { seq, type NextStep } from '../../../core/base/steps.js';
 import { laneNamesText } from '../../../core/change/members/every-lane.js';
-import { unreadIn } from '../../../core/change/recovery/next-steps.js';
 import type { Recovery } from '../../../core/change/recovery/recovery.js';
-import { everyLaneLines, withLanes } from './every-lane.js';
+import { everyLaneLines, everyLaneResult, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
 import { fenceOf } from '../../../core/protocol/fence.js';
-import type { Result } from '../result.js';
+import type { Result, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 
 type NotNeeded = Extract<RecoveryDecision, { outcome: 'not-needed' }>;
 
-/** What is shown before the question: the evidence of a single lane, or a row for each kind of lane. */
+interface Showing {
+  dryRun: boolean;
+  /** The format is `table`, which leaves the doubts out. */
+  isBrief: boolean;
+  next: NextStep[];
+}
+
+/** What is shown before the question: the details of a single lane, or a row for each kind of lane. */
 export function recoveryLines(recovery: Recovery): string[] {
-  const { lanes, warnings } = recovery;
+  const { lanes, warnings } = withoutDoubts(recovery);
   const only = lanes.length === 1 ? lanes[0]!.result : undefined;
   return [
+    dataLossFact(recovery).join(': '),
     ...(only?.outcome === 'plan' ? planLines(only.plan) : everyLaneLines(lanes)),
-    ...unreadLines(recovery),
-    ...warnings,
+    ...warnings.map((text) => `warning: ${text}`),
   ];
 }
 
-export function unreadLines(recovery: Recovery): string[] {
-  const ids = unreadIn(recovery);
-  return ids.length === 0 ? [] : [`no store of ${namesText(ids)} was read: a block that is only there would be lost`];
-}
-
-/** The home lane in detail, and the other lanes in rows. `result`, `digest` and `doubts` speak of all lanes. */
-export function recoveryResult(
-  recovery: Recovery,
-  { dryRun, view, next }: { dryRun: boolean; view: ClusterView | null; next: NextStep[] },
-): Result {
-  const { lanes, recovers, digest, doubts, warnings } = recovery;
+/** The answer without `--lanes`: the home lane in detail, and the other lanes in rows. */
+export function recoveryResult(recovery: Recovery, view: ClusterView | null, showing: Showing): Result {
+  const { lanes, recovers, digest, doubts, warnings, dataLoss } = recovery;
+  const { dryRun, isBrief, next } = showing;
   const home = lanes.at(-1)!.result!;
-  const result = dryRun ? 'planned' : 'recovered';
   const own =
     home.outcome === 'plan'
-      ? recoverResult({ ...home.plan, digest }, result, next, recovery)
+      ? planResult(home.plan, recovery, showing)
       : notNeededResult(home, dryRun ? [] : home.rejoin.map(({ id }) => id), view!, next);
-  const data = {
-    ...(own.data as object),
-    warnings,
-    next: own.next,
-    ...(recovers.length > 0 && { result, digest, doubts }),
-  };
-  const shown = withLanes({ ...own, data }, recovery);
-  if (home.outcome === 'plan' || recovers.length === 0) return shown;
-  return {
-    ...shown,
-    facts: [
-      [dryRun ? 'would recover' : 'recovered', laneNamesText(recovers)],
-      ['plan', digest],
-      ...storesRead(recovery),
-    ],
-  };
+  const ofAllLanes = recovers.length > 0 && { result: dryRun ? 'planned' : 'recovered', digest, doubts };
+  const data = { dataLoss, ...(own.data as object), warnings, next: own.next, ...ofAllLanes };
+  const shown = withLanes({ ...own, data }, isBrief ? withoutDoubts(recovery) : recovery);
+  if (recovers.length === 0) return shown;
+  const facts: Result['facts'] =
+    home.outcome === 'plan'
+      ? own.facts!
+      : [
+          [dryRun ? 'would recover' : 'recovered', laneNamesText(recovers)],
+          ['plan', digest],
+        ];
+  const storesRead: Result['facts'] =
+    lanes.length > 1 ? [['stores read', dataLoss.storesRead.join(', ') || 'none']] : [];
+  return { ...shown, facts: [dataLossFact(recovery), ...facts, ...storesRead] };
 }
 
-/** The operator is to check that no store is missing, and the table has only those of the home lane. */
-function storesRead({ lanes, recovers }: Recovery): [string, string][] {
-  if (lanes.length === 1) return [];
-  const ids = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan.storesRead : []));
-  return [['stores read', [...new Set(ids)].sort().join(', ') || 'none']];
+/** The answer of `--lanes`. */
+export function lanesRecoveryResult(recovery: Recovery, { dryRun, isBrief, next }: Showing): Result {
+  const { digest, dataLoss } = recovery;
+  const shown = everyLaneResult(isBrief ? withoutDoubts(recovery) : recovery, {
+    change: 'recover',
+    digest,
+    dryRun,
+    next: next.length > 0 ? next : [seq('status')],
+  });
+  return { ...shown, data: { dataLoss, ...(shown.data as object) }, facts: [dataLossFact(recovery), ...shown.facts!] };
 }
 
-function evidenceOfAll(home: RecoveryPlan, recovery: Recovery): string {
-  const { doubts, recovers } = recovery;
-  if (doubts.length === 0) return evidenceText({ ...home, unreadSequencers: unreadIn(recovery) });
-  const count = countText(doubts.length, 'doubt');
-  if (doubts.length === home.doubts.length) return count;
-  return `${count}, in ${laneNamesText(recovers.filter((one) => one.doubts?.length))}`;
+function dataLossFact({ dataLoss }: Recovery): [string, string] {
+  return ['data loss', `${dataLoss.risk}. ${dataLoss.statement}`];
+}
+
+function withoutDoubts(recovery: Recovery): Recovery {
+  return { ...recovery, lanes: recovery.lanes.map((lane) => ({ ...lane, doubts: [] })) };
 }
 
 function chainText({ chain, top }: RecoveryPlan): string {
@@ -80,92 +82,48 @@ function chainText({ chain, top }: RecoveryPlan): string {
   return `${blocks}, head ${top.hash.slice(0, 16)}`;
 }
 
-/** Of a plan without doubts. */
-function evidenceText(plan: RecoveryPlan): string {
-  const whose = plan.stores.length === 0 ? '' : ` of ${namesText(plan.unreadSequencers)}`;
-  const ofStores = hasReadStores(plan)
-    ? 'no store is ahead'
-    : `no store${whose} was read: only with appendfsync always does a power cut leave the nodes every block`;
-  return `every node answers, heads and epochs explain each other, ${ofStores}`;
-}
-
-function hasReadStores({ stores, unreadSequencers }: RecoveryPlan): boolean {
-  return stores.length > 0 && unreadSequencers.length === 0;
-}
-
 function planLines(plan: RecoveryPlan): string[] {
-  const { cluster, nodes, stores } = plan;
-  const doubts = plan.doubts.map(({ text }) => text);
   return [
-    `longest provable chain: ${chainText(plan)}`,
-    ...nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
-    ...stores.map((store) => `  store of ${store.id}  ${store.finding}`),
-    ...(doubts.length === 0
-      ? [`${evidenceText(plan)}${hasReadStores(plan) ? ': nothing is lost' : ''}`]
-      : ['what may be lost, or is not explained:', ...doubts.map((doubt) => `  - ${doubt}`)]),
-    `the cluster goes on as ${cluster}, epochs above ${plan.epoch}; running sequencers of the old ` +
-      'generation stop and have to be started again',
+    `chain: ${chainText(plan)}`,
+    ...plan.nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
+    ...plan.stores.map((store) => `  store of ${store.id}  ${store.finding}`),
+    `The cluster becomes ${plan.cluster}. Running sequencers exit, and must be started again.`,
   ];
 }
 
-function recoverResult(
-  plan: RecoveryPlan,
-  done: 'planned' | 'recovered',
-  next: NextStep[],
-  recovery: Recovery,
-): Result {
-  const { warnings } = recovery;
-  const { chain, top, cluster, epoch, nodes, stores, digest } = plan;
-  const doubts = plan.doubts.map(({ text }) => text);
-  return {
-    data: {
-      result: done,
-      cluster,
-      epoch,
-      fence: fenceOf(plan),
-      head: top.height,
-      hash: top.hash,
-      floor: chain.floor,
-      digest,
-      doubts,
-      warnings,
-      nodes: nodes.map(({ id, url, action, finding }) => ({ id, url, action, finding })),
-      stores,
+function planResult(plan: RecoveryPlan, { digest, doubts }: Recovery, { dryRun, isBrief, next }: Showing): Result {
+  const { chain, top, cluster, epoch, stores } = plan;
+  const nodes = plan.nodes.map(({ id, url, action, finding }) => ({ id, url, action, finding }));
+  const evidence: Result['facts'] = [
+    ['evidence', doubts.length === 0 ? 'no doubts' : countText(doubts.length, 'doubt')],
+  ];
+  const tables: Table[] = [
+    {
+      title: 'nodes',
+      columns: [{ key: 'node' }, { key: 'action' }, { key: 'finding' }, { key: 'url', wide: true }],
+      rows: nodes.map(({ id, ...node }) => ({ node: id, ...node })),
     },
+    {
+      title: 'stores',
+      columns: [{ key: 'store' }, { key: 'finding' }, { key: 'url', wide: true }],
+      rows: stores.map(({ id, ...store }) => ({ store: id, ...store })),
+    },
+    {
+      title: 'doubts',
+      columns: [{ key: 'doubt' }],
+      rows: isBrief ? [] : plan.doubts.map(({ text }) => ({ doubt: text })),
+    },
+  ];
+  return {
+    data: { cluster, epoch, fence: fenceOf(plan), head: top.height, hash: top.hash, floor: chain.floor, nodes, stores },
     facts: [
-      [done === 'planned' ? 'would become' : 'recovered', `cluster ${cluster}, above epoch ${epoch}`],
+      [dryRun ? 'would become' : 'recovered', `cluster ${cluster}, above epoch ${epoch}`],
       ['chain', chainText(plan)],
       ['plan', digest],
-      ['evidence', evidenceOfAll(plan, recovery)],
-      ...storesRead(recovery),
+      ...(isBrief ? [] : evidence),
     ],
-    tables: [
-      {
-        title: 'nodes',
-        columns: [{ key: 'node' }, { key: 'action' }, { key: 'finding' }, { key: 'url', wide: true }],
-        rows: nodes.map((node) => ({ node: node.id, action: node.action, finding: node.finding, url: node.url })),
-      },
-      ...(stores.length === 0
-        ? []
-        : [
-            {
-              title: 'stores',
-              columns: [{ key: 'store' }, { key: 'finding' }, { key: 'url', wide: true }],
-              rows: stores.map(({ id, finding, url }) => ({ store: id, finding, url })),
-            },
-          ]),
-      ...(doubts.length === 0
-        ? []
-        : [
-            {
-              title: 'what may be lost, or is not explained',
-              columns: [{ key: 'doubt' }],
-              rows: doubts.map((doubt) => ({ doubt })),
-            },
-          ]),
-    ],
+    tables,
     next,
-    warnings,
     exit: EXIT.ok,
   };
 }
@@ -190,7 +148,7 @@ export function notNeededResult(decision: NotNeeded, rejoined: string[], view: C
       standstill: stands === null ? null : { reason: stands.reason, code: stands.code },
     },
     facts: [
-      ['nothing to recover', `${admitted.join(', ')} are admitted to ${cluster}: a quorum`],
+      ['nothing to recover', `a quorum of nodes (${admitted.join(', ')}) can vote in ${cluster}`],
       ...(stands === null ? [] : [['and yet', stands.reason] as [string, string]]),
       ...(waiting.length === 0 ? [] : [['would hand to the leader', waiting.join(', ')] as [string, string]]),
       ...(rejoined.length === 0 ? [] : [['handed to the leader', rejoined.join(', ')] as [string, string]]),

@@ -49,7 +49,7 @@ interface Chain {
 export function openStoreFolder(dir: string): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
-  let roster: string | undefined;
+  let record: ReturnType<typeof readRosterRecord>;
   let owner: string | undefined;
   let restoredAtMs: number | undefined;
   const closers: (() => Promise<void>)[] = [];
@@ -67,7 +67,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       const journal = new JournalReader(environment, dir);
       closers.push(async () => journal.close());
       registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
-      roster = readRosterRecord(laneFile(environment, DEFAULT_LANE))?.text;
+      record = readRosterRecord(laneFile(environment, DEFAULT_LANE));
       owner = ownerOf(environment);
       restoredAtMs = Number(laneFile(environment, DEFAULT_LANE).meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
@@ -86,7 +86,8 @@ export function openStoreFolder(dir: string): StoreFolder {
     const chain = chains.get(lane);
     return chain && reader(chain, dir);
   };
-  return { lanes: [...chains.keys()], registry, roster, owner, restoredAtMs, chainOf, close };
+  const { text: roster, isCopy } = record ?? {};
+  return { lanes: [...chains.keys()], registry, roster, isCopy, owner, restoredAtMs, chainOf, close };
 }
 
 /** The same for the writer, whose file is open already. */

@@ -107,11 +107,12 @@ export async function changeCluster<Done extends { warnings: string[] }>(
   const skipsHome = node === undefined && pattern !== undefined && !scope.wanted('');
   const inScope: LaneChange<Done> = {
     ...inEach,
+    ...(change.isOfOneCluster && { holdsHome: ({ state }: LaneOutcome<Done>) => state === 'refused' }),
     plan: async (found, before) =>
       skipsHome && found.lane === DEFAULT_LANE
         ? { state: 'left', text: 'not matched by --lanes' }
         : change.isOfOneCluster && isOfOtherCluster(found, cluster.identity.cluster)
-          ? null
+          ? { state: 'left', text: 'not covered, because seq cluster init --lane made it a cluster of its own' }
           : inEach.plan(found, before),
   };
   const guarded =

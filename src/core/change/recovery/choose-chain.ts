@@ -4,6 +4,7 @@ import { DEFAULT_LIMITS } from '../../base/config.js';
 import { generationOf } from '../../format/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { beginningOf, generationTime, isEarlier, type Provenance } from '../../protocol/provenance.js';
+import type { Fork } from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
 import { hashAt, topOf, type AnsweringNode, type Chain, type Retention, type StoreEvidence } from './evidence.js';
 
@@ -111,6 +112,19 @@ export function chooseChain(all: readonly Candidate[]): Chosen | null {
           links: [...below.chain.links.filter((link) => link.height <= floor), ...links],
         };
   return { chain, source: { node: below?.id ?? '', store: best.id, storeFrom: floor + 1 } };
+}
+
+/**
+ * In a forked lane the operator chooses a side by the stores that are passed. These are the candidates of the chain that
+ * is not on the nodes, if only that side was passed. Otherwise they are all candidates, and the later generation wins.
+ */
+export function chosenSide(all: readonly Candidate[], fork: Fork | undefined): readonly Candidate[] {
+  if (fork === undefined) return all;
+  const side = all.filter(({ chain }) => hashAt(chain, fork.head.height) === fork.head.hash);
+  const given = all.filter(({ store }) => store?.isGiven);
+  const isChosen =
+    given.some((one) => side.includes(one)) && given.every((one) => one.provenance.timeUs !== fork.timeUs);
+  return isChosen ? side : all;
 }
 
 /** The stores that have only posted their heads, and hold more than the chosen chain. */

@@ -1,42 +1,57 @@
-// Why a recovery may lose an acknowledged block, or cannot explain what it was shown. Decisions read the kind, and
-// people the text.
-import { advice, type NextStep } from '../../base/steps.js';
+// The reasons why a recovery may lose an acknowledged block, and the steps that remove them. Code reads the kind and
+// the holder. The text is only for people.
+import { manual, type NextStep } from '../../base/steps.js';
 import type { NodeAt } from '../../nodes/find-lane.js';
 import type { Seat } from '../../protocol/roster.js';
+import type { Height } from '../../protocol/types.js';
+
+/** A store or node that may hold acknowledged blocks which the plan lacks. */
+export interface Holder {
+  /** How a sentence names it, e.g. `the store of seq-b`. */
+  name: string;
+  /** For a store that is named by its identity on the roster: the id of its sequencer. */
+  owner?: string;
+  /** Where its chain may differ from the plan. Absent: above the head of the plan. */
+  aboveHeight?: Height | undefined;
+}
 
 export interface Doubt {
   /**
-   * - `gap`: nodes may have lost blocks. It ends when every store of the roster has answered.
-   * - `unknown`: a store or node was not read, or cannot be linked to the chain.
-   * - `contradiction`: a node, or a store of an earlier generation, has another chain.
-   * - `outdone`: a known store holds what the plan lacks. Such a plan is never printed as a command.
-   * - `unread`: the plan has read no store, or lacks one that no roster can name. It is no command either.
-   * - `settings`: the settings or members do not allow a recovery without a person.
+   * - `gap`: nodes may have lost blocks. This is harmless once every store on the roster has been read.
+   * - `unread`: a store or node was not read, or its blocks cannot be compared with the chain.
+   * - `contradiction`: a node or store holds a different chain.
+   * - `settings`: the settings or members do not allow an automatic recovery.
    */
-  kind: 'gap' | 'unknown' | 'contradiction' | 'outdone' | 'unread' | 'settings';
+  kind: 'gap' | 'unread' | 'contradiction' | 'settings';
   text: string;
-  /** What ends it. */
+  holder?: Holder | undefined;
+  /** The step that removes the doubt. */
   remedy?: NextStep | undefined;
-  /** The operator's list of nodes seems to be older than this one. */
+  /** The members that a store knows, when the operator's list of nodes seems to be older. */
   members?: readonly NodeAt[];
 }
 
-export function doubt(kind: Doubt['kind'], text: string, remedy?: NextStep): Doubt {
-  return { kind, text, remedy };
+export function doubt(kind: Doubt['kind'], text: string, more?: Omit<Doubt, 'kind' | 'text'>): Doubt {
+  return { kind, text, ...more };
 }
 
-export const ASK_STORES: NextStep = advice('start the sequencers, or give their stores by --store DIR');
-
-export const GIVE_FORMER_STORE: NextStep = advice(
-  'if a store that was drained or forgotten is still there, start its sequencer, or give it by --store DIR',
+export const READ_STORES: NextStep = manual(
+  { type: 'read-stores' },
+  'start the sequencers, or pass their stores with --store DIR',
 );
 
-/** The command reads a store only on the host where it runs. */
-export function giveStore({ name, host, dir }: Seat): NextStep {
-  const there = `run this command on ${host}, with --store ${dir}: that is the store of ${name}`;
-  return advice(`${there}; or stop ${name}, and give a copy of it here`);
+/** For a running sequencer. The command can read a store from disk only on the host where it runs. */
+export function passStore({ name, host, dir }: Seat): NextStep {
+  return manual(
+    { type: 'pass-stores', dir },
+    `to read the store of ${name}, run this command on ${host} with --store ${dir}`,
+  );
 }
 
+/** For a stopped sequencer. */
 export function startStore({ name, host, dir }: Seat): NextStep {
-  return advice(`start ${name} on ${host} with its store ${dir}, or run this command there with --store ${dir}`);
+  return manual(
+    { type: 'read-stores', ids: [name] },
+    `start ${name} on ${host} with its store ${dir}, or run this command there with --store ${dir}`,
+  );
 }

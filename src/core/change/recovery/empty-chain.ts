@@ -59,6 +59,8 @@ function clustersOfFleet(
     ids.indexOf(ids[at]!) !== ids.lastIndexOf(ids[at]!) ||
     (result.outcome === 'plan' && result.plan.configuration.settings.autoRecover === true) ||
     stores.some((one) => one.lanes.includes(lane) && ((isFleet && wanted(lane)) || one.lanes.length > 1)) ||
+    // After a total loss, a backup of one lane restores a whole cluster, as it did in release 0.2.0.
+    stores.some((one) => one.lanes.includes(lane) && one.restoredAtMs !== undefined) ||
     [...knownLanes.processes.values(), ...knownLanes.stored.values()].some((names) => names.has(lane));
   return (listed.length > 0 ? listed : lanes.filter(isOfFleet)).map(({ cluster }) => cluster);
 }
@@ -97,7 +99,12 @@ function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSett
 }
 
 /** Without what a recovery notes there of one lane. */
-export function chosenIn({ fence: _base, began: _beginning, ...settings }: AgreedSettings): AgreedSettings {
+export function chosenIn({
+  fence: _base,
+  began: _beginning,
+  losslessFrom: _start,
+  ...settings
+}: AgreedSettings): AgreedSettings {
   return settings;
 }
 

@@ -1,7 +1,7 @@
 // What nodes and stores show to a recovery (docs/PROTOCOL.md section 8), and how their chains are compared. Pure.
 import type { AgreedSettings, Configuration } from '../../protocol/configuration.js';
 import type { Provenance } from '../../protocol/provenance.js';
-import type { Seat } from '../../protocol/roster.js';
+import type { Fork, Seat } from '../../protocol/roster.js';
 import type { Epoch, Hash, Height, NodeView } from '../../protocol/types.js';
 import type { Limits } from '../../base/config.js';
 
@@ -50,6 +50,8 @@ export interface StoreEvidence {
   provenance?: Provenance | undefined;
   /** See `StoreReader.isLossAccepted`. */
   isLossAccepted?: boolean | undefined;
+  /** The operator has passed it with `--store`. */
+  isGiven?: boolean;
   /** It has only posted its head, so no block can be taken from it. */
   isHeadOnly?: boolean;
   /** A store that is ahead of it has the block at its head. */
@@ -77,6 +79,12 @@ export interface RosterEvidence {
   isEveryMemberAway?: boolean | undefined;
   /** Automatic recovery was turned off, so the roster knows no store that has started since. */
   isOff?: boolean;
+  /** The roster is on, and the record or the live post of a member is among its sources. */
+  isCurrent?: boolean | undefined;
+  /** Stores on the roster of which only a copy was passed. */
+  copies?: readonly string[] | undefined;
+  /** The unresolved fork of this lane. */
+  fork?: Fork | undefined;
   /** The plan is for another lane than the default lane. */
   isOtherLane?: boolean;
   /** Stores that were not given. One whose sequencer runs may be asked. `isReplaced`: another store has its path. */

@@ -63,6 +63,7 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
   const stores = [
     ...given.map((store) => ({
       ...read(store),
+      isGiven: true,
       owner: known.find((one) => isSame(one, store))?.seat.name ?? store.owner,
     })),
     ...(reported ? [...reported, ...asked.filter(({ leads }) => leads)] : asked.filter(isOpen)),

@@ -4,7 +4,7 @@ import { advice } from '../../base/steps.js';
 import { isEarlier, isNotLater, type Provenance } from '../../protocol/provenance.js';
 import type { Height, NodeView } from '../../protocol/types.js';
 import type { Candidate } from './choose-chain.js';
-import { doubt, giveStore, startStore, type Doubt } from './doubts.js';
+import { doubt, passStore, startStore, type Doubt, type Holder } from './doubts.js';
 import { blockText, hashAt, topOf, type AnsweringNode, type Chain, type StoreEvidence } from './evidence.js';
 import { RECOVERY_NONCE } from './stand-ins.js';
 
@@ -34,11 +34,13 @@ export interface JudgedNode extends Judged {
   action: 'keep' | 'fill' | 'refill';
 }
 
+const TOO_LOW = 'which is too low to be compared with the chain';
+
 export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yardstick: Yardstick): JudgedNode {
   const { chain, below } = yardstick;
   if (own === undefined) {
-    const text = `holds nothing to go on with (${node.why}): what only it and a lost copy held is gone`;
-    return { action: 'refill', finding: `holds nothing to go on with: ${node.why}`, doubt: doubt('gap', text) };
+    const finding = `holds no usable blocks (${node.view.admission === 'pristine' ? 'it is empty' : node.why})`;
+    return { action: 'refill', finding, doubt: doubt('gap', finding) };
   }
   const head = topOf(own.chain);
   const top = topOf(chain);
@@ -48,13 +50,13 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
   const there = hashAt(chain, head.height);
   if (there === head.hash) {
     const behind = top.height - head.height;
-    const far = doubt('gap', `is ${behind} blocks behind: more than the block that may be under way`);
+    const far = doubt('gap', `is ${behind} blocks behind, although at most one block can be in flight`);
     const finding = `${says}, ${behind} ${behind === 1 ? 'block' : 'blocks'} behind`;
     return { action: 'fill', finding, doubt: behind > 1 ? far : state };
   }
   if (isGivenUp(own, yardstick)) {
     const finding = `${says}, in generation ${own.provenance.generation}, which has ended`;
-    return { action: 'refill', finding, doubt: doubt('gap', `${finding}: it shows nothing of the later one`) };
+    return { action: 'refill', finding, doubt: doubt('gap', `${finding}, and has no blocks of the later one`) };
   }
   const parent = own.chain.links.at(-1)?.parent;
   const parentThere = hashAt(chain, head.height - 1) ?? hashAt(below, head.height - 1);
@@ -65,27 +67,23 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     const rival =
       `holds another block at height ${head.height} (${head.hash.slice(0, 8)}, epoch ${head.epoch}) than ` +
       `the chain (${there.slice(0, 8)})`;
-    const finding = `${says}; the chain has ${there.slice(0, 8)} there: its head is set aside`;
+    const finding = `${says}, where the chain has ${there.slice(0, 8)}; its head is set aside`;
     return { action: 'refill', finding, doubt: isRival ? doubt('gap', rival) : state };
   }
   if (there === undefined && head.height < top.height) {
-    const finding = `${says}, below what the chain shows`;
-    return {
-      action: 'refill',
-      finding,
-      doubt: doubt('gap', `${finding}: whether it is the same chain cannot be told`),
-    };
+    const finding = `${says}, ${TOO_LOW}`;
+    return { action: 'refill', finding, doubt: doubt('gap', finding) };
   }
   const finding = `${says}, which is not on the chain`;
-  return { action: 'refill', finding, doubt: doubt('contradiction', contradiction(own.chain, chain)) };
+  return { action: 'refill', finding, doubt: contradiction(`node ${node.id}`, own.chain, chain) };
 }
 
 function doubtOfState(view: NodeView, headEpoch: number): Doubt | undefined {
-  if (view.cluster === '') return doubt('gap', 'lost its record: what it promised is not known');
+  if (view.cluster === '') return doubt('gap', 'has lost its admission record, so its earlier votes are unknown');
   if (view.admission === 'damaged') return doubt('gap', `is damaged: ${view.admissionWhy}`);
-  if (isBeingFilled(view)) return doubt('gap', 'had lost its data before and was being filled again');
+  if (isBeingFilled(view)) return doubt('gap', 'had lost its data earlier, and was still being refilled');
   if (headEpoch > view.epoch && view.epoch > 0)
-    return doubt('gap', `bears epoch ${headEpoch} on its head, above its own token ${view.epoch}`);
+    return doubt('gap', `has a head block of epoch ${headEpoch}, above its own epoch ${view.epoch}`);
   return undefined;
 }
 
@@ -101,10 +99,11 @@ export function judgeStore(
   yardstick: Yardstick,
 ): Judged {
   const { chain, nodesHead } = yardstick;
-  const remedy = store.seat && (store.seat.isRunning ? giveStore(store.seat) : startStore(store.seat));
+  const remedy = store.seat && (store.seat.isRunning ? passStore(store.seat) : startStore(store.seat));
+  const name = store.seat ? `the store of ${store.seat.name}` : `the store of ${store.id}`;
   if (own === undefined) {
-    const text = `could not be asked (${store.why}): it may hold blocks that the nodes lost`;
-    return { finding: store.why, doubt: doubt('unknown', text, remedy) };
+    const text = `could not be read (${store.why}), and may hold blocks that the nodes have lost`;
+    return { finding: store.why, doubt: doubt('unread', text, { holder: { name }, remedy }) };
   }
   const head = topOf(own.chain);
   const says = `ends in ${blockText(head)}`;
@@ -113,28 +112,29 @@ export function judgeStore(
     const ahead = head.height - nodesHead;
     if (ahead <= 0) return { finding: `${says}, on the chain` };
     return {
-      finding: `${says}, ${ahead} ahead of every node: the missing blocks come from it`,
-      doubt: doubt('gap', `is ahead of every node by ${ahead}: the nodes lost blocks that were acknowledged`),
+      finding: `${says}, ${ahead} ahead of every node; it supplies the missing blocks`,
+      doubt: doubt('gap', `is ahead of every node by ${ahead}, so the nodes have lost acknowledged blocks`),
     };
   }
   if (there === undefined && head.height < chain.floor) {
-    const finding = `${says}, below what the chain shows`;
-    if (head.height === 0 || store.isLinked || isMerelyBehind(own, yardstick)) return { finding };
-    const text = `${says}, below what the nodes show: whether it is the same chain cannot be told`;
-    return { finding, doubt: doubt('unknown', text) };
+    if (head.height === 0 || store.isLinked || isMerelyBehind(own, yardstick))
+      return { finding: `${says}, far behind` };
+    const finding = `${says}, ${TOO_LOW}`;
+    return { finding, doubt: doubt('unread', finding, { holder: { name, aboveHeight: 0 } }) };
   }
   if (isGivenUp(own, yardstick))
     return { finding: `${says}, on a chain of generation ${own.provenance.generation} that a recovery has abandoned` };
   if (store.isHeadOnly && own.chain.links.length === 0 && there === undefined)
-    return { finding: `${says}, above the chain`, doubt: doubt('outdone', `${says}, above the chain`, remedy) };
+    return {
+      finding: `${says}, above the chain`,
+      doubt: doubt('unread', `${says}, above the chain`, { holder: { name }, remedy }),
+    };
   const finding = `${says}, which is NOT on the chain`;
-  const text = contradiction(own.chain, chain);
-  if (own.isAbandoned) return { finding, doubt: doubt('contradiction', text) };
   const choose = advice(
-    `the store of ${store.id} holds another chain: copy the stores, and find out which chain is this cluster's; ` +
-      'then stop the sequencers of the other one, and give only its own stores by --store',
+    `${name} holds a different chain. Copy the stores, and find out which chain your clients rely on. ` +
+      'Then stop the sequencers of the other chain, and pass only the stores that you keep with --store',
   );
-  return { finding, doubt: doubt('outdone', text, choose) };
+  return { finding, doubt: { ...contradiction(name, own.chain, chain), remedy: own.isAbandoned ? undefined : choose } };
 }
 
 function isGivenUp({ provenance }: Candidate, { provenances }: Yardstick): boolean {
@@ -151,22 +151,16 @@ function isMerelyBehind({ provenance }: Candidate, { provenances, losslessSince,
   );
 }
 
-function contradiction(own: Chain, chain: Chain): string {
+function contradiction(name: string, own: Chain, chain: Chain): Doubt {
   const head = topOf(own);
   const there = hashAt(chain, head.height)?.slice(0, 8) ?? 'nothing';
-  return `CONTRADICTS the chain: it ends in ${blockText(head)}, the chain has ${there} there${parting(own, chain)}`;
-}
-
-/** The first height at which two chains differ, of those that both show. */
-function parting(own: Chain, chain: Chain): string {
+  const text = `CONTRADICTS the chain: it ends in ${blockText(head)}, where the chain has ${there}`;
   const first = [{ height: own.floor, hash: own.floorHash }, ...own.links].find(
     ({ height, hash }) => height > 0 && (hashAt(chain, height) ?? hash) !== hash,
   );
-  if (first === undefined) return '';
-  const lowest = first.height === Math.max(1, own.floor, chain.floor) && first.height > 1;
-  return (
-    '; the first height at which they differ is ' +
-    `${first.height}${lowest ? ' or lower (nothing below is shown)' : ''}: ${first.hash.slice(0, 8)} ` +
-    `there, ${hashAt(chain, first.height)?.slice(0, 8)} in the chain`
-  );
+  const isExact = first !== undefined && (first.height === 1 || first.height > Math.max(own.floor, chain.floor));
+  const holder: Holder = { name, aboveHeight: isExact ? first.height - 1 : 0 };
+  if (first === undefined) return doubt('contradiction', text, { holder });
+  const where = `the first height at which they differ is ${first.height}${isExact ? '' : ' or lower'}`;
+  return doubt('contradiction', `${text}; ${where}`, { holder });
 }

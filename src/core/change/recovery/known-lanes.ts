@@ -134,7 +134,11 @@ async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: 
     return { ...(await scanNodes(at)), warnings: [] };
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;
-    return { names: [], lists: [], warnings: [`lanes that only the nodes know are left out: ${error.message}`] };
+    return {
+      names: [],
+      lists: [],
+      warnings: [`the nodes could not be scanned, so the plan omits lanes that only they know: ${error.message}`],
+    };
   }
 }
 

@@ -1,6 +1,6 @@
 // The name, epoch and first configuration of the generation that a recovery begins (docs/PROTOCOL.md section 8). Pure.
 // Invariant: its number, its epochs and its fences are above all that any node or store shows.
-import { familyOf, generationAt, generationOf } from '../../format/generation.js';
+import { familyOf, generationAt, generationOf, losslessSince } from '../../format/generation.js';
 import { levelOf } from '../../format/level.js';
 import {
   firstConfiguration,
@@ -19,7 +19,7 @@ import {
   type FenceBase,
 } from '../../protocol/fence.js';
 import { settingsFrom } from '../../protocol/open-settings.js';
-import { beganText, generationTime, latestConfiguration } from '../../protocol/provenance.js';
+import { beganText, generationTime, latestConfiguration, losslessStartTime } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
 import type { Scene } from './scene.js';
@@ -65,11 +65,21 @@ export function nextConfiguration(
   const members = configuration?.members ?? nodes.map(({ id, url }) => ({ id, incarnation: '', url }));
   const level = levelOf(ours.map(({ view }) => view));
   const known = lastSettings(scene)?.settings ?? emptyChain?.settings ?? settingsFrom({});
-  const { lossless: before, ...kept } = withSettings(known, { level });
+  const { lossless: before, losslessFrom: _replaced, ...kept } = withSettings(known, { level });
   const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
   const began = beganText(generationOf(next.cluster), next.top, nextTime(scene));
-  const settings = { ...kept, ...record, began, fence: nextFenceBase(scene) };
+  const from = record.lossless && losslessStart(scene, losslessSince(generationOf(next.cluster), record.lossless));
+  const settings = { ...kept, ...record, ...(from || {}), began, fence: nextFenceBase(scene) };
   return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
+}
+
+/** The time at which a run of automatic recoveries starts. It tells a fork from an abandoned store (protocol/fork.ts). */
+function losslessStart(scene: Scene, generation: number): { losslessFrom?: string } {
+  const [timeUs] = [
+    ...configurationsIn(scene).map((text) => losslessStartTime(generation, parseConfiguration(text)?.settings ?? {})),
+    ...scene.stores.map(({ provenance }) => (provenance?.generation === generation ? provenance.timeUs : undefined)),
+  ].filter((one) => one !== undefined);
+  return timeUs === undefined || generation === 1 ? {} : { losslessFrom: `${generation}:${timeUs}` };
 }
 
 export function losslessRecords(scene: Scene): (string | undefined)[] {

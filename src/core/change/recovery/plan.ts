@@ -3,6 +3,7 @@
 // plan explains everything that was shown.
 import { createHash } from 'node:crypto';
 import { advice } from '../../base/steps.js';
+import { forkText, seatText } from '../../nodes/roster-posts.js';
 import { familyOf, losslessSince, replaces } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
 import { displaced, incarnationNamed, memberOf, type Configuration } from '../../protocol/configuration.js';
@@ -20,6 +21,7 @@ import {
 import {
   candidatesOf,
   chooseChain,
+  chosenSide,
   isAbandoned,
   outdoing,
   retained,
@@ -27,7 +29,7 @@ import {
   type Candidate,
   type Chosen,
 } from './choose-chain.js';
-import { doubt, giveStore, type Doubt } from './doubts.js';
+import { doubt, passStore, type Doubt } from './doubts.js';
 import {
   blockText,
   hashAt,
@@ -47,10 +49,10 @@ import {
   nextGeneration,
 } from './next-generation.js';
 import { unlistedMembers } from './remembered-members.js';
-import { rosterDoubts } from './roster-evidence.js';
+import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
-import { dumpedNodes, unreadAfterRestart, unseenBlocks } from './unseen-blocks.js';
+import { afterDumps, dumpedNodes, interruptedRecovery, unreadSequencers } from './unseen-blocks.js';
 
 export interface NodePlan {
   id: string;
@@ -78,16 +80,19 @@ export interface RecoveryPlan {
   stores: { id: string; url: string; finding: string }[];
   /** Those of them that showed a chain. */
   storesRead: string[];
-  /** Why this may lose blocks, unlike a restart. Empty: one confirmation is enough. */
+  /** Why this may lose blocks, unlike a restart. Unless the risk is `none`, they need `--accept-possible-loss`. */
   doubts: Doubt[];
+  /** Further reasons why the risk is not `none`. They need no flag, because released command lines have none. */
+  unproven: Doubt[];
+  /** A current roster names every store that can acknowledge items in this lane. */
+  hasRoster: boolean;
+  isForked: boolean;
   /** The first configuration of the new generation, in which no incarnation is named yet. */
   configuration: Configuration;
   /** False: no node and no store knew the agreed settings. */
   knowsSettings: boolean;
   /** Only dumps say which sequencers there are, and one may have started since. */
   mayMissStores: boolean;
-  /** Their stores were not read, and may hold blocks that the nodes have lost. */
-  unreadSequencers: string[];
   /** The nodes have trimmed blocks that no store among the evidence reaches, so none of those could lead. */
   isBeyondStores: boolean;
   /** Set when the lane begins at its genesis. */
@@ -137,13 +142,14 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   const missing = stillLed(scene) ?? replacedChain(scene) ?? nothingToDecide(scene) ?? strayEpoch(scene);
   if (missing !== null) return missing;
   const candidates = candidatesOf(scene.ours, scene.stores);
-  const best = chooseChain(candidates);
-  const outdone = outdoneByRunning(candidates, best);
+  const side = chosenSide(candidates, scene.roster?.fork);
+  const best = chooseChain(side);
+  const outdone = outdoneByRunning(side, best);
   if (outdone !== null) return outdone;
   const chosen = best ?? fromGenesis(scene);
   if (chosen === null) {
     const texts = unasked(scene, 0).map(({ text }) => text);
-    const why = ['no node and no reachable store holds a chain that can be verified', ...texts];
+    const why = ['no node or reachable store holds a chain that can be verified', ...texts];
     return impossible('NOTHING_TO_RECOVER_FROM', why.join('; '));
   }
   // Old servers that are only cut off do no harm when nobody is left who may lead their generation.
@@ -156,7 +162,7 @@ function outdoneByRunning(candidates: readonly Candidate[], best: Chosen | null)
   const running = outdoing(candidates, best).filter(({ seat }) => seat?.isRunning !== false);
   if (running.length === 0) return null;
   const heads = running.map(({ id, chain }) => `the store of ${id} ends in ${blockText(topOf(chain!))}`);
-  const why = `${heads.join(', ')}: that is above every chain that can be read from here`;
+  const why = `${heads.join(', ')}, which is higher than any chain that this command can read`;
   return { ...impossible('NOTHING_TO_RECOVER_FROM', why), outdoneBy: running.flatMap(({ seat }) => seat ?? []) };
 }
 
@@ -175,8 +181,7 @@ function movedNode({ nodes, ours, oldGone, configuration }: Scene): Impossible |
   if (elsewhere === undefined) return null;
   return impossible(
     'NODE_MOVED',
-    `${elsewhere.id} was moved to ${elsewhere.to}: what is at ${elsewhere.url} is not that node; ` +
-      'name it by its new address',
+    `${elsewhere.id} was moved from ${elsewhere.url} to ${elsewhere.to}; use its new address`,
   );
 }
 
@@ -186,7 +191,10 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
     (store) => store.leads && (cluster === '' || familyOf(store.cluster) === familyOf(cluster)),
   );
   if (leader === undefined) return null;
-  return impossible('STILL_LED', `${leader.id} (${leader.url}) leads on a quorum that is not seen from here`);
+  return impossible(
+    'STILL_LED',
+    `${leader.id} (${leader.url}) is still the leader, on a quorum that this command cannot see`,
+  );
 }
 
 /** Dumps have brought back a chain that was given up. To recover it would drop all that its successor acknowledged. */
@@ -197,8 +205,8 @@ function replacedChain({ cluster, seen, ours, stores }: Scene): Impossible | nul
   const successor = holders.find((one) => names.every((name) => replaces(one.cluster, name)));
   if (successor === undefined || replacedOn.length === 0) return null;
   const why =
-    `the chain on ${replacedOn.map(({ id }) => id).join(', ')} (${cluster}) was given up: ` +
-    `the lane was made anew as ${successor.cluster}, which ${successor.id} holds`;
+    `the chain on ${replacedOn.map(({ id }) => id).join(', ')} (${cluster}) is obsolete, ` +
+    `because the lane was re-created as ${successor.cluster}, which ${successor.id} holds`;
   return { ...impossible('NOTHING_TO_RECOVER_FROM', why), replacedOn };
 }
 
@@ -208,7 +216,7 @@ function strayEpoch({ ours }: Scene): Impossible | null {
   const most = MAX_NUMBER / 2 - MAX_EPOCH_LEAP;
   const stray = ours.find(({ view }) => reached(view.epoch) > Math.max(most, view.headEpoch + MAX_EPOCH_LEAP));
   if (stray === undefined) return null;
-  const why = `no term has reached the epoch ${stray.view.epoch} of ${stray.id}: delete its epoch key first`;
+  const why = `${stray.id} has epoch ${stray.view.epoch}, which no leader has reached; delete its epoch key first`;
   return { ...impossible('NO_QUORUM', why), strayAt: stray.url };
 }
 
@@ -226,7 +234,7 @@ function tooManyStandIns(scene: Scene): Impossible | null {
     .filter(({ id, why }) => why !== '' && !oldGone.includes(id));
   if (ours.length - unsure.length >= quorum) return null;
   const reasons = unsure.map((one) => one.why).join('; ');
-  const why = `${reasons}: if the old servers still run, a recovery makes a second chain`;
+  const why = `${reasons}; if the old servers still run, a recovery would fork the chain`;
   return { ...impossible('OLD_SERVER_SILENT', why), nodes: unsure.map(({ id }) => id) };
 }
 
@@ -258,8 +266,7 @@ function nothingToDecide(scene: Scene): Impossible | null {
   if (ours.length < quorum)
     return impossible(
       'NO_QUORUM',
-      `${ours.length} of ${nodes.length} nodes show what they hold of this cluster, ${quorum} are needed: ` +
-        `a recovery on fewer could meet a quorum that still acts${silent}`,
+      `a recovery needs ${quorum} nodes of this cluster, and only ${ours.length} of ${nodes.length} responded${silent}`,
     );
   const empty =
     ours.length === seen.length &&
@@ -268,7 +275,7 @@ function nothingToDecide(scene: Scene): Impossible | null {
   if (emptyChain !== undefined || (cluster !== '' && !empty)) return null;
   // A sequencer that runs with blocks, or cannot be asked, may hold the chain.
   if (seen.some(({ view }) => view.sequencers.some(({ height }) => height > 0))) return null;
-  return impossible('NOT_INITIALISED', 'every node that answered is empty, and no store that was read holds a chain');
+  return impossible('NOT_INITIALISED', 'every node that responded is empty, and no store that was read holds a chain');
 }
 
 function fromGenesis({ emptyChain }: Scene): Start | null {
@@ -277,11 +284,34 @@ function fromGenesis({ emptyChain }: Scene): Start | null {
   return { chain: { floor: 0, floorHash: emptyChain.genesis, links: [] }, source, emptyChain };
 }
 
+/** The chain that the plan does not continue has acknowledged items of its own. */
+function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
+  const fork = roster?.fork;
+  if (fork === undefined) return [];
+  const keepsStore = hashAt(chain, fork.head.height) === fork.head.hash;
+  const name = keepsStore ? `the chain of generation ${fork.generation} on the nodes` : seatText(fork.store);
+  const holder = {
+    name,
+    ...(!keepsStore && { owner: fork.store.name }),
+    aboveHeight: fork.isExact ? fork.height - 1 : 0,
+  };
+  return [doubt('contradiction', `the lane has forked: ${forkText(fork)}`, { holder })];
+}
+
+/** Nothing shows whether a copy was taken before its sequencer stopped. */
+function copiedStores({ roster }: Scene): Doubt[] {
+  return (roster?.copies ?? []).map((store) =>
+    doubt('unread', `only a copy of ${store} was read`, { holder: { name: `the original of ${store}` } }),
+  );
+}
+
 function damagedJournals({ stores }: Scene): Doubt[] {
   return stores
     .filter(({ isLossAccepted }) => isLossAccepted === true)
     .map(({ id }) =>
-      doubt('unknown', `the store of ${id} has a damaged journal: its last acknowledged blocks may be missing`),
+      doubt('unread', `the store of ${id} has a damaged journal, so its last acknowledged blocks may be missing`, {
+        holder: { name: `the damaged journal of ${id}` },
+      }),
     );
 }
 
@@ -296,13 +326,10 @@ function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
     const dir = factOf(record, 'store');
     const remedy =
       host && dir
-        ? giveStore({ name: id, host, dir })
-        : advice(`run this command on the host of ${id}, with its --store`);
-    return doubt(
-      'outdone',
-      `${id} runs with ${own} blocks and cannot be asked (${store?.why ?? 'it has no --http'})`,
-      remedy,
-    );
+        ? passStore({ name: id, host, dir })
+        : advice(`run this command on the host of ${id}, and pass its store with --store`);
+    const text = `${id} runs with ${own} blocks and cannot be queried (${store?.why ?? 'it has no --http'})`;
+    return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
   });
 }
 
@@ -323,16 +350,15 @@ function planOf(
   const configuration = nextConfiguration(scene, next);
   const newest = lastSettings(scene);
   const isVouched = scene.roster?.isVouched === true;
+  // A lane of `cluster init --lane` shares the servers with the roster, and its stores never join that.
+  const hasRoster = scene.roster?.isCurrent === true && configuration.settings.autoRecover === true;
+  const hasEveryStore = isVouched || (hasRoster && unreadStores(scene).length === 0);
   const doubts = [
+    ...forkDoubts(scene, whole),
     ...[...nodes, ...stores].flatMap((one) => one.doubt ?? []),
-    ...(isVouched ? [] : unasked(scene, height)).map((one) => ({
-      ...one,
-      text: `${one.text}: give its store by --store`,
-    })),
-    ...(emptyChain
-      ? [doubt('gap', 'no node and no store shows a block of this lane: it begins again at height 0')]
-      : []),
-    ...unseenBlocks(scene, height, { nodes, stores }),
+    ...(isVouched ? [] : [...unasked(scene, height), ...interruptedRecovery(scene, height)]),
+    ...(emptyChain ? [doubt('gap', 'no node or store has a block of this lane, so it restarts at height 0')] : []),
+    ...(hasEveryStore ? [] : afterDumps(scene, height)),
     ...damagedJournals(scene),
     ...(isVouched || scene.configuration ? [] : unlistedMembers(newest, configuration)),
     ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),
@@ -346,11 +372,13 @@ function planOf(
     storesRead: scene.stores.flatMap(({ id, chain: held }) => (held === null ? [] : id)),
     // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
+    unproven: hasRoster ? copiedStores(scene) : unreadSequencers(scene, height),
+    hasRoster,
+    isForked: scene.roster?.fork !== undefined,
     configuration,
     knowsSettings: newest !== null,
     mayMissStores:
       dumpedNodes(scene).length > 0 && (scene.roster?.isOff === true || (scene.roster?.isEveryMemberAway ?? true)),
-    unreadSequencers: unreadAfterRestart(scene, height),
     isBeyondStores: whole.floor > 0 && !scene.stores.some((one) => one.chain && topOf(one.chain).height >= whole.floor),
     emptyChain,
     assumed: scene.emptyChain,
@@ -405,10 +433,12 @@ function leftOut({ id, url, view, why }: NodeEvidence): { plan: NodePlan; doubt:
   const facts = { head: 0, headEpoch: 0, headHash: '', floor: 0, floorHash: '' };
   const plan: NodePlan = { id, url, action: 'left-out', finding: why, expect: '', facts, fillFrom: 0 };
   if (view === null)
-    return { plan, doubt: doubt('gap', `${id} did not answer (${why}): it may hold a block that was acknowledged`) };
+    return { plan, doubt: doubt('gap', `${id} did not respond (${why}), and may hold an acknowledged block`) };
   return {
     plan: { ...plan, finding: 'holds data of another node or cluster' },
-    doubt: doubt('contradiction', `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`),
+    doubt: doubt('contradiction', `${id} holds data of another node or cluster: ${view.admissionWhy || view.cluster}`, {
+      holder: { name: `node ${id}` },
+    }),
   };
 }
 
@@ -439,7 +469,7 @@ function findStores(
 ): { found: RecoveryPlan['stores'][number]; doubt?: Doubt | undefined }[] {
   return stores.map((store) => {
     const { id, url } = store;
-    if (store.isReplaced) return { found: { id, url, finding: `${store.why}, in whose place the lane was made anew` } };
+    if (store.isReplaced) return { found: { id, url, finding: `${store.why}, from before the lane was re-created` } };
     const own = candidates.find((one) => one.store === store);
     const judged = judgeStore(store, own && { ...own, isAbandoned: isAbandoned(own, candidates) }, yardstick);
     return {

@@ -3,7 +3,6 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { asDryRun, withFlags } from '../../base/given-step.js';
 import { IF_MEMBERS_CHANGED, startMembers } from '../../base/remedies.js';
-import { stepLine } from '../../base/step-lines.js';
 import { advice, blank, seq, type GivenStep, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
@@ -14,7 +13,7 @@ import { haveAllRestarted } from '../../nodes/membership.js';
 import { commonCluster } from '../../nodes/cluster-name.js';
 import { deleteEpoch, forgetRecord, setStreamAside } from '../../inspect/view/epochs.js';
 import { reachCommand } from '../../inspect/view/reach-command.js';
-import { giveStore, startStore } from './doubts.js';
+import { passStore, startStore } from './doubts.js';
 import type { AnsweringNode, Evidence } from './evidence.js';
 import { gather, type Gathered, type GatherOptions } from './gather.js';
 import { decideRecovery, type RecoveryDecision } from './plan.js';
@@ -149,13 +148,15 @@ function impossible(
     ...evidence.nodes.flatMap((node) =>
       node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
     ),
-    advice(`if ${unsure.join(', ')} ran on other servers before, bring those back, or stop them for good`),
+    advice(`if ${unsure.join(', ')} ran on other servers before, bring those back, or stop them permanently`),
     asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];
   const stores = (roster?.others ?? []).flatMap((one) => (one.isRunning || one.isReplaced ? [] : startStore(one.seat)));
   const silent = evidence.nodes.filter(({ view }) => view === null);
-  const mayHold = silent.map(({ id, url }) => advice(`bring ${id} (${url}) back if you can: it may hold the chain`));
-  const sources = outdoneBy.length > 0 ? outdoneBy.map(giveStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
+  const mayHold = silent.map(({ id, url }) =>
+    advice(`bring ${id} (${url}) back if you can, because it may hold the chain`),
+  );
+  const sources = outdoneBy.length > 0 ? outdoneBy.map(passStore) : [...stores, ...mayHold, ...insteadOf(code, lane)];
   const steps: Partial<Record<Impossible['code'], NextStep[]>> = {
     STILL_LED: [seq('explain', code), seq('status')],
     NO_QUORUM: [...bringBack(silent), ...byLaterMembers(evidence, command), ...insteadOf(code, lane)],
@@ -168,7 +169,7 @@ function impossible(
     code,
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,
     message: why,
-    why: 'a recovery rests on what a quorum of nodes shows, and on the stores that can be read',
+    why: "a recovery needs a quorum of the cluster's own nodes, and a node or store that holds the chain",
     changed: 'nothing',
     next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), asDryRun(command)],
     retryable: code === 'NO_QUORUM' && strayAt === undefined,
@@ -183,8 +184,7 @@ function letGo({ url, view }: AnsweringNode, lane: string): NextStep[] {
 function byLaterMembers({ nodes, stores }: Gathered, command: GivenStep): NextStep[] {
   if (stores.some(({ chain }) => chain !== null) || !haveAllRestarted(nodes.flatMap(({ view }) => view ?? [])))
     return [];
-  const line = stepLine(asDryRun(withFlags(command, { store: blank('DIR') }))).text;
-  return [advice(`${IF_MEMBERS_CHANGED}: ${line}`)];
+  return [advice(IF_MEMBERS_CHANGED, asDryRun(withFlags(command, { store: blank('DIR') })))];
 }
 
 /** `seq status` may not know these nodes: dumps that are older than a resize name others than the stores do. */

@@ -62,6 +62,8 @@ export interface FolderAtHand {
   registry: RegistryCopy | undefined;
   /** Its record of the roster (format/roster-text.ts). */
   roster?: string | undefined;
+  /** That record was written into another file, so the original store may have more blocks. */
+  isCopy?: boolean | undefined;
   owner?: string | undefined;
   restoredAtMs?: number | undefined;
 }
@@ -150,7 +152,7 @@ async function oneBlock(
   const value = said as (Omit<CommittedBlock, 'data'> & { data: string }) | undefined;
   const block = value === undefined ? undefined : { ...value, data: Buffer.from(String(value.data), 'base64') };
   if (block === undefined || block.height !== height || !isHash(block.parent) || blockHash(block) !== block.hash)
-    throw new Error(`block ${height} is not what its hash says`);
+    throw new Error(`block ${height} does not match its hash`);
   return {
     height,
     hash: block.hash,
@@ -229,12 +231,12 @@ export function evidenceAtHand(
         block.height !== from + links.length ||
         (last !== undefined && block.parent !== last.hash)
       )
-        return { ...none, why: `block ${block.height} of it is damaged` };
+        return { ...none, why: `its block ${block.height} is damaged` };
       timeMs = block.timestamp;
       links.push(linkOf(block));
     }
     const first = links[0];
-    if (first === undefined || links.length < height - from + 1) return { ...none, why: 'blocks are missing in it' };
+    if (first === undefined || links.length < height - from + 1) return { ...none, why: 'it has missing blocks' };
     // The payloads are read again when the nodes are filled: together they may be larger than the memory.
     blocks.set(id, { get: (at) => blockAt(store, at) });
     return { ...none, chain: { floor: first.height - 1, floorHash: first.parent, links }, why: '', provenance, timeMs };

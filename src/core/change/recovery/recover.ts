@@ -251,8 +251,8 @@ function brokenOff(options: RecoverOptions, reasons: string[], untouched = false
   if (untouched) {
     return new SeqError({
       code: 'PLAN_STALE',
-      message: `the nodes moved since the plan was made: ${reasons.join('; ')}`,
-      why: 'a plan is carried out only on what it was made from',
+      message: `the nodes have changed since the plan was made: ${reasons.join('; ')}`,
+      why: 'a plan is valid only for the state that it was made from',
       changed: 'nothing',
       next: [asDryRun(options.command)],
       retryable: true,
@@ -262,7 +262,7 @@ function brokenOff(options: RecoverOptions, reasons: string[], untouched = false
     code: 'RECOVERY_BROKEN_OFF',
     exit: nodes.length > 0 ? EXIT.partial : EXIT.outcomeUnknown,
     message: `the recovery stopped: ${reasons.join('; ')}`,
-    why: 'no node takes part in anything before the whole chain is on a quorum; what was marked waits',
+    why: 'the nodes that it has changed stay out of service until a recovery completes',
     changed: nodes.length > 0 ? 'some' : 'unknown',
     changedNodes: nodes,
     next: [asDryRun(options.command)],

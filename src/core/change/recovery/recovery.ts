@@ -4,7 +4,6 @@
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { stepLine } from '../../base/step-lines.js';
 import { asDryRun } from '../../base/given-step.js';
 import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { genesisHash } from '../../format/block.js';
@@ -30,10 +29,12 @@ import { clusterIdOf, familyOf } from '../../format/generation.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import type { NodePort, Random } from '../../base/ports.js';
 import { settingsText } from '../../protocol/configuration.js';
-import { rosterAfterRecovery } from '../edit-roster.js';
+import { forgettingWarnings, resolveForks, rosterAfterRecovery } from '../edit-roster.js';
+import { dataLossOf, riskOf, type DataLoss } from './data-loss.js';
 import { chosenIn, clusterAfter, emptyChainOf } from './empty-chain.js';
 import type { Evidence } from './evidence.js';
-import { lostTogether, oneByOne } from './next-steps.js';
+import type { RecoveryPlan } from './plan.js';
+import { lostTogether, withoutDefaultLane } from './next-steps.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes, relistLateLane } from './relist.js';
@@ -53,6 +54,8 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   isFleet?: boolean;
   /** In a cluster with automatic recovery. `others`: its stores that are not among `stores`. */
   roster?: KnownRoster | undefined;
+  /** The addresses of the nodes that run with `appendfsync always`. Called only where that can prove something. */
+  durableUrls?(): Promise<string[]>;
   random: Random;
   operator: Operator;
   reason: string;
@@ -69,19 +72,17 @@ export interface Recovery extends EveryLaneDone<LaneDecision> {
   digest: string;
   /** The lanes that go on in a new generation. */
   recovers: LaneOutcome<LaneDecision>[];
-  /** Why an acknowledged block may be lost, lane by lane. Empty: nothing is lost. */
+  dataLoss: DataLoss;
+  /** The details behind `dataLoss`, lane by lane. */
   doubts: string[];
+  /** Some lane has doubts, and no proof that they are harmless. */
+  needsAcceptance: boolean;
   /** The nodes have forgotten the lane registry, and get it back. */
   relists: boolean;
   knownLanes: KnownLanes;
   /** The members of the default lane, where its dumps name earlier ones. A lane that no node has gets them too. */
   laterMembers?: readonly NodeAt[] | undefined;
 }
-
-/** Of use only before the plan is carried out. */
-const MAY_MISS_STORES =
-  'the nodes came back from dumps, which know no sequencer that has started since: if the plan lacks the ' +
-  'store of one, its items are lost; start it first, or give its store by --store DIR';
 
 /** Reads only. Throws a lane's error when a lane needs a recovery and none can have one. */
 export async function planRecovery(request: RecoveryRequest): Promise<Recovery> {
@@ -106,9 +107,14 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     home === DEFAULT_LANE && last.result?.outcome === 'not-needed' && (await isRegistryForgotten(options.access));
   const planned = lanes.filter(({ state }) => state === 'planned');
   if (planned.length === 0 && !relists)
-    requireRecovered(request.isFleet ? lanes : oneByOne(lanes, request), request, knownLanes);
+    requireRecovered(request.isFleet ? lanes : withoutDefaultLane(lanes, request), request);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
+  const plans = plansOf(recovers);
+  const mayBeDurable = plans.some((plan) => plan.doubts.length === 0 && riskOf(plan, []) !== 'none');
+  const durableUrls = (mayBeDurable && (await request.durableUrls?.())) || [];
   return {
+    dataLoss: dataLossOf(plans, durableUrls),
+    needsAcceptance: plans.some((plan) => plan.doubts.length > 0 && riskOf(plan, []) !== 'none'),
     lanes,
     recovers,
     relists,
@@ -118,7 +124,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     doubts: recovers.flatMap(({ lane, doubts = [] }) =>
       doubts.map((doubt) => (lane === home ? doubt : `lane ${lane}: ${doubt}`)),
     ),
-    warnings: [...knownLanes.warnings, ...cautions(recovers, knownLanes, request)],
+    warnings: [...knownLanes.warnings, ...cautions(plans, knownLanes, request)],
   };
 }
 
@@ -136,32 +142,29 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
       { writer: request.random.hex(8), by: request.operator.by },
       options.access.limitMs,
     );
+  const changed = lanes.filter(({ state }) => state === 'changed').map(({ lane }) => lane);
+  if (!request.vouched) await resolveForks(options.access, request.roster, changed);
   // A store that is away may have a lane that is still lost, so it is not forgotten yet. Without a roster there is
   // none to forget, and the recovered lanes need one before anybody leads them.
   const beginsRoster = request.roster === undefined && home.state === 'changed';
-  if (!beginsRoster) requireRecovered(lanes, request, plan.knownLanes);
+  if (!beginsRoster) requireRecovered(lanes, request);
   if (
     !request.vouched &&
     request.home === DEFAULT_LANE &&
     plan.recovers.length > 0 &&
     !lanes.some(({ state }) => state === 'left')
   )
-    warnings.push(...(await rosterAfterRecovery(options.access, request.roster)));
-  requireRecovered(lanes, request, plan.knownLanes);
-  return { ...plan, lanes, warnings: [...plan.warnings.filter((one) => one !== MAY_MISS_STORES), ...warnings] };
+    await rosterAfterRecovery(options.access, request.roster);
+  requireRecovered(lanes, request);
+  return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
 }
 
-function requireRecovered(
-  lanes: readonly LaneOutcome<LaneDecision>[],
-  { roster, command }: RecoveryRequest,
-  knownLanes: KnownLanes,
-): void {
+function requireRecovered(lanes: readonly LaneOutcome<LaneDecision>[], { command }: RecoveryRequest): void {
   // The same command would be refused in the same way.
   const isFutile = lanes.every(
     ({ state, error }) => state !== 'left' && (error?.code ?? 'NOTHING_TO_RECOVER_FROM') === 'NOTHING_TO_RECOVER_FROM',
   );
-  const listed = new Set([...knownLanes.registry('').keys(), ...knownLanes.claimed]);
-  requireFinished(lostTogether(lanes, roster, listed), isFutile ? seq('status') : asDryRun(command));
+  requireFinished(lostTogether(lanes), isFutile ? seq('status') : asDryRun(command));
 }
 
 /**
@@ -191,9 +194,7 @@ function refuseOtherFleet(
     changed: 'nothing',
     next: [
       seq('status'),
-      advice(
-        `if cluster ${ours} was made by mistake: stop its sequencers, empty its nodes, then ${stepLine(command).text}`,
-      ),
+      advice(`if cluster ${ours} was created by mistake, stop its sequencers and empty its nodes, then run`, command),
     ],
   });
 }
@@ -310,7 +311,7 @@ function planOf({ decision }: LaneProbe): LanePlan<LaneDecision> {
   }
   const behind = decision.rejoin.map(({ id }) => id).join(', ');
   if (behind === '') return { state: 'not-needed', text: '', result: decision };
-  return { text: `the leader is to take back ${behind}`, result: decision };
+  return { text: `the leader will re-admit ${behind}`, result: decision };
 }
 
 /** The evidence was gathered again, and must give the plan that was confirmed. */
@@ -322,7 +323,11 @@ async function recoverLane(
   const { decision, now, evidence } = probe;
   const { access, random, command, operator, reason, changing } = request;
   const { digest, doubts = [] } = planOf(probe);
-  if (digest !== confirmed.digest || (doubts.length > 0 && !confirmed.doubts?.length)) throw planStale(command);
+  const isRiskier =
+    decision.outcome === 'plan' &&
+    plansOf([confirmed]).some((before) => riskOf(before, []) === 'none' && riskOf(decision.plan, []) !== 'none');
+  if (digest !== confirmed.digest || isRiskier || (doubts.length > 0 && !confirmed.doubts?.length))
+    throw planStale(command);
   const kept = request.roster?.holds.get(confirmed.lane);
   const heldMs = Math.ceil((kept?.untilMs ?? 0) - access.clock.wall());
   const hold = kept && heldMs > 0 ? { by: kept.by, reason: kept.reason, ttlMs: heldMs } : undefined;
@@ -354,13 +359,16 @@ async function recoverLane(
   return { warnings: await auditChange({ ...access, nodes: options.nodes, operator, reason }, record) };
 }
 
-/** What the evidence does not tell, although no block depends on it. */
+function plansOf(lanes: readonly LaneOutcome<LaneDecision>[]): (RecoveryPlan & { lane: string })[] {
+  return lanes.flatMap(({ lane, result }) => (result?.outcome === 'plan' ? { lane, ...result.plan } : []));
+}
+
+/** What an operator must know besides the risk of data loss. */
 function cautions(
-  recovers: readonly LaneOutcome<LaneDecision>[],
+  plans: ReturnType<typeof plansOf>,
   knownLanes: KnownLanes,
-  { stores }: RecoveryRequest,
+  { stores, home, roster }: RecoveryRequest,
 ): string[] {
-  const plans = recovers.flatMap(({ lane, result }) => (result?.outcome === 'plan' ? [{ lane, ...result.plan }] : []));
   const unset = plans.filter(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain === undefined);
   const unlisted = plans.filter(
     ({ lane, cluster, nodes }) =>
@@ -374,29 +382,29 @@ function cautions(
     stores.some((store) => (store.chainOf(lane)?.keysWholeAt?.() ?? 0) > top.height),
   );
   const leaderless = plans.filter(({ isBeyondStores, doubts }) => isBeyondStores && doubts.length > 0);
-  const storeless = plans.filter((one) => one.lane !== DEFAULT_LANE && one.mayMissStores && one.stores.length === 0);
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
+  const isAssumed = plans.some(({ lane, emptyChain }) => lane === DEFAULT_LANE && emptyChain !== undefined);
   return [
-    plans.some(({ mayMissStores }) => mayMissStores) && MAY_MISS_STORES,
-    storeless.length > 0 &&
-      `only dumps were read of ${laneNamesText(storeless)}: if a sequencer has run there since, ` +
-        'start it with its store before any other one, or its items are lost',
+    ...(home === DEFAULT_LANE && plans.length > 0 && roster ? forgettingWarnings(roster) : []),
     guessed !== undefined &&
-      `no node or store knows the settings of the default lane, which new lanes begin with: they become ` +
-        `${settingsText(chosenIn(guessed.configuration.settings))}; seq cluster set changes them`,
+      'no node or store has the settings of the default lane, which new lanes inherit; they become ' +
+        `${settingsText(chosenIn(guessed.configuration.settings))}, and seq cluster set changes them`,
     unset.length > 0 &&
-      `no node or store knows the agreed settings of ${laneNamesText(unset)}: ` +
-        'the first leader sets them by its flags, ' +
-        'else to the defaults; start it with the former --dedup-window, --dedup-items and --max-block-bytes',
+      `no node or store has the agreed settings of ${laneNamesText(unset)}, so the first leader sets them; ` +
+        'start it with the former --dedup-window, --dedup-items and --max-block-bytes',
     unlisted.length > 0 &&
-      `only stores know ${laneNamesText(unlisted)}: a lane that was removed comes back open, and pins are lost; ` +
-        'if it is to stay removed, repeat seq lane rm before the sequencers start',
+      `only stores know ${laneNamesText(unlisted)}, so pins are lost and a removed lane comes back; ` +
+        'to keep a lane removed, repeat seq lane rm before the sequencers start',
+    isAssumed &&
+      unlisted.length === 1 &&
+      `the plan assumes that seq lane add created ${unlisted[0]!.lane}, and starts an empty default lane; ` +
+        `if seq cluster init --lane created it, add --lane ${unlisted[0]!.lane} to this command`,
     leaderless.length > 0 &&
-      `no store that was read reaches the blocks that the nodes retain of ${laneNamesText(leaderless)}: ` +
-        'nobody can lead there without another store or a backup that has the blocks below them',
+      `no store that was read reaches the oldest block on the nodes in ${laneNamesText(leaderless)}; ` +
+        'no sequencer can lead there until another store or a backup supplies the missing blocks',
     shortOfKeys.length > 0 &&
-      `a store may lack remembered keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING): an item of a block below ` +
-        'its first one would be sequenced again if its key is repeated',
+      `a store may lack de-duplication keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING), ` +
+        'so a retry of an item older than its first block would be sequenced again',
   ].filter((text) => text !== false);
 }
 
@@ -408,8 +416,8 @@ function digestOf(lanes: readonly LaneOutcome[]): string {
 function planStale(command: GivenStep): SeqError {
   return new SeqError({
     code: 'PLAN_STALE',
-    message: 'the nodes or stores changed since the plan was made',
-    why: 'a plan is carried out only on what it was made from',
+    message: 'the nodes or stores have changed since the plan was made',
+    why: 'a plan is valid only for the state that it was made from',
     changed: 'nothing',
     next: [asDryRun(command)],
     retryable: true,

@@ -1,29 +1,43 @@
 // What the roster of stores adds to the plan of one lane (docs/PROTOCOL.md section 8). Pure.
 import { createHash } from 'node:crypto';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { manual } from '../../base/steps.js';
 import { losslessSince } from '../../format/generation.js';
 import { memberOf, parseConfiguration, type Configuration } from '../../protocol/configuration.js';
 import type { Provenance } from '../../protocol/provenance.js';
-import { isOn, lacksBlocks, type Roster, type Seat } from '../../protocol/roster.js';
+import {
+  isOn,
+  lacksBlocks,
+  leastOf,
+  openForks,
+  type Membership,
+  type Roster,
+  type Seat,
+} from '../../protocol/roster.js';
 import type { Height } from '../../protocol/types.js';
-import { doubt, GIVE_FORMER_STORE, giveStore, startStore, type Doubt } from './doubts.js';
+import { doubt, passStore, startStore, type Doubt } from './doubts.js';
 import type { Evidence, RosterEvidence, StoreEvidence } from './evidence.js';
-import { hasReadNoStore } from './unseen-blocks.js';
 
 /** `members`: the stores whose own record or post says that they are members. */
 export type KnownRoster = Roster &
-  Partial<Pick<RosterEvidence, 'others' | 'isEveryMemberAway'>> & { members?: readonly string[] };
+  Partial<Pick<RosterEvidence, 'others' | 'isEveryMemberAway' | 'isCurrent' | 'copies'>> & {
+    members?: readonly string[];
+    posts?: readonly Membership[];
+  };
 
 export function evidenceOf(
   roster: KnownRoster,
   lane: string,
   rest: Pick<RosterEvidence, 'isVouched' | 'others'>,
 ): RosterEvidence {
-  const { givenUp, least, home, fence, isEveryMemberAway } = roster;
+  const { givenUp, home, fence, isEveryMemberAway, isCurrent, copies } = roster;
   return {
     ...rest,
     givenUp: givenUp.get(lane),
-    least: least.get(lane),
+    least: leastOf(roster, lane),
+    fork: openForks(roster).get(lane),
+    isCurrent,
+    copies,
     home: home.config,
     homeGeneration: home.generation,
     fence,
@@ -72,41 +86,54 @@ export function losslessRecord(
   return { lossless: `${since}-${firstFreeGeneration(roster)}` };
 }
 
-/** `plan.newest`: the newest configuration of this lane that a node or a store has. */
-export function rosterDoubts(
-  evidence: Pick<Evidence, 'roster' | 'without'> & { stores: readonly Pick<StoreEvidence, 'id' | 'chain' | 'seat'>[] },
-  plan: { top: Height; provenances: readonly Provenance[]; configuration: Configuration; newest: Configuration | null },
-): Doubt[] {
-  const { roster, stores, without = [] } = evidence;
-  if (roster === undefined) return [];
-  const { isVouched, least, others } = roster;
+const PASS_FORMER_STORE = manual(
+  { type: 'pass-stores' },
+  'if a drained or forgotten store still exists, start its sequencer, or pass it with --store DIR',
+);
+
+type StoresRead = Pick<Evidence, 'roster' | 'without'> & {
+  stores: readonly Pick<StoreEvidence, 'id' | 'chain' | 'seat'>[];
+};
+
+/** The stores on the roster that were neither passed nor asked. */
+export function unreadStores({ roster, stores, without = [] }: StoresRead): RosterEvidence['others'] {
   const isAsked = ({ name }: Seat): boolean =>
     without.includes(name) ||
     stores.some(({ id, chain, seat }) => (seat?.name ?? id) === name && chain !== null && seat?.isRunning !== false);
-  const unasked = others.filter(({ seat, isRunning }) => !isRunning || !isAsked(seat));
+  return (roster?.others ?? []).filter(({ seat, isRunning }) => !isRunning || !isAsked(seat));
+}
+
+/** `plan.newest`: the newest configuration of this lane that a node or a store has. */
+export function rosterDoubts(
+  evidence: StoresRead,
+  plan: { top: Height; provenances: readonly Provenance[]; configuration: Configuration; newest: Configuration | null },
+): Doubt[] {
+  const { roster } = evidence;
+  if (roster === undefined) return [];
+  const { isVouched, least } = roster;
   // A resize or a replacement changes the default lane last, so a power cut may leave other lanes ahead of it.
   const isAhead = roster.isOtherLane === true && plan.newest !== null && hasMembers(plan.configuration, plan.newest);
   const isAgreed = isAhead || hasMembers(plan.configuration, parseConfiguration(roster.home));
   return [
-    ...unasked.map(({ text, seat, isRunning, isReplaced }) =>
+    ...unreadStores(evidence).map(({ text: name, seat, isRunning, isReplaced }) =>
       isReplaced
-        ? doubt('unknown', `${text} was not asked: it may have held more than the empty or copied store at its path`)
-        : doubt(
-            hasReadNoStore(evidence) ? 'unread' : 'unknown',
-            `${text} was not asked: it may hold acknowledged blocks, and can fork if it runs again; give it by --store`,
-            isRunning ? giveStore(seat) : startStore(seat),
-          ),
+        ? doubt('unread', `${name} was not read, because an empty or copied store has replaced it`, {
+            holder: { name },
+          })
+        : doubt('unread', `${name} was not read, and may hold acknowledged blocks`, {
+            holder: { name, owner: seat.name },
+            remedy: isRunning ? passStore(seat) : startStore(seat),
+          }),
     ),
     lacksBlocks(least, plan.top, plan.provenances) &&
-      doubt(
-        'unknown',
-        `a store that has left the roster may have acknowledged blocks above ${plan.top}`,
-        GIVE_FORMER_STORE,
-      ),
+      doubt('unread', `a store that has left the roster may have acknowledged blocks above ${plan.top}`, {
+        holder: { name: 'a store that was drained or forgotten' },
+        remedy: PASS_FORMER_STORE,
+      }),
     isVouched &&
       !plan.configuration.settings.autoRecover &&
-      doubt('settings', 'automatic recovery is not agreed in this lane'),
-    isVouched && !isAgreed && doubt('settings', 'the nodes know other members than the stores'),
+      doubt('settings', 'automatic recovery is not enabled in this lane'),
+    isVouched && !isAgreed && doubt('settings', 'the nodes and the stores list different members'),
   ].filter((one) => one !== false);
 }
 

@@ -22,13 +22,14 @@ export function whyStandIn(node: Answering, configuration: Configuration | null)
   if (member === undefined)
     return view.cluster !== '' || view.sequencers.length > 0 || hearsProcess
       ? ''
-      : `${id} at ${url} is empty, and no node knows where ${id} was`;
+      : `${id} at ${url} is empty, and no node remembers its address`;
   const bears = member.incarnation !== '' && [view.incarnation, view.pending].includes(member.incarnation);
   if (bears && view.runId === view.admittedRunId) return '';
-  if (url !== member.url && !isAlsoAtAgreed) return `${id} is asked at ${url}, and the cluster has it at ${member.url}`;
+  if (url !== member.url && !isAlsoAtAgreed)
+    return `${id} is listed at ${url}, but the cluster has it at ${member.url}`;
   const isLeftBehind = !bears && member.incarnation !== '' && view.cluster !== '' && view.pending === '';
   return isLeftBehind && !member.incarnation.startsWith(RECOVERY_NONCE)
-    ? `${id} at ${url} has another incarnation than the one that counted`
+    ? `${id} at ${url} holds an outdated copy of that node's data`
     : '';
 }
 

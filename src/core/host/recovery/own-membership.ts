@@ -1,7 +1,8 @@
 // This store's place on the roster (docs/PROTOCOL.md section 8): its identity, and what it has synced of the others.
 // Invariant: `now` changes only after the store has synced it, so that no post says more than survives a power cut.
 import { formatNewer } from '../../format/newer.js';
-import { parsePost, postText } from '../../format/roster-text.js';
+import { headsOf } from '../../change/recovery/unattended.js';
+import { parseInherited, parsePost, postText } from '../../format/roster-text.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { Random } from '../../base/ports.js';
 import { EMPTY_ROSTER, hasJoined, isMember, merged, type Membership, type Roster } from '../../protocol/roster.js';
@@ -13,6 +14,8 @@ export class OwnMembership {
   private synced: Membership;
   /** False until the store has a record of its present identity. */
   private isStored: boolean;
+  /** By lane: the head that the store had when it took its identity. */
+  inherited: ReadonlyMap<string, number>;
 
   /** `cluster`: its id. Throws FORMAT_NEWER. */
   constructor(
@@ -27,6 +30,7 @@ export class OwnMembership {
     const { id, joined, round, roster } = kept ?? { id: '', joined: false, round: 0, roster: EMPTY_ROSTER };
     // A copy lacks what the original has acknowledged since, so it cannot speak for it.
     this.isStored = kept !== null && !record!.isCopy;
+    this.inherited = parseInherited(record?.text ?? '');
     this.synced = this.isStored ? { id, joined, round, roster } : this.newcomer({ round, roster });
   }
 
@@ -41,13 +45,15 @@ export class OwnMembership {
 
   /** Takes an identity. From its first post on, every recovery waits for it. */
   async enter(): Promise<void> {
+    const folder = this.store.folder();
+    this.inherited = new Map([...headsOf(folder, folder.lanes)].map(([lane, { height }]) => [lane, height]));
     await this.keep(this.isStored ? this.newcomer(this.synced) : this.synced);
   }
 
   /** Takes in what the others have posted, and `more`. True when there is something new to post. */
-  async learn(seen: Posts, more: Partial<Roster>, round: number): Promise<boolean> {
+  async learn(seen: Posts, more: readonly Partial<Roster>[], round: number): Promise<boolean> {
     const before = this.synced;
-    const roster = merged(merged(before.roster, seen.roster), more);
+    const roster = more.reduce<Roster>(merged, merged(before.roster, seen.roster));
     const next: Membership = {
       ...before,
       roster,
@@ -62,7 +68,7 @@ export class OwnMembership {
   }
 
   async keep(next: Membership): Promise<void> {
-    await this.store.write(postText(this.cluster, next));
+    await this.store.write(postText(this.cluster, next, this.inherited));
     this.synced = next;
     this.isStored = true;
   }
@@ -74,11 +80,11 @@ export class OwnMembership {
     const waits = 'its store is not on the roster yet';
     if (absent.length > 0)
       return (
-        `${waits}: start the sequencer with ${absent.map(seatText).join(', or ')}; ` +
-        `only if that is gone for good: seq store forget ${absent.map((one) => one.id).join(' ')}`
+        `${waits}; start the sequencer with ${absent.map(seatText).join(', or ')}; ` +
+        `only if that store is permanently lost, run seq store forget ${absent.map((one) => one.id).join(' ')}`
       );
     if (seen.founding || seen.posts.some((post) => isMember(post, roster))) return waits;
-    return `${waits}, and the nodes know no member: start one; only if none is left: seq cluster set --auto-recover on`;
+    return `${waits}, and the nodes know no member; start one, or if none is left, run seq cluster set --auto-recover on`;
   }
 
   private newcomer({ round, roster }: Pick<Membership, 'round' | 'roster'>): Membership {

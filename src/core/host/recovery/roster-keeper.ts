@@ -1,22 +1,38 @@
 // Keeps a host's store on the roster (docs/PROTOCOL.md section 8): once a turn it posts what the store has synced, and
 // syncs what the others have posted. It says whether a lane may be led. It sends nothing in a cluster that has no
 // automatic recovery.
-import { SeqError } from '../../base/errors.js';
+import { amended, SeqError } from '../../base/errors.js';
+import { advice, seq } from '../../base/steps.js';
+import type { ChainStore } from '../../base/ports.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { findLane, memberViews, type NodeAt } from '../../nodes/find-lane.js';
 import { headsOf } from '../../change/recovery/unattended.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
-import { absentStores, LIVE_MS, RosterPosts, seatText, type Posts } from '../../nodes/roster-posts.js';
+import { absentStores, forkText, LIVE_MS, RosterPosts, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
-import { isGivenUp, isOn, leaving, mayLead, type Post } from '../../protocol/roster.js';
+import {
+  isGivenUp,
+  isOn,
+  leaving,
+  mayLead,
+  merged,
+  reportingFork,
+  EMPTY_ROSTER,
+  type Post,
+} from '../../protocol/roster.js';
+import type { LaneSeat } from '../hosted-lane.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
+import { provenFork } from './fork-report.js';
 import { HomeLane } from './home-lane.js';
 import { LackingLanes } from './lacking-lanes.js';
+import { LaneReview } from './lane-review.js';
 import { OwnMembership } from './own-membership.js';
 import { NO_MEMBER, NO_ROSTER, Rounds } from './rounds.js';
+
+const KEEP_STORE = advice('keep this store unchanged, because it may hold the only copy of acknowledged items');
 
 export class RosterKeeper {
   /** Its store was on no roster when the process started. */
@@ -26,6 +42,9 @@ export class RosterKeeper {
   private readonly posts: RosterPosts;
   private readonly rounds: Rounds;
   private readonly lacking: LackingLanes;
+  private readonly review: LaneReview;
+  /** The forks that this store has found. The next turn syncs and posts them. */
+  private reported = EMPTY_ROSTER;
   private readonly over = new AbortController();
   private turning: Promise<void> | null = null;
   private seen: Posts | null = null;
@@ -59,6 +78,7 @@ export class RosterKeeper {
     this.home = new HomeLane(cluster, ports, store, settings.seeksNodes);
     this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
     this.lacking = new LackingLanes(store, ports.clock);
+    this.review = new LaneReview(cluster, ports.clock);
     const renewing = <T>(asking: Promise<T>): Promise<T> => this.renewing(asking);
     this.rounds = new Rounds(host, { cluster, store, own: this.own, home: this.home, renewing });
   }
@@ -110,7 +130,34 @@ export class RosterKeeper {
     const unread = this.unread || (this.home.carries(members) ? this.cutOff : '');
     if (unread !== '') return `it has not read the roster of stores: ${unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
-    return this.own.now.joined ? `it has given up generation ${generation}` : this.own.whyNotJoined(this.seen!);
+    return this.own.now.joined
+      ? `it has stopped generation ${generation} for a recovery`
+      : this.own.whyNotJoined(this.seen!);
+  }
+
+  /**
+   * Called when this store differs from the chain on the nodes. If that proves a fork, it stops the lane in every
+   * sequencer. It waits until the nodes have the report, because the process may end next. Returns the error
+   * with which the lane ends.
+   */
+  async reportMismatch(error: SeqError, seat: LaneSeat, chain: ChainStore): Promise<SeqError> {
+    const { clock, cluster, log } = this.host.ports;
+    const { lane } = seat.identity;
+    const { id, joined, roster } = this.own.now;
+    const own = roster.stores.get(id);
+    if (own === undefined || !isOn(roster)) return error;
+    const isMember = joined && !this.own.isOutside && this.unread === '';
+    const store = { isMember, inheritedHeight: this.own.inherited.get(lane) ?? 0, store: { id, ...own } };
+    const fork = await provenFork(seat, chain, store, { limitMs: cluster.limitMs, clock });
+    if (fork === undefined) return error;
+    const text = `${lane || 'the default lane'} has forked and is stopped: ${forkText(fork)}`;
+    log.line('error', text, { event: 'recovery', code: 'FORKED', lane }, `${lane} forked`);
+    this.reported = merged(this.reported, reportingFork(lane, fork));
+    this.waker.abort();
+    const { leaveMs, urgentMs } = HOST_TIMES.recovery;
+    const isPosted = (): boolean => merged(this.seen!.roster, reportingFork(lane, fork)) === this.seen!.roster;
+    for (const until = clock.now() + leaveMs; !isPosted() && clock.now() < until;) await pause(clock, urgentMs);
+    return amended(error, { message: text, next: [seq('status'), KEEP_STORE] });
   }
 
   /** Tells the nodes, too: `seq status` must not count on this store for a power cut. */
@@ -174,7 +221,8 @@ export class RosterKeeper {
     const isAsked = seen.roster.asked > before.roster.asked;
     const isUnread = isAsked && (await this.renewing(home.keepRegistry())) === 'unread';
     const roster = isUnread ? { ...seen.roster, asked: before.roster.asked } : seen.roster;
-    const isNews = await own.learn({ ...seen, roster }, kept, this.generation);
+    const reviewed = await this.renewing(this.review.changes(before.roster, home.access));
+    const isNews = await own.learn({ ...seen, roster }, [kept, reviewed, this.reported], this.generation);
     this.seen = seen;
     if (seen.trouble === '' && sentAt >= this.awayAt) this.unread = '';
     // It must join again before it leads. While the roster is off, `cluster set` waits for that.
@@ -226,7 +274,7 @@ export class RosterKeeper {
     const now = this.host.ports.clock.now();
     if (this.seen !== null && now - this.postedAt > LIVE_MS) {
       this.awayAt = now;
-      this.unread = 'it has been away';
+      this.unread = 'it was paused or cut off';
     }
   }
 

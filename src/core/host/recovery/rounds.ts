@@ -34,7 +34,7 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
 
-export const NO_ROSTER = 'this store knows no roster yet: start a sequencer that has run before';
+export const NO_ROSTER = 'this store has no roster yet; start a sequencer that has run before';
 export const NO_MEMBER = 'no store had joined the roster yet, so it needs seq cluster recover';
 
 /** This store's part in the last call that it has answered. */
@@ -153,8 +153,8 @@ export class Rounds {
     const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
     this.share = { call, answer: { ...answer, registry }, isCalled: true, answers: null, retryAt: 0 };
     this.doubts = new Map();
-    const text = `it has given up ${lanesText(call.lanes)} below generation ${call.round}`;
-    this.host.ports.log.line('warn', `a quorum of nodes has lost its data: ${text}`, { event: 'recovery' });
+    const text = `this sequencer has stopped ${lanesText(call.lanes)} for a recovery to generation ${call.round}`;
+    this.host.ports.log.line('warn', `a quorum of nodes has lost its data; ${text}`, { event: 'recovery' });
   }
 
   /** Recovers this store's lanes beside the turns: the others must see that it still runs. */
@@ -188,9 +188,10 @@ export class Rounds {
     });
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
       const fields = { event: 'recovery', generation: share.call.round };
-      const text = `recovered ${lanesText(recovered)} as generation ${share.call.round}: nothing acknowledged is lost`;
+      const text = `recovered ${lanesText(recovered)} as generation ${share.call.round}, with every block of the stores on the roster`;
       if (recovered.length > 0) ports.log.line('info', text, fields);
-      if (failure !== '') ports.log.line('warn', `the recovery begins again: ${failure}`, fields, 'recovery');
+      if (failure !== '')
+        ports.log.line('warn', `the recovery failed and will be retried: ${failure}`, fields, 'recovery');
       this.doubts = doubts;
       this.working = null;
       if (lanes.length > 0) this.failure = failure || undefined;
@@ -274,7 +275,7 @@ export class Rounds {
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
     const isLate = this.host.ports.clock.now() > this.lostAt + HOST_TIMES.recovery.tellMs;
     const hasMember = absent.length > 0 || seen.posts.some((post) => post.joined && roster.stores.has(post.id));
-    const whyOff = roster.switched === 0 ? NO_ROSTER : 'it is turned off';
+    const whyOff = roster.switched === 0 ? NO_ROSTER : 'automatic recovery is off';
     const obstacle = !isOn(roster) ? whyOff : hasMember ? '' : NO_MEMBER;
     const reasons = obstacle !== '' ? [obstacle] : [...absent.map(seatText), ...this.doubts.values()];
     const why = this.lost.length > 0 && isLate ? [...new Set(reasons)].slice(0, 5).join('; ') : '';

@@ -3,7 +3,7 @@
 // become true; throws for the others.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { stepLine } from '../../base/step-lines.js';
-import { advice, blank, seq } from '../../base/steps.js';
+import { advice, blank, manual, seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { familyOf, generationOf, isRetired } from '../../format/generation.js';
 import { haveAllRestarted, sinceGeneration } from '../../nodes/membership.js';
@@ -292,7 +292,10 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
       message: `the nodes hold nothing of this lane, but ${held.text}`,
       why,
       next: [
-        advice('another sequencer may hold more blocks: give every --store to seq cluster recover'),
+        manual(
+          { type: 'pass-stores' },
+          'another sequencer may hold more blocks, so pass every store to seq cluster recover with --store',
+        ),
         seq('cluster recover', { store: held.dir, 'dry-run': true }),
       ],
     });

@@ -62,6 +62,7 @@ const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
   SAME_ADDRESS: 'leader',
   LEADER_UNREACHED: 'leader',
   CONFLICT: 'stream',
+  FORKED: 'stream',
   NODES_SET_BACK: 'stream',
   DIVERGED: 'stream',
   NODE_ORPHAN: 'stream',
@@ -114,8 +115,9 @@ function noQuorum(view: ClusterView): Judgement | undefined {
 }
 
 function leader({ view }: Seen): Answer {
+  // The nodes may have a quorum in a generation that the sequencers have stopped for a recovery. Nobody leads it.
   const found = view.findings.find(
-    ({ code }) => code === 'SAME_SERVER' || (code !== 'OK' && SPEAKS[code] === 'leader'),
+    ({ code }) => code === 'SAME_SERVER' || code === 'NO_QUORUM' || (code !== 'OK' && SPEAKS[code] === 'leader'),
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
   const judged =
@@ -177,7 +179,9 @@ function stream({ view, rows, strays }: Seen): Answer {
     metric('strays', strays.length),
   ];
   const found =
-    findingOf(view, 'CONFLICT') ?? noQuorum(view) ?? findingOf(view, 'DIVERGED', 'PENDING_BLOCK', 'NODE_ORPHAN');
+    findingOf(view, 'FORKED', 'CONFLICT') ??
+    noQuorum(view) ??
+    findingOf(view, 'DIVERGED', 'PENDING_BLOCK', 'NODE_ORPHAN');
   if (found?.verdict === 'CRIT') return { ...found, metrics };
   const told = summary.verdict(view, strays);
   // A head between two writes is no fault of the stream. Nor is a node that is one block behind, or silent.

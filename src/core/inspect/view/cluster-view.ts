@@ -17,6 +17,7 @@ export type ReasonCode =
   | 'SAME_SERVER'
   | 'TWO_LEADERS'
   | 'CONFLICT'
+  | 'FORKED'
   | 'NODES_SET_BACK'
   | 'NOT_INITIALISED'
   | 'NO_QUORUM'

@@ -5,7 +5,7 @@ import { namesText } from '../../base/names-text.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { replaces } from '../../format/generation.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
-import { isMember, isOn } from '../../protocol/roster.js';
+import { isMember, isOn, openForks } from '../../protocol/roster.js';
 
 export interface PowerCut {
   recovers: boolean | null;
@@ -38,21 +38,23 @@ const unknown = (why: string): PowerCut => ({ recovers: null, why });
 export function powerCutOf(facts: PowerCutFacts): PowerCut {
   const { lane, isAgreed, isAnswered, isKnown, wasRemoved, foreign = [], seen, nowMs } = facts;
   if (wasRemoved) return no('the lane was removed');
-  if (!isAnswered) return unknown('fewer than a quorum of nodes answer');
+  if (!isAnswered) return unknown('fewer than a quorum of nodes respond');
   const isOfRoster = lane === DEFAULT_LANE || seen?.posts.some(({ lost }) => lost.includes(lane));
   if (!isKnown && !(seen?.roster.switched && isOfRoster)) return unknown('the nodes hold nothing of this lane');
   if (seen === undefined && isAgreed) return unknown('the roster of stores was not read');
   if (seen === undefined || (!isAgreed && !isOn(seen.roster))) return no('automatic recovery is off');
   if (seen.trouble !== '') return unknown(`the roster of stores cannot be read: ${seen.trouble}`);
   const { roster } = seen;
+  const forked = [...openForks(roster).keys()].map((name) => name || 'the default lane');
+  if (forked.length > 0) return no(`${namesText(forked)} has forked`);
   const running = seen.posts.filter(({ id, isLive }) => isLive && roster.stores.has(id));
   const absent = absentStores({ roster, posts: running.filter(({ hasStopped }) => !hasStopped) });
   if (absent.length > 0) return no(`it would wait for ${namesText(absent.map(seatText))}`);
-  if (running.length === 0) return no('no sequencer runs, and only sequencers recover the nodes');
+  if (running.length === 0) return no('no sequencer is running');
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
-  if (!running.some((post) => isMember(post, roster))) return no('no store that runs is a member of the roster');
-  if (running.some((post) => post.roster.home.config === '')) return no('a store does not know the nodes yet');
-  if (foreign.length > 0) return no(`the data of another chain on ${namesText(foreign)} may come back with the power`);
+  if (!running.some((post) => isMember(post, roster))) return no('no running sequencer has a store on the roster');
+  if (running.some((post) => post.roster.home.config === '')) return no('a store has not saved the list of nodes yet');
+  if (foreign.length > 0) return no(`${namesText(foreign)} may restart with the data of another chain`);
   const [doubted, doubt] = running.flatMap(({ doubts }) => [...doubts])[0] ?? [];
   if (doubt !== undefined) return no(doubted === lane ? doubt : `${doubted || 'the default lane'}: ${doubt}`);
   const lacking = (running[0]!.lacks ?? []).filter((lane) => running.every(({ lacks }) => lacks?.includes(lane)));
@@ -62,10 +64,12 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   }
   const held = [...roster.holds].flatMap(([lane, { untilMs }]) => (untilMs > nowMs ? lane || 'the default lane' : []));
   if (held.length > 0) return no(`a hold would keep every sequencer from leading ${namesText(held)}`);
-  if (running.some(({ ageMs }) => ageMs > LATE_MS))
-    return unknown('a store is late with its post: it may have stopped');
+  const late = running.flatMap(({ id, ageMs }) => (ageMs > LATE_MS ? roster.stores.get(id)!.name : []));
+  if (late.length > 0) return unknown(`no recent heartbeat from ${namesText(late)}`);
   const stores =
-    running.length === 1 ? 'the one store of the roster runs' : `all ${running.length} stores of the roster run`;
+    running.length === 1
+      ? 'the only store on the roster is running'
+      : `all ${running.length} stores on the roster are running`;
   return { recovers: true, why: stores };
 }
 
@@ -85,5 +89,5 @@ export function powerCutOfAll(own: PowerCut, manual: readonly string[] | undefin
 }
 
 export function powerCutText({ recovers, why }: PowerCut): string {
-  return `${recovers === null ? 'unknown' : recovers ? 'recovers by itself' : 'needs a person'}: ${why}`;
+  return `${recovers === null ? 'unknown' : recovers ? 'recovers by itself' : 'needs an operator'} (${why})`;
 }

@@ -16,6 +16,7 @@ const RISKS: ReadonlySet<string> = new Set([
   'LEADER_STALLED',
   'LOCK_STUCK',
   'CONFLICT',
+  'FORKED',
   'NODES_SET_BACK',
 ]);
 

@@ -7,7 +7,8 @@ import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
 import { epochDriftFindings, nodeFindings } from './findings/nodes.js';
-import { rosterFindings, withRecovery } from './findings/roster.js';
+import { withFork } from './findings/fork.js';
+import { rosterFindings, withLostHosts, withRecovery } from './findings/roster.js';
 import { softFindings } from './findings/warnings.js';
 
 export function judge(
@@ -35,7 +36,8 @@ export function judge(
       ];
   const told = new Set(found.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
   const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
-  const findings = found.map(({ toldAbsent: _told, ...one }) => ({
+  const advised = found.map((one) => withLostHosts(one, facts, options));
+  const findings = withFork(advised, facts, options).map(({ toldAbsent: _told, ...one }) => ({
     ...one,
     next: orExplain(one.code, distinct(one.next)),
   }));

@@ -1,5 +1,5 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
-import { advice, seq, type NextStep } from '../../base/steps.js';
+import { advice, manual, seq, type NextStep } from '../../base/steps.js';
 import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
@@ -92,9 +92,13 @@ export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
 
 /** A fleet's store may be the only one with the chains of its other lanes, so it stays in use. */
 function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
-  if (lanes === undefined) return [advice(`keep the store directory of ${id}; start ${id} with an empty one`)];
+  if (lanes === undefined)
+    return [manual({ type: 'replace-store', id }, `keep the store directory of ${id}; start ${id} with an empty one`)];
   return [
-    advice(`start another process with the flags of ${id}, an id of its own and an empty store`),
+    manual(
+      { type: 'add-process', like: id },
+      `start another process with the flags of ${id}, an id of its own and an empty store`,
+    ),
     advice(`once others have all lanes of ${id}: drain ${id}, keep its store directory, and give it an empty one`),
   ];
 }

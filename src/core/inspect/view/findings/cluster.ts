@@ -1,7 +1,7 @@
 // Findings about the cluster as a whole: whether it is one cluster with one chain, and whether a quorum can vote. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
-import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
 import { familyOf } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { isNearEnd, serverOf } from '../../../protocol/types.js';
@@ -163,7 +163,8 @@ const ONE_OF_MANY: NextStep = advice(
 );
 
 /** Nodes that have all lost their data look exactly like new ones. */
-const HAD_A_CHAIN: NextStep = advice(
+const HAD_A_CHAIN: NextStep = manual(
+  { type: 'pass-stores' },
   'if the cluster had a chain, do not initialise it: ' +
     'start its sequencers; if they refuse, give their --store to seq cluster recover',
 );

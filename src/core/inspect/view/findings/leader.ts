@@ -1,6 +1,6 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
-import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
@@ -119,10 +119,14 @@ function fetchTrimmed(facts: Facts): NextStep[] {
   const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
   if (floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)) return [];
   return [
-    advice(
+    manual(
+      { type: 'start-sequencers' },
       `start a sequencer whose store has block ${floor}; the nodes have trimmed it, and no running sequencer has it`,
     ),
-    advice('if every such store is lost, only a backup has these blocks: start a sequencer with --backup TARGET'),
+    manual(
+      { type: 'use-backup' },
+      'if every such store is lost, only a backup has these blocks: start a sequencer with --backup TARGET',
+    ),
     ...fromAbandonedStore(facts, floor),
   ];
 }
@@ -133,7 +137,8 @@ function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] 
   if (abandoned === undefined) return [];
   const which = lane === DEFAULT_LANE ? ' --lanes default' : ` --lane ${lane}`;
   return [
-    advice(
+    manual(
+      { type: 'use-backup', from: abandoned.id },
       `the store DIR of ${abandoned.id} may still have them: seq backup create TARGET --store DIR, ` +
         `then seq backup restore TARGET${which} --to-height ${floor} --store NEW, and start another sequencer on NEW`,
     ),

@@ -1,5 +1,5 @@
 // Findings about single nodes, each with the command that helps. Pure.
-import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { shortHash } from '../../../protocol/describe.js';
@@ -158,7 +158,7 @@ export function epochDriftFindings(facts: Facts, blocker: Finding | undefined): 
 }
 
 function unlist({ id }: NodeRow): NextStep {
-  return advice(`remove ${id} from the context, --node or SEQ_NODE`);
+  return manual({ type: 'unlist-node', id }, `remove ${id} from the context, --node or SEQ_NODE`);
 }
 
 const REFILL = 'the leader re-admits it once its admission record is deleted';

@@ -1,27 +1,32 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
-import { advice, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, isSeq, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
-import { isMember, isOn, type Seat } from '../../../protocol/roster.js';
+import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
 import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
 
 const WITHOUT_SILENT = advice(
-  `or wait: after ${HOST_TIMES.recovery.silentNodeMs / 1000} s the sequencers recover the nodes that answer, ` +
-    'if all their stores run',
+  `or wait ${HOST_TIMES.recovery.silentNodeMs / 1000} s; if all sequencers are running, they then recover ` +
+    'the nodes that respond',
 );
 
-const IF_IT_LASTS = advice('if nobody leads then, seq cluster recover --dry-run says what is missing');
+const IF_IT_LASTS = advice('if there is still no leader, this shows what is missing', {
+  ...seq('cluster recover', { 'dry-run': true }),
+  lane: DEFAULT_LANE,
+});
 
 /** A quorum that has lost its data is the sequencers' matter. The finding then says what they wait for. */
 export function withRecovery(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
   const { roster: seen } = options;
   if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return finding;
+  // No automatic recovery follows a fork.
+  if (openForks(seen.roster).has(facts.lane)) return finding;
   const nodes = members(facts);
   const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node)).map(({ id }) => id);
   const isToldLost = seen.posts.some(({ isLive, lost }) => isLive && lost.includes(facts.lane));
@@ -39,7 +44,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
     return withNewcomers(finding, seen, options);
   const lost = isGivenUp
-    ? 'the nodes are in a generation that the stores have given up'
+    ? 'the sequencers have stopped this generation for a recovery'
     : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
@@ -47,19 +52,22 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
   const { later, silent } = membersMissed(seen, facts);
   if (silent.length > 0 && later.length === 0)
-    return crit('NO_QUORUM', `${lost}; of the members that the stores know, too few answer`, finding.nodes, [
+    return crit('NO_QUORUM', `${lost}; too few of the members that the stores know respond`, finding.nodes, [
       startMembers(silent),
       ...silent.map(({ url }) => redis(url, 'ping')),
     ]);
   if (absent.length > 0)
     return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
       ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
-      advice('only if a store is lost for good, a person recovers without it, and gives the others by --store DIR'),
+      manual(
+        { type: 'pass-stores' },
+        'if a store is permanently lost, recover manually, and pass the other stores with --store DIR',
+      ),
       byHand,
     ]);
   if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
-    return crit('NO_QUORUM', `${lost}, and no store that runs is a member of the roster`, finding.nodes, [byHand]);
+    return crit('NO_QUORUM', `${lost}, and no running sequencer has a store on the roster`, finding.nodes, [byHand]);
   if (later.length > 0) {
     const reason = `${lost}, and do not know the members ${placesOf(later)}, which the recovery may wait for`;
     return crit('NO_QUORUM', reason, finding.nodes, [
@@ -76,8 +84,8 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     return crit('NO_QUORUM', reason, finding.nodes, [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
   }
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
-  const doing = isToldLost ? 'are recovering them' : 'recover them if they run';
-  const trying = failure === undefined ? doing : `try again to recover them, after this: ${failure}`;
+  const doing = isToldLost ? 'are recovering them' : 'will recover them if they are running';
+  const trying = failure === undefined ? doing : `are retrying the recovery, which failed (${failure})`;
   return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
     seq('wait', { for: 'leader', timeout: '1m' }),
     failure === undefined ? IF_IT_LASTS : seq('doctor'),
@@ -118,7 +126,7 @@ function withNewcomers(finding: Finding, seen: Posts, options: SummarizeOptions)
   if (absent.length === 0 && seen.founding) return finding;
   const steps = [
     ...absent.flatMap((seat) => bringBack(seat, seen, options)),
-    advice('only if no store of the roster is left, the stores that run form a new one'),
+    advice('only if every store on the roster is lost, let the running stores form a new roster'),
     { ...withoutThem, lane: DEFAULT_LANE },
   ];
   return { ...finding, next: [...steps, ...finding.next] };
@@ -130,8 +138,7 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
   if (seen === undefined || !isOn(seen.roster) || members(facts).filter((n) => n.admitted).length < facts.quorum)
     return [];
   if (facts.locksOnly && seen.roster.stores.size === 0) {
-    const reason =
-      'automatic recovery is on, but no sequencer runs: after a power cut the locks would wait for a person';
+    const reason = 'automatic recovery is on, but no sequencer is running, so a power cut would need a manual recovery';
     return [warning('STORE_ABSENT', reason, [], runStep(facts, { id: options.newId ?? 'seq-a' }))];
   }
   const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
@@ -147,20 +154,50 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
         ...seq('store forget', ...new Set([seat.id, ...replaced]), { 'dry-run': true }),
         lane: DEFAULT_LANE,
       };
-      const waits = 'a recovery would wait for it';
+      const waits = 'so automatic recovery would wait for it';
       if (isReplaced(seat, seen))
-        return warning('STORE_ABSENT', `${seatText(seat)} was replaced: ${waits}`, [], forget);
-      const reason = `${seatText(seat)} does not run: ${waits}`;
+        return warning('STORE_ABSENT', `${seatText(seat)} was replaced, ${waits}`, [], forget);
+      const reason = `${seatText(seat)} is not running, ${waits}`;
       return warning('STORE_ABSENT', reason, [], ...bringBack(seat, seen, options), forget);
     });
 }
 
+/** Adds what to do when a host will not come back, and keeps a forgotten store from being started again. */
+export function withLostHosts(finding: Finding, facts: Facts, { roster: seen }: SummarizeOptions): Finding {
+  const roster = seen !== undefined && isOn(seen.roster) ? seen : undefined;
+  const forget = (roster ? absentStores(roster) : []).map((seat) =>
+    advice(`if the store of ${seat.name} is permanently lost`, {
+      ...seq('store forget', seat.id, { 'dry-run': true }),
+      lane: DEFAULT_LANE,
+    }),
+  );
+  // Both commands need a quorum, and `node replace` also needs a leader.
+  if (facts.leader === null) return finding;
+  if (finding.code === 'NODE_DOWN') {
+    const replace = seq('node replace', { on: finding.nodes[0], to: blank('URL'), 'dry-run': true });
+    const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
+    return { ...finding, next: [...finding.next, advice(text, replace), ...forget] };
+  }
+  if (finding.code !== 'NO_STANDBY' || roster === undefined) return finding;
+  const names = [...roster.roster.stores.values()].map(({ name }) => name);
+  const next = finding.next.map((step) => {
+    const id = isSeq(step, 'run') && step.flags['store'] !== undefined ? step.flags['id'] : undefined;
+    if (typeof id !== 'string' || names.includes(id) || roster.roster.gone.size === 0) return step;
+    return manual(
+      { type: 'start-sequencers', ids: [id] },
+      `the store of ${id} is not on the roster; if it was forgotten, start ${id} with an empty store`,
+    );
+  });
+  return { ...finding, next: [...next, ...forget] };
+}
+
 function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep[] {
-  const start = advice(
-    `start ${seat.name} on ${seat.host} with its store ${seat.dir}; if that was emptied or restored, it is lost`,
+  const start = manual(
+    { type: 'start-sequencers', ids: [seat.name] },
+    `start ${seat.name} on ${seat.host} with its store ${seat.dir}; an emptied or restored store counts as lost`,
   );
   if (isReplaced(seat, seen))
-    return [advice(`${seat.name} runs with another store: an emptied, copied or restored one`)];
+    return [advice(`${seat.name} now runs with a different store, which was emptied, copied or restored`)];
   return known(options.startSequencers?.(seat.name), start);
 }
 
@@ -169,8 +206,8 @@ function giveSecondStore(seat: Seat, seen: Posts): NextStep | undefined {
   const other = runningSeats(seen).find(({ name }) => name === seat.name);
   if (other === undefined || isReplaced(seat, seen)) return undefined;
   return advice(
-    `${seat.name} runs with ${other.dir}, and both stores count: ` +
-      `run seq cluster recover --dry-run on ${seat.host}, with --store ${seat.dir}`,
+    `${seat.name} runs with ${other.dir}, but the recovery also needs its other store; run on ${seat.host}`,
+    { ...seq('cluster recover', { store: seat.dir, 'dry-run': true }), lane: DEFAULT_LANE },
   );
 }
 
