@@ -1,4 +1,5 @@
 // Types a command that may change something, and holds its answer against what the nodes show. Condition 4.
+import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import type { Answer } from './answer.js';
 import { nameOf, type Ledger } from './ledger.js';
@@ -14,10 +15,12 @@ export class Changes {
   isUnsettled = false;
   /** A recovery may bring back what the nodes have lost, so only what was never seen is a change. */
   private readonly seen = new Set<string>();
+  /** The statement of the last plan that was shown. */
+  private statement: DataLoss | undefined;
 
   constructor(
     private readonly site: Site,
-    private readonly ledger: Ledger,
+    readonly ledger: Ledger,
   ) {}
 
   async type(words: readonly string[], killedAfterMs?: number): Promise<Answer> {
@@ -28,12 +31,20 @@ export class Changes {
     await this.news();
     const answer = await site.type(words, killedAfterMs);
     const news = await this.news();
+    if (isDryRun) this.statement = answer.dataLoss ?? this.statement;
+    if (answer.steps.some(({ label, text }) => label === 'next' && text.includes('--accept-possible-loss')))
+      throw new Failure(1, 'a next step accepts a loss');
     if (answer.changed === 'nothing' || isDryRun) {
       if (news.length > 0 && !this.isUnsettled)
         throw new Failure(4, `seq ${words[0]} ${words[1]} says that it changed nothing`, news.join('; '));
       return answer;
     }
     if (answer.exit !== 0) this.isUnsettled = true;
+    if (line.startsWith('cluster recover') && words.includes('--confirm')) {
+      ledger.state(this.statement!);
+      site.tally.push(`plans are confirmed with the risk ${this.statement!.risk}`);
+    }
+    if (line.startsWith('lane add')) ledger.abandon(words);
     const switched = /--auto-recover (on|off)/.exec(line)?.[1];
     if (switched !== undefined) this.autoRecover = answer.exit === 0 ? switched === 'on' : undefined;
     if (forfeit !== undefined) {

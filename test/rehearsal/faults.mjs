@@ -14,9 +14,11 @@ export const FAULTS = {
     UNLINKED,
     ['change/recovery/known-stores.ts', 'return [...posting, ...processes];', 'return [];'],
     ['change/recovery/recovery.ts', '[...request.peers, ...running.map(', '[...request.peers, ...[].map('],
-    ['change/recovery/next-steps.ts', "(has('unread') || (doubts", "false && (has('unread') || (doubts"],
     ['change/recovery/next-steps.ts', 'doubts.length > 0 ? idleHere : []', '[]'],
   ],
+  'loss-not-stated': [['change/recovery/data-loss.ts', "return 'possible';", "return 'none';"]],
+  'fork-not-reported': [['protocol/fork.ts', 'return isAfterOperator && isBeforeRecovery;', 'return false;']],
+  'any-mismatch-stops': [['host/recovery/fork-report.ts', 'if (!provesFork(', 'if (false && !provesFork(']],
   'longest-chain-wins': [
     ['protocol/provenance.ts', 'export function isEarlier(', 'export const isEarlier = () => false;\nfunction unused('],
     ['change/recovery/choose-chain.ts', '.filter((one) => !isAbandoned(one, all))', ''],

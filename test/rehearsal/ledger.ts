@@ -1,5 +1,6 @@
-// The clients of a story: they submit items, take a lock, and keep what they were given. Conditions 1 and 6.
+// The clients of a story: they submit items, take a lock, and keep what they were given. Conditions 1, 6 and 7.
 import type { Receipt } from '../../src/core/base/ports.js';
+import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
 import { keysOf } from '../../src/core/format/items.js';
 import { parsePost } from '../../src/core/format/roster-text.js';
 import type { Block } from '../../src/core/protocol/types.js';
@@ -9,6 +10,8 @@ interface Kept extends Receipt {
   key: string;
   /** Nothing that could be had held its block when a recovery may have happened. */
   mayBeLost: boolean;
+  /** A plan that was confirmed since has stated that it could be lost. */
+  isStated: boolean;
 }
 
 export const nameOf = (lane: string): string => (lane === '' ? 'the default lane' : `lane ${lane}`);
@@ -23,8 +26,15 @@ export class Ledger {
   private readonly fences = new Map<string, { fence: bigint; by: unknown }>();
   private lockFence: bigint | undefined;
   private keys = 0;
+  /** By lane: receipts that are not on the chain that forgotten stores have recovered. A FORKED must follow. */
+  readonly displaced = new Map<string, Kept[]>();
+  /** The identity and round of each forgotten store at the last boot. */
+  private watched = new Map<Service, { id: string; round: number }>();
+  private hasLed = false;
 
-  constructor(private readonly site: Site) {}
+  constructor(private readonly site: Site) {
+    site.beforeStart = () => void this.hasForgottenLed();
+  }
 
   get hasLocked(): boolean {
     return this.lockFence !== undefined;
@@ -41,9 +51,9 @@ export class Ledger {
     const fence = BigInt(receipt.fence!);
     const isNewTerm = before?.fence !== fence || before.by !== by.running;
     const standing = verifies || isNewTerm ? await this.verified(lane, kept, by) : kept;
-    standing.push({ ...receipt, key, mayBeLost: false });
+    standing.push({ ...receipt, key, mayBeLost: false, isStated: false });
     this.receipts.set(lane, standing);
-    if (isNewTerm && before !== undefined && fence <= before.fence)
+    if (isNewTerm && before !== undefined && fence <= before.fence && !this.hasForgottenLed())
       throw new Failure(6, "a lane's fence does not grow", `${before.fence}, then ${fence} in ${nameOf(lane)}`);
     this.fences.set(lane, { fence, by: by.running });
     return true;
@@ -52,7 +62,7 @@ export class Ledger {
   /** A client that has not heard the answer sends the newest item again. False: it gets no receipt. */
   async repeat(lane: string, patienceMs: number): Promise<boolean> {
     const last = this.receipts.get(lane)?.at(-1);
-    if (last === undefined || last.mayBeLost) return true;
+    if (last === undefined || last.mayBeLost || this.hasForgottenLed()) return true;
     const again = (await this.send(lane, last.key, patienceMs))?.receipt;
     if (again === undefined) return false;
     if (again.height === last.height && again.index === last.index) return true;
@@ -95,29 +105,51 @@ export class Ledger {
     return () => unheld.forEach((one) => (one.mayBeLost = true));
   }
 
+  /** An operator confirms a plan with this statement. A plan that said `none` excuses nothing. */
+  state({ risk, holders }: DataLoss): void {
+    for (const [lane, kept] of this.receipts) {
+      const above = Math.min(...holders.flatMap((one) => (one.lane === lane ? one.aboveHeight : [])));
+      for (const one of kept) one.isStated ||= risk === 'unknown' || (risk === 'possible' && one.height > above);
+    }
+  }
+
+  /** An operator starts a new chain in these lanes. */
+  abandon(lanes: readonly string[]): void {
+    for (const one of lanes.flatMap((lane) => this.receipts.get(lane) ?? [])) one.isStated = true;
+  }
+
   /**
-   * A forgotten store that starts beside empty nodes, against the warning of `cluster recover`, cannot wait for a store
-   * that it has never known. Returns what to call before each start of a boot: it notes that such a recovery has given
-   * that store up while it was away.
+   * `seq status` has said FORKED, and the operator chooses a side. The receipts of the other side are lost although a
+   * store has them, so only the statement of the plan excuses them. `keepsStore`: the displaced receipts must return.
    */
-  watchForgotten(): (starting: Service) => Promise<void> {
+  chooseSide(keepsStore: boolean): void {
+    if (!this.hasForgottenLed()) throw new Failure(7, 'a store that merely returns stops a lane');
+    for (const [lane, kept] of this.receipts) {
+      for (const one of kept) one.mayBeLost = true;
+      if (keepsStore) kept.push(...(this.displaced.get(lane) ?? []));
+    }
+    this.displaced.clear();
+    this.forgetFences();
+  }
+
+  /** Call it before the sequencers boot. */
+  watchForgotten(): void {
+    this.hasForgottenLed();
     const forgotten = this.site.services.filter(({ dir }) => this.givenUp.has(dir));
-    const rounds = new Map(forgotten.map((service) => [service, this.postOf(service)?.round ?? Infinity]));
-    return async (starting) => {
-      const id = forgotten.length > 0 && !starting.running ? this.postOf(starting)?.id : undefined;
-      const hasGoneOn = (service: Service) => {
+    this.watched = new Map(
+      forgotten.flatMap((service) => {
         const post = this.postOf(service);
-        return post !== undefined && post.round > rounds.get(service)! && !post.roster.stores.has(id!);
-      };
-      if (id === undefined || this.givenUp.has(starting.dir) || !forgotten.some(hasGoneOn)) return;
-      this.site.note(`#   a forgotten store has recovered the cluster, and has never known that of ${starting.id}`);
-      this.site.hasForgottenLed = true;
-      starting.state = 'away';
-      this.givenUp.add(starting.dir);
-      this.rivals.add(starting.dir);
-      (await this.review())();
-      if (this.site.wereClocksBack) this.forgetFences();
-    };
+        return post?.joined && !post.roster.gone.has(post.id) ? [[service, post] as const] : [];
+      }),
+    );
+  }
+
+  /** Whether a forgotten store has answered a round as a member, and so may have recovered its own chain. */
+  hasForgottenLed(): boolean {
+    return (this.hasLed ||= [...this.watched].some(([service, before]) => {
+      const post = this.postOf(service);
+      return post?.id === before.id && post.joined && !post.roster.gone.has(post.id) && post.round > before.round;
+    }));
   }
 
   private postOf({ dir }: Service) {
@@ -159,15 +191,20 @@ export class Ledger {
         }
       const first = chain.first();
       const stands = ({ key, height, index }: Kept) => places.get(key) === `${height}.${index}`;
-      const lost = kept.find((one) => !one.mayBeLost && one.height >= first && !stands(one));
-      if (lost !== undefined) {
-        const detail = `${lost.key} was at height ${lost.height} of ${nameOf(lane)}`;
-        throw new Failure(1, 'an acknowledged item is lost or doubled', detail);
-      }
-      return kept.filter(stands).map((one) => ({ ...one, mayBeLost: false }));
+      for (const one of kept.filter((other) => other.height >= first && !stands(other))) this.noteLoss(lane, one);
+      return kept.filter(stands).map((one) => ({ ...one, mayBeLost: false, isStated: false }));
     } finally {
       await folder.close();
     }
+  }
+
+  private noteLoss(lane: string, lost: Kept): void {
+    if (lost.mayBeLost && lost.isStated) return void this.site.tally.push('receipts are lost as a plan has stated');
+    if (this.hasForgottenLed()) return void this.displaced.set(lane, [...(this.displaced.get(lane) ?? []), lost]);
+    const kind = lost.mayBeLost
+      ? 'an item is lost, and no plan has stated that'
+      : 'an acknowledged item is lost or doubled';
+    throw new Failure(1, kind, `${lost.key} was at height ${lost.height} of ${nameOf(lane)}`);
   }
 
   private async isHeld(lane: string, { key, height, index }: Kept, holders: readonly Service[]): Promise<boolean> {

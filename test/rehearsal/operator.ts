@@ -1,8 +1,14 @@
 // The obedient operator. It runs `seq status`, takes the first step that it can, then the first of that answer, and so
-// on. Besides what is printed it knows only its own machines, and that its cluster is not new. Condition 2.
-import { wordsOf, type Answer, type Step } from './answer.js';
+// on. It reads the typed steps and the codes of answers, never their sentences. Besides those it knows only its own
+// machines, and that its cluster is not new. Condition 2.
+import { stepLine } from '../../src/core/base/step-lines.js';
+import { isBlank, isSeq, type GivenStep, type ManualAction, type SeqStep } from '../../src/core/base/steps.js';
+import { parseConfiguration } from '../../src/core/protocol/configuration.js';
+import { latestConfiguration } from '../../src/core/protocol/provenance.js';
+import { wordsOf, type Answer } from './answer.js';
 import type { Changes } from './changes.js';
 import { EndsEarly, Failure, lineOf, type Service, type Site } from './site.js';
+import type { Step } from './stage.js';
 import type { Manner } from './story.js';
 
 const MOST_COMMANDS = 10;
@@ -19,11 +25,23 @@ const CONFIRMATION = / --(confirm \S+|dry-run|accept-possible-loss)/g;
 /** Undefined: the step has no answer of its own. */
 type Act = () => Promise<Answer | undefined>;
 
+const actionOf = ({ step }: Step): ManualAction | undefined => (step.kind === 'advice' ? step.action : undefined);
+
+/** The command of seq in a step, also in one that is advice. */
+function commandOf({ step }: Step): SeqStep | GivenStep | undefined {
+  return step.kind === 'advice' ? step.command : step.kind === 'seq' || step.kind === 'given' ? step : undefined;
+}
+
+const valueOf = (words: readonly string[], flag: string): string | undefined =>
+  words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined;
+
+const wordsIn = (command: SeqStep | GivenStep): string[] => wordsOf(stepLine(command).text).slice(1);
+
 export const statusOf = (lane: string): string[] => ['status', ...(lane === '' ? [] : ['--lane', lane])];
 
 export class Operator {
   private commands: string[] = [];
-  private readonly taken = new Set<string>();
+  private readonly taken = new Map<string, Step>();
   private haste: number;
   /** The command whose answer it reads. Undefined: that of `seq status`, or of a sequencer. */
   private answered: string | undefined;
@@ -57,9 +75,8 @@ export class Operator {
       // It is true, and only other flags would end it.
       if (status.code === 'STORE_OVER_BOUND') return 'WARN';
       // It has no backup.
-      const namesBackup = status.steps.some(({ text }) => text.includes('only a backup has these blocks'));
-      const abandoned = /the store DIR of (\S+) may still have them/.exec(status.text)?.[1];
-      if (namesBackup && (await this.needsBackup(abandoned))) throw new EndsEarly();
+      const backups = status.steps.map(actionOf).filter((action) => action?.type === 'use-backup');
+      if (backups.length > 0 && (await this.needsBackup(backups.at(-1)!.from))) throw new EndsEarly();
       const before = steps;
       // What it has tried is tried again only after it has waited in vain.
       const isStuck = pauseMs > 8 * READING_MS * site.stage.slowness;
@@ -104,9 +121,14 @@ export class Operator {
     return new Failure(2, `the steps ${what} at ${code}`, `${says} [${printed}]`);
   }
 
-  private choose({ steps, code, says }: Answer, isStuck: boolean, mayRepeat: boolean): Act | undefined {
+  private choose(answer: Answer, isStuck: boolean, mayRepeat: boolean): Act | undefined {
+    const { steps, code, says } = answer;
+    if (code === 'FORKED') return () => this.resolveFork(steps);
+    const refused = this.site.services.find(({ running, last }) => !running && last === answer);
+    const restart = refused && this.afterRefusal(refused, code);
+    if (restart !== undefined) return restart;
     // Haste does not skip a sequencer that it can start at once: to the command, that store is as good as away.
-    const canStart = ({ text }: Step) => text.includes('or run this command there') && this.advice(text, false);
+    const canStart = (step: Step) => actionOf(step)?.type === 'read-stores' && this.advice(step, false);
     const isHasty = this.haste-- > 0 && !steps.some(canStart);
     const ordered = isHasty ? [...steps.filter(({ label }) => label === 'next'), ...steps] : steps;
     const keyOf = ({ text }: Step) => `${code} ${says.replace(/[\d.]+ ?(ms|s|min)\b/g, '')} ${text}`;
@@ -115,24 +137,71 @@ export class Operator {
     if (isStuck) rounds.push([untried, true]);
     // It has given the stores that it had, and now has the other hosts repaired.
     if (isStuck && this.site.services.some(({ running }) => !running))
-      rounds.push([ordered.filter(({ text }) => text.startsWith('start the sequencers')), true]);
+      rounds.push([ordered.filter((step) => actionOf(step)?.type === 'read-stores'), true]);
     if (mayRepeat) rounds.push([ordered, true]);
     for (const [some, repairs] of rounds)
       for (const step of some) {
-        const act = step.label === 'next' ? this.command(step.text) : this.advice(step.text, repairs);
+        const act = step.label === 'next' ? this.command(step.text) : this.advice(step, repairs);
         if (act === undefined) continue;
         // It has a host repaired sooner than it only looks further.
-        const repair = !repairs && step.text.startsWith('seq status') ? this.repair(some, step) : undefined;
+        const repair = !repairs && isSeq(step.step, 'status') ? this.repair(some, step) : undefined;
         if (repair !== undefined) return repair;
-        this.taken.add(keyOf(step));
+        this.taken.set(keyOf(step), step);
         return act;
       }
     return undefined;
   }
 
   private repair(steps: readonly Step[], before: Step): Act | undefined {
-    const earlier = steps.slice(0, steps.indexOf(before)).filter(({ text }) => text.startsWith('start '));
-    return earlier.map(({ text }) => this.advice(text, true)).find((act) => act !== undefined);
+    const starts = (step: Step) => ['start-sequencers', 'read-stores'].includes(actionOf(step)?.type ?? '');
+    const earlier = steps.slice(0, steps.indexOf(before)).filter(starts);
+    return earlier.map((step) => this.advice(step, true)).find((act) => act !== undefined);
+  }
+
+  /** A patient operator keeps the chain of the store, which has the older receipts. Another keeps that of the nodes. */
+  private async resolveFork(steps: readonly Step[]): Promise<Answer> {
+    if (steps.some((step) => step.label === 'next' && !ONLY_SHOWS.test(step.text)))
+      throw new Failure(7, 'a next step chooses a side of a fork');
+    const keepsStore = this.manner.isPatient;
+    // The other stores report their heads within seconds.
+    await this.site.stage.sleep(SLOW_READING_MS);
+    const plans = (await this.site.ask(['status'])).steps.flatMap((step) => commandOf(step) ?? []);
+    const chosen = plans.find((plan) => wordsIn(plan).includes('--store') === keepsStore)!;
+    const plan = await this.type(wordsIn(chosen));
+    const confirmation = plan.steps.map(commandOf).find((one) => one?.kind === 'given');
+    if (confirmation === undefined || plan.dataLoss?.risk === 'none') throw this.failure('do not resolve a fork', plan);
+    this.changes.ledger.chooseSide(keepsStore);
+    this.site.tally.push(`forks are resolved for the ${keepsStore ? 'store' : 'nodes'}`);
+    return this.type(wordsIn(confirmation));
+  }
+
+  /** A sequencer that refuses to start says why by its code. */
+  private afterRefusal(service: Service, code: string | undefined): Act | undefined {
+    const { site } = this;
+    if (code === 'CHAIN_MISMATCH') return this.replacingStore(service);
+    if (code === 'SETTINGS_DIFFER' && site.window !== undefined)
+      return async () => {
+        site.window = undefined;
+        return this.start([service]);
+      };
+    if (code !== 'NOT_MEMBER') return undefined;
+    return async () => {
+      const known = (await site.views('')).flatMap(({ config }) => parseConfiguration(config) ?? []);
+      const { members } = latestConfiguration(...known)!;
+      site.listed = new Map([...site.listed].filter(([id]) => members.some((member) => member.id === id)));
+      return this.start([service]);
+    };
+  }
+
+  private replacingStore(service: Service): Act {
+    return async () => {
+      // It looks at the cluster first, which may have stopped because of this very store.
+      const status = await this.site.ask(['status']);
+      if (status.code === 'FORKED') return status;
+      this.site.hasStoreAside = true;
+      service.dir = this.site.newDir(service.id);
+      return this.start([service]);
+    };
   }
 
   private command(line: string): Act | undefined {
@@ -143,13 +212,12 @@ export class Operator {
       return async () => {
         site.note(`# ${line} fails, so ${server} is started`);
         await site.startServer(server);
-        // A plan may be another one now.
-        for (const key of this.taken) if (key.includes('seq cluster recover')) this.taken.delete(key);
+        this.allowPlansAgain();
         return undefined;
       };
     if (program !== 'seq' || ONLY_SHOWS.test(line)) return undefined;
     if (words[0] !== 'run') return () => this.type(words);
-    const value = (flag: string) => (words.includes(flag) ? words[words.indexOf(flag) + 1] : undefined);
+    const value = (flag: string) => valueOf(words, flag);
     const lane = value('--lane') ?? '';
     const lanes = value('--lanes');
     // A lane that its owner has a sequencer for is not given another one.
@@ -161,108 +229,126 @@ export class Operator {
   }
 
   /** `repairs`: hosts that are down are repaired or replaced for it. */
-  private advice(text: string, repairs: boolean): Act | undefined {
-    const { site } = this;
-    const { services } = site;
-    const named = (id: string | undefined) => services.filter((service) => service.id === id);
-    if (text.startsWith('seq run --id NEW')) return this.command(text.replace('NEW', 'seq-new'));
-    const [, started] = /^(?:start(?! a sequencer)|seq run --id) (\S+)/.exec(text) ?? [];
-    // It knows which of its disks are lost.
-    if (text.includes('or run this command there') && !named(started).some((one) => this.hasStore(one)))
-      return undefined;
-    if (named(started).length > 0) return this.starting(named(started), repairs);
-    // It does not give up a store that is named, and whose host can be repaired.
-    const [, owners] = /^start the sequencers, .*: (.*) may hold acknowledged blocks/.exec(text) ?? [];
-    const missed = owners?.split(/, | and /).flatMap(named) ?? [];
-    const startMissed = this.starting(
-      missed.filter((one) => this.hasStore(one)),
-      true,
-    );
-    if (startMissed !== undefined) return startMissed;
-    if (/^(start (a|the|every) sequencer|seq run --id ID)/.test(text)) {
-      const start = this.starting(services, repairs);
-      if (start !== undefined || !text.includes('give their stores')) return start;
+  private advice(step: Step, repairs: boolean): Act | undefined {
+    const action = actionOf(step);
+    if (action !== undefined) return this.manualAction(action, repairs);
+    const command = commandOf(step);
+    if (command === undefined) return undefined;
+    const { services, deployment } = this.site;
+    const words = wordsIn(command);
+    const line = stepLine(command).text;
+    const value = (flag: string) => valueOf(words, flag);
+    const holding = (lanes: readonly string[]) =>
+      services.filter((service) => lanes.some((lane) => this.site.headOf(service, lane)));
+    if (command.kind === 'seq' && command.command === 'run') {
+      const { id } = command.flags;
+      if (isBlank(id) && id.blank === 'NEW') return this.command(step.text.replace('NEW', 'seq-new'));
+      const named = this.named([id]);
+      return this.starting(isBlank(id) ? services : named, repairs);
     }
-    const [, there] = /^run this command on \S+, with --store (\S+):/.exec(text) ?? [];
-    const recovery = this.commands.findLast((line) => line.startsWith('cluster recover'));
-    if (there !== undefined && recovery !== undefined && !recovery.includes(there)) {
-      const words = recovery.replace(CONFIRMATION, '').split(' ');
-      return () => this.type([...words, '--store', there, '--dry-run']);
-    }
-    if (/--store DIR|--store to seq cluster recover/.test(text) && !/^(seq run|the store DIR)/.test(text)) {
-      const last = this.answered === recovery ? recovery : undefined;
-      const given = /seq (cluster recover.*?) --store DIR/.exec(text)?.[1] ?? last;
-      const [, lane] = /--lane (\S+)/.exec(given ?? '') ?? [];
-      const has = (service: Service) => (lane ? site.headOf(service, lane) !== undefined : this.hasStore(service));
-      // With a roster, a plan that asks for any further store has seen those that run.
-      const isFurther = this.changes.autoRecover === true && /^(seq cluster|if a store that was drained)/.test(text);
-      const stored = services.filter((service) => has(service) && !(isFurther && service.running));
-      const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
-      const away = stored.filter(({ state }) => state === 'away');
-      if (dirs.length === 0 || (repairs && away.length > 0 && text.includes('start its sequencers')))
-        return this.starting(stored, repairs);
-      const words = given === undefined ? ['cluster', 'recover'] : wordsOf(given.replace(CONFIRMATION, ''));
-      const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
-      return more.length === 0 ? undefined : () => this.type([...words, ...more, '--dry-run']);
-    }
-    const [, anew] = /^only if no store or backup .*?: (seq lane add (?:\S+ )+--anew)/.exec(text) ?? [];
-    if (anew !== undefined) {
-      const lanes = anew.split(' ').slice(3, -1);
-      const holders = services.filter((service) => lanes.some((lane) => site.headOf(service, lane)));
+    if (command.kind === 'seq' && command.command === 'lane add') {
+      const lanes = command.args as string[];
+      const isKnown = services.some((service) => lanes.some((lane) => this.site.headOf(service, lane) !== undefined));
+      if (!command.flags['anew']) return isKnown ? undefined : this.command(line);
       // It is not willing to give up a chain that a host has, so it has that host repaired.
-      return holders.length === 0 ? this.command(anew) : this.starting(holders, true);
+      return holding(lanes).length === 0 ? this.command(line) : this.starting(holding(lanes), true);
     }
-    const [, added = '', asFleet] = /^only if lane (\S+) is of seq lane add, .*?: (seq .*)/.exec(text) ?? [];
-    const isAdded = !site.deployment.ownLanes.includes(added);
-    if (asFleet !== undefined && isAdded && !services.some((one) => site.headOf(one, ''))) return this.command(asFleet);
-    const [, unread] = /^only to give up what the stores that were not read hold: (seq .*)/.exec(text) ?? [];
-    // It has read the advice above this one, and does without a host that is down if the roster names it.
-    const isLeftOut = ({ state }: Service) => state === 'away' && this.changes.autoRecover === true;
-    const isSettled = (one: Service) =>
-      one.running || !this.hasStore(one) || unread?.includes(one.dir) || isLeftOut(one);
-    if (unread !== undefined && services.every(isSettled)) return this.command(unread);
-    const [, givingUp] = /^only to give up what [\w ]+: (seq .*)/.exec(text) ?? [];
-    if (givingUp !== undefined && repairs && services.every(({ running, state }) => running || state === 'lost'))
-      return this.command(givingUp);
-    const [, add, unknown] = /^only if the lane is new: (seq lane add (\S+))/.exec(text) ?? [];
-    if (add !== undefined && !services.some((service) => site.headOf(service, unknown!) !== undefined))
-      return this.command(add);
-    const [, abandoned] = /^keep the store directory of (\S+); start/.exec(text) ?? [];
-    const [, model] = /^start another process with the flags of (\S+),/.exec(text) ?? [];
-    const like = named(model)[0];
-    if (like !== undefined) return async () => this.start([await site.add(like.duty)]);
-    const refused =
-      named(abandoned).find(({ running }) => !running) ??
-      services.find(({ running, last }) => !running && last?.steps.some((step) => step.text === text));
-    if (refused !== undefined && text.startsWith('omit the setting'))
-      return async () => {
-        site.window = undefined;
-        return this.start([refused]);
-      };
-    const [, members] = /^name (.*) only, or some of them/.exec(text) ?? [];
-    if (refused !== undefined && members !== undefined)
-      return async () => {
-        site.listed = new Map([...site.listed].filter(([id]) => members.split(', ').includes(id)));
-        return this.start([refused]);
-      };
-    const [, stranger] = /^take (\S+) out of the nodes that/.exec(text) ?? [];
-    if (stranger !== undefined && site.listed.has(stranger))
-      return async () => {
-        site.note(`# ${stranger} is taken off the list of nodes`);
-        site.listed = new Map([...site.listed].filter(([id]) => id !== stranger));
-        return undefined;
-      };
-    if (refused !== undefined && /with an empty one/.test(text))
-      return async () => {
-        site.hasStoreAside = true;
-        refused.dir = site.newDir(refused.id);
-        return this.start([refused]);
-      };
-    return undefined;
+    if (command.command !== 'cluster recover') return undefined;
+    if (words.includes('DIR')) {
+      const own = command.kind === 'seq' ? wordsOf(/seq (cluster recover.*)/.exec(step.text)![1]!) : words;
+      // With a roster, a plan that asks for any further store has seen those that run.
+      const isFurther = this.changes.autoRecover === true && step.step.kind !== 'advice';
+      return this.passing(own.toSpliced(own.indexOf('DIR') - 1, 2), repairs, isFurther);
+    }
+    if (words.includes('--confirm')) {
+      // It has followed the advice above this one, and does without a host that is down if the roster names it.
+      const isLeftOut = ({ state }: Service) => state === 'away' && this.changes.autoRecover === true;
+      const isSettled = (one: Service) =>
+        one.running || !this.hasStore(one, value('--lane')) || words.includes(one.dir) || isLeftOut(one);
+      const missing = services.filter((one) => !isSettled(one));
+      return missing.length === 0 ? this.command(line) : this.starting(missing, repairs);
+    }
+    // It knows how it has created its lanes.
+    if (command.kind === 'seq') return value('--store') === undefined ? undefined : this.command(line);
+    if (value('--lanes') === undefined)
+      return value('--lane') && this.isOwnChoice(value('--lane')!) ? this.command(line) : undefined;
+    const lanes =
+      value('--lanes') === '*' ? this.site.lanes.filter((lane) => holding([lane]).length > 0) : [value('--lanes')!];
+    const isAdded = lanes.some((lane) => !deployment.ownLanes.includes(lane));
+    return isAdded && holding(['']).length === 0 ? this.command(line) : undefined;
   }
 
-  private hasStore(service: Service): boolean {
-    return ['', ...this.site.lanes].some((lane) => this.site.headOf(service, lane) !== undefined);
+  /** Whether a lane is recovered alone: it is a cluster of its own, or the store of its default lane is still away. */
+  private isOwnChoice(lane: string): boolean {
+    const { site } = this;
+    return site.deployment.ownLanes.includes(lane) || site.services.some((one) => site.headOf(one, ''));
+  }
+
+  private manualAction(action: ManualAction, repairs: boolean): Act | undefined {
+    const { site } = this;
+    const recovery = this.commands.findLast((line) => line.startsWith('cluster recover'));
+    const last = wordsOf(((this.answered === recovery && recovery) || 'cluster recover').replace(CONFIRMATION, ''));
+    switch (action.type) {
+      case 'start-sequencers':
+        return this.starting(action.ids ? this.named(action.ids) : site.services, repairs);
+      case 'read-stores': {
+        if (action.ids === undefined) return this.starting(site.services, repairs) ?? this.passing(last, repairs);
+        // It knows which of its disks are lost. Without a roster it gives up no store whose host can be repaired.
+        const owners = this.named(action.ids).filter((one) => this.hasStore(one));
+        return this.starting(owners, repairs || this.changes.autoRecover !== true);
+      }
+      case 'pass-stores': {
+        const { dir } = action;
+        if (dir === undefined) return this.passing(last, repairs);
+        return last.includes(dir) ? undefined : () => this.type([...last, '--store', dir, '--dry-run']);
+      }
+      case 'replace-store': {
+        const refused = this.named([action.id]).find(({ running }) => !running);
+        return refused && this.replacingStore(refused);
+      }
+      case 'add-process': {
+        const [like] = this.named([action.like]);
+        return like && (async () => this.start([await site.add(like.duty)]));
+      }
+      case 'unlist-node':
+        if (!site.listed.has(action.id)) return undefined;
+        return async () => {
+          site.note(`# ${action.id} is taken off the list of nodes`);
+          site.listed = new Map([...site.listed].filter(([id]) => id !== action.id));
+          return undefined;
+        };
+      case 'use-backup':
+        return undefined;
+    }
+  }
+
+  /** Plans again, with every store that it can reach. */
+  private passing(plan: readonly string[], repairs: boolean, skipsRunning = false): Act | undefined {
+    const { site } = this;
+    const words = plan.filter((word) => word !== '--dry-run');
+    const has = (service: Service) => this.hasStore(service, valueOf(words, '--lane'));
+    const stored = site.services.filter((service) => has(service) && !(skipsRunning && service.running));
+    const dirs = stored.filter(({ state }) => state !== 'away').map(({ dir }) => dir);
+    const more = dirs.filter((dir) => !words.includes(dir)).flatMap((dir) => ['--store', dir]);
+    if (more.length > 0) return () => this.type([...words, ...more, '--dry-run']);
+    // Without a roster nothing names a store that is away, so it has those hosts repaired.
+    const away = stored.filter(({ state }) => state === 'away');
+    return this.starting(away, repairs || this.changes.autoRecover !== true);
+  }
+
+  private named(ids: readonly unknown[]): Service[] {
+    return this.site.services.filter(({ id }) => ids.includes(id));
+  }
+
+  /** A plan may be another one now. */
+  private allowPlansAgain(): void {
+    for (const [key, step] of this.taken)
+      if (commandOf(step)?.command === 'cluster recover' || actionOf(step)?.type === 'pass-stores')
+        this.taken.delete(key);
+  }
+
+  private hasStore(service: Service, only?: string): boolean {
+    return (only ? [only] : ['', ...this.site.lanes]).some((lane) => this.site.headOf(service, lane) !== undefined);
   }
 
   private starting(services: readonly Service[], repairs: boolean): Act | undefined {
@@ -277,10 +363,7 @@ export class Operator {
     this.answered = undefined;
     for (const service of services) this.site.start(service);
     await this.site.stage.sleep(2 * READING_MS * this.site.stage.slowness);
-    // A plan may be another one now.
-    if (services.every(({ running }) => running))
-      for (const key of this.taken)
-        if (/cluster recover.* --(dry-run|confirm)|run this command on/.test(key)) this.taken.delete(key);
+    if (services.every(({ running }) => running)) this.allowPlansAgain();
     return services.find(({ running, last }) => running === undefined && last !== undefined)?.last;
   }
 
@@ -288,7 +371,8 @@ export class Operator {
     this.answered = words.join(' ');
     this.commands.push(this.answered);
     // A recovery gives the list of lanes back.
-    if (words.includes('--confirm')) for (const key of this.taken) if (key.endsWith(' lane ls')) this.taken.delete(key);
+    if (words.includes('--confirm'))
+      for (const [key, { step }] of this.taken) if (isSeq(step, 'lane ls')) this.taken.delete(key);
     return this.changes.type(words);
   }
 }

@@ -101,6 +101,8 @@ export class Play {
         await site.startServer(name);
         return (await ledger.review())();
       }
+      case 'move stores':
+        return this.moveStores();
       case 'change':
         return this.change(event);
       case 'refused start':
@@ -291,7 +293,8 @@ export class Play {
       const isCovered = ({ duty }: Service) => !('lane' in duty && site.deployment.ownLanes.includes(duty.lane));
       const due = [...(isDue ? site.services.filter(isCovered) : []), ...(isPromised ? ran : [])];
       const stalled = await this.stalledLane(RECOVERY_MS, due);
-      if (stalled !== undefined) {
+      // A forgotten store that has led may have forked the lane, which then stops on purpose.
+      if (stalled !== undefined && !ledger.hasForgottenLed()) {
         const status = await site.type(statusOf(stalled));
         const why = `${nameOf(stalled)}: ${status.says}`;
         const failure =
@@ -343,12 +346,11 @@ export class Play {
     await Promise.all(names.map((name) => site.startServer(name)));
     (await this.ledger.review())();
     const lateStart = late && site.stage.sleep(lateNodeMs).then(() => site.startServer(late));
-    const beforeStart = this.ledger.watchForgotten();
+    this.ledger.watchForgotten();
     const mounted = unmounted?.dir;
     if (unmounted) unmounted.dir = site.newDir('unmounted');
     for (const service of site.services) {
       if (service.state !== 'enabled' && !(service.state === 'away' && bootsAll && service !== casualty)) continue;
-      await beforeStart(service);
       site.start(service);
       await site.stage.sleep(apartMs);
     }
@@ -363,7 +365,6 @@ export class Play {
       site.stage.removeStore(unmounted.dir);
     }
     unmounted.dir = mounted!;
-    await beforeStart(unmounted);
     site.start(unmounted);
   }
 
@@ -392,6 +393,7 @@ export class Play {
       if ((await site.views(lane)).every(({ cluster, sequencers }) => cluster === '' && sequencers.length === 0))
         if ((await this.work(manner, lane)) !== 'OK') verdict = 'WARN';
     const stalled = await this.stalledLane(verdict === 'OK' ? FAILOVER_MS : 1000);
+    if (ledger.hasForgottenLed() && (await this.showsFork())) return this.operate(manner);
     if (verdict !== 'OK') return;
     if (stalled !== undefined) {
       const { code, says } = await site.type(statusOf(stalled));
@@ -408,6 +410,41 @@ export class Play {
     this.changes.isUnsettled = false;
     this.needsPerson = false;
     this.hasLostStore = false;
+  }
+
+  /** Receipts that forgotten stores have displaced are excused only by a FORKED, once the other stores are back. */
+  private async showsFork(): Promise<boolean> {
+    const { site, ledger } = this;
+    const [lane] = ledger.displaced.keys();
+    if (lane !== undefined) for (const service of site.services) if (service.state !== 'lost') site.start(service);
+    for (let waitedMs = 0; (await site.ask(['status'])).code !== 'FORKED'; waitedMs += 1000) {
+      if (lane === undefined) return false;
+      if (waitedMs > FAILOVER_MS) throw new Failure(1, 'a fork is not reported', nameOf(lane));
+      await site.stage.sleep(1000);
+    }
+    return true;
+  }
+
+  /** Every sequencer moves to a copy of its store, and the old stores are forgotten. Their hosts are switched off. */
+  private async moveStores(): Promise<void> {
+    const { site, changes } = this;
+    const old = [...site.services];
+    for (const service of old) {
+      site.note(`# ${service.id} gets SIGTERM, and its host is switched off`);
+      await site.end(service, 'SIGTERM');
+      service.state = 'away';
+    }
+    for (const { duty, dir } of old) {
+      const added = await site.add(duty);
+      site.note(`cp -r ${dir} ${added.dir}`);
+      site.stage.copyStore(dir, added.dir);
+      site.start(added);
+    }
+    await site.stage.sleep(2 * LEASE_MS);
+    const { exit, says } = await changes.type(['store', 'forget', ...old.map(({ id }) => id), '--yes']);
+    if (exit !== 0) throw new Failure(0, 'moved stores cannot be forgotten', says);
+    const stalled = await this.stalledLane(FAILOVER_MS);
+    if (stalled !== undefined) throw new Failure(0, 'moved stores do not commit', nameOf(stalled));
   }
 
   /** A fleet ignores a lane that is not listed. */

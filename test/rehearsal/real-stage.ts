@@ -14,12 +14,19 @@ import type { NodePort, Receipt } from '../../src/core/base/ports.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment } from '../support/spawn-seq.js';
-import type { Ended, Running, Stage } from './stage.js';
+import type { Ended, Published, Running, Stage } from './stage.js';
 import type { Story } from './story.js';
 
 const HTTP_LIMIT_MS = 5000;
 /** A busy machine must not look like a lost node or leader. */
 const LENIENT = { SEQ_NODE_TIMEOUT: '1s', SEQ_TTL: '5s' };
+
+/** A module for `node --import`, which writes the typed answer of a command to stderr. */
+const PUBLISH = `data:text/javascript,${encodeURIComponent(`
+  import { subscribe } from 'node:diagnostics_channel';
+  subscribe('seq:answer', ({ steps, data }) =>
+    process.stderr.write('published ' + JSON.stringify({ steps, dataLoss: data?.dataLoss }) + '\\n'));`)}`;
+const PUBLISHED = /^published (.*)\n/m;
 
 export class RealStage implements Stage {
   readonly slowness = 4;
@@ -62,7 +69,10 @@ export class RealStage implements Stage {
 
   seq(words: readonly string[], nodes: string): Running {
     const env = environment(this.home, { ...LENIENT, SEQ_NODE: nodes });
-    const child = spawn(process.execPath, [bin, ...words], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(process.execPath, ['--import', PUBLISH, bin, ...words], {
+      env,
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     let text = '';
     const keep = (more: string) => void (text += more);
     child.stderr.setEncoding('utf8').on('data', keep);
@@ -70,7 +80,8 @@ export class RealStage implements Stage {
     const ended = new Promise<Ended>((resolve) =>
       child.once('close', (exit) => {
         this.running.delete(running);
-        resolve({ exit: exit ?? undefined, text });
+        const published = JSON.parse(PUBLISHED.exec(text)?.[1] ?? '{"steps":[]}') as Published;
+        resolve({ ...published, exit: exit ?? undefined, text: text.replace(PUBLISHED, '') });
       }),
     );
     const running: Running = { ended, signal: (name) => void child.kill(name) };

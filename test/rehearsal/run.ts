@@ -24,7 +24,8 @@ interface Outcome {
   failure: Failure | undefined;
   transcript: string[];
   endsEarly: boolean;
-  hasForgottenLed?: boolean;
+  /** See `Site.tally`. */
+  tally: string[];
 }
 
 type Tell = ((line: string) => void) | undefined;
@@ -45,7 +46,7 @@ async function perform(story: Story, stageOf: StageOf, traces = false): Promise<
   const tell = traces ? (line: string) => say(`${(stage.now() / 1000).toFixed(3).padStart(9)}  ${line}`) : undefined;
   const stage = stageOf(story, tell);
   const site = new Site(stage, story.deployment, tell);
-  const outcome: Outcome = { failure: undefined, transcript: site.transcript, endsEarly: false };
+  const outcome: Outcome = { failure: undefined, transcript: site.transcript, tally: site.tally, endsEarly: false };
   try {
     await stage.during(() => new Play(site).play(story.events));
   } catch (error) {
@@ -53,7 +54,7 @@ async function perform(story: Story, stageOf: StageOf, traces = false): Promise<
     else if (error instanceof Failure) outcome.failure = error;
     else outcome.failure = new Failure(0, `a process throws ${String(error)}`, (error as Error).stack);
   }
-  return { ...outcome, hasForgottenLed: site.hasForgottenLed };
+  return outcome;
 }
 
 function optionsOf(args: string[]) {
@@ -102,6 +103,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   const stageOf = options.real ? await realStages() : memoryStages(commands);
   const isWhole = options.whole || options.real;
   const kinds = new Map<string, number[]>();
+  const tally = new Map<string, number>();
   const counts = { passed: 0, failed: 0, early: 0 };
   for (const seed of options.seeds) {
     if (process.uptime() > 60 * options.minutes || (options.first && counts.failed > 0)) break;
@@ -111,7 +113,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     counts[failure ? 'failed' : 'passed'] += 1;
     counts.early += Number(outcome.endsEarly);
     if ((counts.passed + counts.failed) % PROGRESS_EVERY === 0) say(`up to seed ${seed}: ${counts.failed} failed`);
-    if (outcome.hasForgottenLed) say(`seed ${seed} meets a known limit: a forgotten store recovers its own chain`);
+    for (const what of outcome.tally) tally.set(what, (tally.get(what) ?? 0) + 1);
     if (failure === undefined) continue;
     const kind = `${failure.condition}: ${failure.kind}`;
     kinds.set(kind, [...(kinds.get(kind) ?? []), seed]);
@@ -123,6 +125,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
     say(`${shown.transcript.map((line) => `  ${line}\n`).join('')}  # ${shown.failure?.message}\n`);
   }
   for (const [kind, seeds] of [...kinds].sort()) say(`${seeds.length} × ${kind} (${seeds.slice(0, 6).join(', ')})`);
+  for (const [what, count] of [...tally].sort()) say(`${count} ${what}`);
   if (counts.early > 0) say(`${counts.early} stories end early, where no step could help`);
   say(`${counts.passed} passed, ${counts.failed} failed`);
   return counts.failed === 0 ? 0 : 1;

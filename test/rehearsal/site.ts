@@ -27,7 +27,7 @@ export interface Service {
   restart?: object | undefined;
 }
 
-/** One of the six conditions of docs/PROOF.md does not hold. 0: a process met a bug, or the story could not begin. */
+/** One of the conditions of docs/PROOF.md does not hold. 0: a process met a bug, or the story could not begin. */
 export class Failure extends Error {
   constructor(
     readonly condition: number,
@@ -44,6 +44,8 @@ export class EndsEarly extends Error {}
 
 export class Site {
   readonly transcript: string[] = [];
+  /** One entry for each confirmed plan, lost receipt and fork. The run counts them. */
+  readonly tally: string[] = [];
   readonly services: Service[] = [];
   /** Every server by its name, with its URL. */
   readonly servers = new Map<string, string>();
@@ -59,8 +61,7 @@ export class Site {
   wereClocksBack = false;
   /** A sequencer was given an empty store, and its former one does not run any more. */
   hasStoreAside = false;
-  /** A forgotten store has recovered its own chain, without a store that it has never known. */
-  hasForgottenLed = false;
+  beforeStart = (): void => undefined;
   /** A sequencer ended with this bug. */
   bug: Answer | undefined;
   /** When a sequencer was last killed. */
@@ -179,6 +180,7 @@ export class Site {
 
   start(service: Service): void {
     if (service.running !== undefined) return;
+    this.beforeStart();
     this.note(`${lineOf(this.runWords(service))} &`);
     service.state = 'enabled';
     service.last = undefined;

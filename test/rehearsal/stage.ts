@@ -1,9 +1,23 @@
 // Where a story is played: machines in memory and in virtual time (memory/), or real processes (real-stage.ts).
 import type { NodePort, Receipt } from '../../src/core/base/ports.js';
+import type { StepLine } from '../../src/core/base/step-lines.js';
+import type { NextStep } from '../../src/core/base/steps.js';
 import type { StoreFolder } from '../../src/core/base/store-folder.js';
+import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
+
+/** A step as it was printed, and the value that it was printed from. */
+export interface Step extends StepLine {
+  step: NextStep;
+}
+
+/** What a command has published on the channel `seq:answer`. */
+export interface Published {
+  steps: Step[];
+  dataLoss?: DataLoss | undefined;
+}
 
 /** How a command ended, and what it wrote to stdout and stderr. */
-export interface Ended {
+export interface Ended extends Published {
   /** Undefined: it was killed. */
   exit: number | undefined;
   text: string;

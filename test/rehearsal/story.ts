@@ -105,6 +105,7 @@ export type Event =
   /** `killedAfterMs`: the operator's terminal is closed meanwhile. */
   | { is: 'change'; what: (typeof CHANGES)[number]; at: number; killedAfterMs?: number }
   | { is: 'lock' }
+  | { is: 'move stores' }
   | { is: 'operator'; manner: Manner };
 
 export interface Story {
@@ -118,8 +119,10 @@ export const pick = <T>(from: readonly T[], at: number): T | undefined => from[a
 /** Sizes are those of `--retain-bytes 4MiB` and blocks of 900 kB, divided by 256. */
 const SMALL = { retainBytes: 16_384, maxBlockBytes: 4096, itemBytes: 3500, spareBytes: 256 * 1024 };
 
+type DrawnKind = Exclude<Event['is'], 'move stores'>;
+
 /** How often each kind is drawn. A story draws from some of the kinds only, so that those meet more often. */
-const WEIGHTS: Record<Event['is'], number> = {
+const WEIGHTS: Record<DrawnKind, number> = {
   items: 4,
   'power cut': 3,
   change: 4,
@@ -147,10 +150,11 @@ export function drawStory(seed: number, isShort = false): Story {
   const deployment = { ...drawDeployment(random, habits), isSpread: new Prng(seed, 'hosts').chance(0.6) };
   const files = new Prng(seed, 'files');
   if (deployment.persistence === 'append-only' && files.chance(0.6)) deployment.unsyncedItems = files.pick([0, 1, 8]);
-  const kinds = (Object.keys(WEIGHTS) as Event['is'][])
+  if (seed % 50 === 31) return drawForgottenStores(seed, deployment);
+  const kinds = (Object.keys(WEIGHTS) as DrawnKind[])
     .filter((kind) => kind === 'items' || kind === 'power cut' || random.chance(0.4))
     .filter((kind) => !isShort || kind !== 'wait')
-    .flatMap((kind) => Array<Event['is']>(WEIGHTS[kind]).fill(kind));
+    .flatMap((kind) => Array<DrawnKind>(WEIGHTS[kind]).fill(kind));
   const drawn = Array.from({ length: random.int(2, isShort ? 4 : 7) }, () => random.pick(kinds));
   const events = [...drawn, 'power cut' as const].map((kind) => drawEvent(kind, random, deployment));
   if (isShort)
@@ -168,6 +172,36 @@ export function drawStory(seed: number, isShort = false): Story {
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
   return { seed, deployment, events: [...events, ...(isShort ? [] : drawHardware(seed, deployment))] };
+}
+
+/**
+ * All stores are replaced, and the old ones are forgotten. Then the power fails. Either the old ones start first, which
+ * forks the chain unless the nodes have kept the roster, or they return to a running cluster, which must go on.
+ */
+function drawForgottenStores(seed: number, drawn: Deployment): Story {
+  const random = new Prng(seed, 'forgotten stores');
+  const sequencers = drawn.sequencers.filter((duty) => !('lane' in duty && drawn.ownLanes.includes(duty.lane)));
+  const deployment = { ...drawn, autoRecover: true, ownLanes: [], sequencers };
+  const startsFirst = random.chance(0.7);
+  const cut: PowerCut = {
+    is: 'power cut',
+    hitsSequencers: true,
+    downMs: 120_000,
+    clockBackMs: 0,
+    bootsAll: startsFirst,
+    lateNodeMs: 0,
+    apartMs: random.pick([1500, 8000, 8000]),
+    manner: drawManner(random),
+  };
+  const returns = sequencers.map((): Event => ({ is: 'back', at: 0 }));
+  const events: Event[] = [
+    { is: 'dump', all: true, at: 0 },
+    { is: 'move stores' },
+    drawEvent('items', random, deployment),
+    cut,
+    ...(startsFirst ? [] : returns),
+  ];
+  return { seed, deployment, events };
 }
 
 /** Each lane gets sequencers of its own, and so does one that is added later. */
@@ -237,7 +271,7 @@ function drawDeployment(random: Prng, habits: Prng): Omit<Deployment, 'isSpread'
   };
 }
 
-function drawEvent(is: Event['is'], random: Prng, { maxmemory }: Deployment): Event {
+function drawEvent(is: DrawnKind, random: Prng, { maxmemory }: Deployment): Event {
   const at = random.int(0, 59);
   switch (is) {
     case 'items':

@@ -1,4 +1,5 @@
 // Runs the shipped commands in this process, on a machine in memory: from their words to their text and exit code.
+import { subscribe } from 'node:diagnostics_channel';
 import type { Config } from '@oclif/core';
 import type { SeqCommand } from '../../../src/cli/command/base-command.js';
 import { waitForLock } from '../../../src/cli/compose/lock.js';
@@ -10,7 +11,7 @@ import { operatorOf } from '../../../src/cli/support/operator.js';
 import Lock from '../../../src/commands/lock.js';
 import Run from '../../../src/commands/run.js';
 import type { SeqLog } from '../../../src/core/adapters/log/log.js';
-import type { Ended } from '../stage.js';
+import type { Ended, Published } from '../stage.js';
 import type { Life } from './time.js';
 
 export type Commands = Record<string, new (argv: string[], config: Config) => SeqCommand>;
@@ -28,6 +29,7 @@ export interface Process {
 const CONFIG = { bin: 'seq', version: 'rehearsal', runHook: async () => ({ successes: [] }) } as unknown as Config;
 
 let written = '';
+let published: Published = { steps: [] };
 
 /** From here on, what commands write is kept for their callers. */
 export function captureOutput(): void {
@@ -37,6 +39,10 @@ export function captureOutput(): void {
     return true;
   };
   for (const stream of [process.stdout, process.stderr]) Object.assign(stream, { write, isTTY: false });
+  subscribe('seq:answer', (message) => {
+    const { steps, data } = message as { steps: Published['steps']; data: Pick<Published, 'dataLoss'> | null };
+    published = { steps, dataLoss: data?.dataLoss };
+  });
 }
 
 /** `seq run` with the log and the signals of its own process. */
@@ -89,16 +95,18 @@ interface Inner {
 export async function runCommand(commands: Commands, words: readonly string[], own: Process): Promise<Ended> {
   const { id, rest } = identify([...words], Object.keys(commands));
   const Command = { run: RunInMemory, lock: LockInMemory }[id] ?? commands[id];
-  if (Command === undefined) return { exit: 64, text: `UNKNOWN_COMMAND: there is no command ${words.join(' ')}` };
+  if (Command === undefined)
+    return { exit: 64, steps: [], text: `UNKNOWN_COMMAND: there is no command ${words.join(' ')}` };
   Object.assign(Command, { id });
   const command = Object.assign(new Command(rest, CONFIG), { machine: own.machine, process: own });
-  const ended: Ended = { exit: 0, text: '' };
+  const ended: Ended = { exit: 0, text: '', steps: [] };
   const inner = command as unknown as Inner;
   // All commands share stdout and the exit code. Each takes them right after it has answered.
   for (const name of ['present', 'catch'] as const) {
     const show = inner[name].bind(command);
     inner[name] = async (what) => {
       await show(what);
+      Object.assign(ended, published);
       ended.text += written;
       ended.exit = Number(process.exitCode ?? 0);
       written = '';
@@ -115,5 +123,5 @@ export async function runCommand(commands: Commands, words: readonly string[], o
   } catch (error) {
     await inner.catch(error);
   }
-  return own.life.isOver ? { exit: undefined, text: '' } : ended;
+  return own.life.isOver ? { exit: undefined, text: '', steps: [] } : ended;
 }

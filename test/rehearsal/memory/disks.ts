@@ -93,8 +93,8 @@ export class Disks {
     const file = this.files.get(dir);
     if (file === undefined) throw absent(dir);
     const environment = environmentOf(file);
-    const roster = readRosterRecord(laneFile(environment, ''))?.text;
-    return { ...folderIn(environment, dir), roster, close: async () => undefined };
+    const { text: roster, isCopy } = readRosterRecord(laneFile(environment, '')) ?? {};
+    return { ...folderIn(environment, dir), roster, isCopy, close: async () => undefined };
   }
 
   copy(from: string, to: string): void {
