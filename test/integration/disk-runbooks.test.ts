@@ -1,11 +1,13 @@
-// The runbooks about backups and disks, line by line. They start sequencers of their own, so they have no lab.
-import { spawn } from 'node:child_process';
+// The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
+import { spawn, type ChildProcess } from 'node:child_process';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
 import { shellWords } from '../support/command-lines.js';
 import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start, until } from '../support/live-sequencers.js';
 import type { Nodes } from '../support/live-sequencers.js';
+import { startRedis } from '../support/redis-server.js';
 import { diskPages } from '../support/runbooks.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
@@ -77,4 +79,37 @@ test('runbook: the loss of everything', async () => {
 test('runbook: the disk fills up', async () => {
   const { home, nodes, receipt, stop } = await running();
   expect(await placeOf(await follow('The disk fills up', home, nodes, stop))).toMatchObject({ height: receipt.height });
+});
+
+test('runbook: a forked chain', async () => {
+  const home = newHome();
+  const servers = { r1: await startRedis(), r2: await startRedis(), r3: await startRedis() };
+  for (const server of Object.values(servers)) afterTest(() => server.stop());
+  const nodes: Nodes = servers;
+  const seq = (...words: string[]) => runSeq(home, [...words, ...flagsOf(nodes), '--node-timeout', '1s']);
+  const run = (name: string) => start(`seq-${name}`, nodes, [], join(home, 'stores', name));
+  const kill = ({ child }: { child: ChildProcess }) =>
+    new Promise((ended) => child.once('exit', ended).kill('SIGKILL'));
+  expect(await seq('cluster', 'init', '--auto-recover')).toMatchObject({ code: 0 });
+  const old = await run('old');
+  await until('a receipt', () => old.submit('first'));
+  await kill(old);
+
+  cpSync(join(home, 'stores/old'), join(home, 'stores/new'), { recursive: true });
+  const moved = await run('new');
+  const forgot = await until('the old store to be absent', async () => {
+    const answer = await seq('store', 'forget', 'seq-old', '--yes');
+    return answer.code === 0 ? answer : undefined;
+  });
+  expect(forgot.stderr).toContain('SAVE');
+  const receipt = await until('a receipt', () => moved.submit('order-1'));
+
+  await kill(moved);
+  await Promise.all(Object.values(servers).map((server) => server.restart()));
+  const returned = await run('old');
+  await until('a receipt on the old chain', () => returned.submit('other'));
+  const refused = await seq('run', '--id', 'seq-new', '--store', join(home, 'stores/new'));
+  expect([refused.code, refused.stderr]).toEqual([76, expect.stringContaining('CHAIN_MISMATCH')]);
+
+  expect(await placeOf(await follow('A forked chain', home, nodes))).toMatchObject({ height: receipt.height });
 });

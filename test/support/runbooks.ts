@@ -24,9 +24,16 @@ export interface Page {
   blocks: Step[][];
 }
 
-const allPages: Page[] = readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8')
-  .split(/^## /m)
-  .slice(1)
+const sectionsOf = (file: string) =>
+  readFileSync(join(root, 'docs', file), 'utf8')
+    .split(/^## /m)
+    .slice(1);
+const titleOf = (section: string) => section.split('\n', 1)[0];
+const ofRecovery = new Map(sectionsOf('RECOVERY.md').map((section) => [titleOf(section), section]));
+
+// RUNBOOKS.md keeps the headings that alerts link to, and RECOVERY.md has the text of some.
+const allPages: Page[] = sectionsOf('RUNBOOKS.md')
+  .map((section) => ofRecovery.get(titleOf(section)) ?? section)
   .map((section) => {
     const [title = '', ...rest] = section.split('\n');
     const text = rest.join('\n');
@@ -48,7 +55,7 @@ const allPages: Page[] = readFileSync(join(root, 'docs/RUNBOOKS.md'), 'utf8')
 /** It needs a lab of lanes. All other pages share one lab with one lane. */
 export const fleetPage = allPages.find(({ title }) => title === 'Add and remove machines')!;
 /** They start sequencers of their own (test/integration/disk-runbooks.test.ts). */
-export const diskPages = allPages.filter(({ text }) => text.includes('seq backup '));
+export const diskPages = allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n'));
 export const pages = allPages.filter((page) => page !== fleetPage && !diskPages.includes(page));
 
 const home = newHome();
