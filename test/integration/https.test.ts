@@ -104,7 +104,7 @@ test('https: a private authority on both sides → the follower forwards to the 
   expect([untrusted.code, untrusted.stdout + untrusted.stderr]).toEqual([
     69,
     expect.stringMatching(
-      /name the authority that signed it \(--http-ca FILE, SEQ_HTTP_CA\)[\s\S]*"advice":\s*\[\s*"the same command with --http-ca FILE"/,
+      /name the authority that signed it \(--http-ca FILE, SEQ_HTTP_CA\)[\s\S]*"advice":\s*\[\s*"run the same command with --http-ca FILE"/,
     ),
   ]);
 });

@@ -79,6 +79,7 @@ inOwnNetwork(import.meta.filename, `soak: ${MINUTES} minutes, in a network of it
     expect(site.sequencers.flatMap((one) => one.lines()).some(({ removedFiles }) => Number(removedFiles) > 0)).toBe(
       true,
     );
+    expect(samples.length).toBeGreaterThanOrEqual(Math.floor(MINUTES / 6));
     const early = samples.find(({ minute }) => minute >= MINUTES / 3)!;
     for (const [at, last] of samples.at(-1)!.sequencers.entries()) {
       const { descriptors, heapBytes } = early.sequencers[at]!;
