@@ -18,7 +18,7 @@ ORDER_FILE = "order.json"
 # On average, a block pays for hashing at most this much of the state.
 HASHED_PER_BLOCK = 32 * 1024
 LOSSY = "load does not give back the state that save was given"
-NEEDS_APPLY = "the kit applies items and makes no blocks: run it with --apply, on a lane of batches"
+NEEDS_APPLY = "the kit applies items but does not produce blocks; run it with --apply, on a lane of batches"
 
 _to_seq = os.fdopen(os.dup(1), "w")
 _encode = json.JSONEncoder(allow_nan=False, separators=(",", ":")).encode
