@@ -85,7 +85,7 @@ describe('watch: a real terminal', () => {
       t.keys('g', 'Enter');
       await t.until('an event opened', (s) => s.some((row) => row.includes('the cluster at that moment')));
       t.keys('Escape');
-      await t.until('and closed', (s) => s.some((row) => row.includes('SEQUENCERS')));
+      await t.until('and closed', (s) => s.some((row) => row.includes('EVENTS')));
       t.keys('o');
       await t.until('a snapshot', (s) => s.some((row) => row.includes('saved to seq-watch-')));
       const written = readdirSync(home).find((name) => name.startsWith('seq-watch-'))!;

@@ -70,7 +70,7 @@ describe('log', () => {
     [
       { type: 'node', node: 'r1', state: 'unclaimed', why: 'LOCK_HELD by seq-b', routine: true },
       'info',
-      'node r1 is unclaimed: LOCK_HELD by seq-b',
+      'node r1 is not part of the lease: LOCK_HELD by seq-b',
     ],
     [{ type: 'producer', state: 'failed', why: 'exit 1' }, 'error', 'producer failed: exit 1'],
     [

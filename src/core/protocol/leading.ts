@@ -452,7 +452,9 @@ function notAnswered(context: StepContext, node: NodeIndex, reply: Unknown): voi
   const { state, now } = context;
   const progress = state.nodes[node]!;
   backOff(progress, state.settings, now);
-  setStanding(context, node, progress.standing, describeUnknown(reply));
+  // The timeout depends on the size of the call, and every new text is logged and announced.
+  const { limitMs: _, ...failure } = reply;
+  setStanding(context, node, progress.standing, describeUnknown(failure));
 }
 
 function lost(context: StepContext, node: NodeIndex, why: string): void {

@@ -34,7 +34,7 @@ const FAILED_STEP: Record<Step, string> = {
 
 /** For example "no response within 100 ms" or "connection failed: ECONNREFUSED". */
 export function describeUnknown({ step, cause, limitMs, late }: Unknown): string {
-  if (late === undefined || limitMs === undefined) return `${FAILED_STEP[step]}: ${cause}`;
+  if (late === undefined) return `${FAILED_STEP[step]}: ${cause}`;
   const missing = step === 'resolve' ? 'no DNS response' : step === 'connect' ? 'no connection' : 'no response';
-  return `${missing} within ${limitMs} ms${late === 'twice' ? ', twice' : ''}`;
+  return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${late === 'twice' ? ', twice' : ''}`;
 }

@@ -80,7 +80,7 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
     { text: '  ' },
   ];
   const lead = widthOf(title) + verdict.length + 5;
-  const room = width - lead - right.reduce((sum, span) => sum + widthOf(span.text), 0);
+  const room = width - lead - 1 - right.reduce((sum, span) => sum + widthOf(span.text), 0);
   const text = verdict === 'OK' ? shortened(reason, room) : reason;
   const reasonTone = verdict === 'CRIT' ? 'crit' : 'plain';
   const head = (shownText: string): string =>

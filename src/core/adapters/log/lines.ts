@@ -23,8 +23,12 @@ const WANTED = /^(OK|SIGTERM|SIGINT|SIGHUP|STEPDOWN|REQUESTED|HANDOVER|STOPPED)$
  */
 const NONCE = /\b[0-9a-f]{16}(?:-\d+)?\b/g;
 
+type NodeEvent = Extract<SeqEvent, { type: 'node' }>;
+
 /** States whose names alone would not be understood. */
-const NODE_STATES: Partial<Record<Extract<SeqEvent, { type: 'node' }>['state'], string>> = {
+const NODE_STATES: Partial<Record<NodeEvent['state'], string>> = {
+  claimed: 'is part of the lease',
+  unclaimed: 'is not part of the lease',
   unknown: 'is unreachable',
   refused: 'rejects requests',
   pristine: 'is empty',
@@ -100,7 +104,7 @@ export function lineOf(event: SeqEvent): LogLine {
     case 'node':
       return {
         level: event.why === '' || event.routine ? 'info' : 'warn',
-        message: `node ${event.node} ${NODE_STATES[event.state] ?? `is ${event.state}`}${event.why ? `: ${event.why}` : ''}`,
+        message: describeNode(event),
         fields: { event: type, node: event.node, state: event.state, why: event.why },
         same: sameness(type, event.node, event.state, event.why.replace(NONCE, '')),
       };
@@ -156,6 +160,12 @@ export function lineOf(event: SeqEvent): LogLine {
         fields,
       };
   }
+}
+
+function describeNode({ node, state, why }: NodeEvent): string {
+  // A node stays claimed while the leader retries a call that failed.
+  if (state === 'claimed' && why !== '') return `a request to node ${node} failed: ${why}`;
+  return `node ${node} ${NODE_STATES[state] ?? `is ${state}`}${why && `: ${why}`}`;
 }
 
 function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {
