@@ -7,7 +7,7 @@ import { judgeCheck, worstOf } from '../../src/core/inspect/report/check.js';
 import { CHECKS, type CheckAnswer, type Thresholds } from '../../src/core/inspect/view/check-answer.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
-import { meets, parseCondition } from '../../src/core/inspect/report/wait.js';
+import { meets, parseCondition, readRound } from '../../src/core/inspect/report/wait.js';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
 
 const LIMITS: Thresholds = { marginWarn: 1, marginCrit: 0, lagWarn: 2, lagCrit: 5, nodesWarn: 1, nodesCrit: 2 };
@@ -122,6 +122,17 @@ describe('check', () => {
 });
 
 describe('wait', () => {
+  test('wait --for healthy: the default lane is OK, and another lane is WARN → not met', async () => {
+    const only = { name: '', nodes: [], probes: [], view: summarize('x9@3 x9@3 x9@3'.split(' ').map(node)) };
+    const warning = { verdict: 'WARN', reasonCode: 'NO_STANDBY', reason: 'orders has no standby', next: [] };
+    const roundWith = (outside: object) => {
+      const set = { survey: async () => ({ only }), outside: async () => outside };
+      return readRound(set as never, { is: 'healthy' });
+    };
+    expect(await roundWith({ finding: null })).toMatchObject({ met: true });
+    expect(await roundWith({ finding: null, warning })).toMatchObject({ met: false, now: warning.reason });
+  });
+
   test.each([
     ['leader', 'x9@3 x9@3 x9@3', true],
     ['leader', 'x9@3 ? ?', false],

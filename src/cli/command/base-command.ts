@@ -166,7 +166,13 @@ export abstract class SeqCommand extends Command {
       this.cluster({ lane: DEFAULT_LANE }),
     ]);
     this.step('asking every node about its lanes');
-    return Fleet.open(cluster, pattern, { signal: this.signal, starts: await startsOf(cluster), ...covers });
+    const onPartialScan = (warning: string): void => this.warning(warning);
+    return Fleet.open(cluster, pattern, {
+      signal: this.signal,
+      starts: await startsOf(cluster),
+      onPartialScan,
+      ...covers,
+    });
   }
 
   /** The same, or null where the default lane is meant: without `--lanes`, and for `*` when there is no other. */
@@ -191,7 +197,7 @@ export abstract class SeqCommand extends Command {
       listed,
       this.signal,
       (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS,
-      await startsOf(cluster),
+      { starts: await startsOf(cluster), onPartialScan: (warning) => this.warning(warning) },
     );
   }
 

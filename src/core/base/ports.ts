@@ -110,6 +110,8 @@ export interface NodePort {
 export interface LanesScanned {
   names: string[];
   listed: { name: string; text: string }[];
+  /** The scan stopped at its limit of keys, so `names` may lack lanes. */
+  isPartial?: boolean;
 }
 
 /** What the reads of a node's stream have shown of the link to it. */

@@ -4,9 +4,10 @@
 import { advice, seq } from '../base/steps.js';
 import { quorumOf } from '../base/config.js';
 import { EXIT, SeqError } from '../base/errors.js';
+import type { LanesScanned } from '../base/ports.js';
 import { clusterIdOf, isOfRemovedLane, isRetired } from '../format/generation.js';
 import { describeReply } from '../protocol/describe.js';
-import { serverOf, type NodeView } from '../protocol/types.js';
+import { serverOf, type NodeReply, type NodeView } from '../protocol/types.js';
 import { entriesOf, judgeLanes, mergeLanes, type Lanes } from './entries.js';
 import { inTurns } from '../nodes/in-turns.js';
 import type { RegistryNodes } from './registry.js';
@@ -22,6 +23,9 @@ import {
 export const LANES_AT_ONCE = 32;
 /** A command that only judges scans this many keys of a server for lanes. The server may be full of other data. */
 export const MOST_KEYS_JUDGED = 100_000;
+export const SCAN_INCOMPLETE =
+  `lane scan incomplete; the servers hold more than ${MOST_KEYS_JUDGED} keys, so lanes created with ` +
+  'seq cluster init --lane may be missing from this result; check each of them with --lane NAME';
 
 /**
  * The lanes that are listed, and those that only have keys (`cluster init --lane`, a list that was lost), by name.
@@ -40,7 +44,10 @@ function namesIn({ names, lists }: { names: string[]; lists: Lanes[] }): string[
  * The lanes that have keys, and each node's registry as it stands: after a power cut none of them counts. Throws
  * LANES_UNKNOWN unless q nodes answer.
  */
-export async function scanNodes(at: RegistryNodes, mostKeys?: number): Promise<{ names: string[]; lists: Lanes[] }> {
+export async function scanNodes(
+  at: RegistryNodes,
+  mostKeys?: number,
+): Promise<{ names: string[]; lists: Lanes[]; isPartial: boolean }> {
   const { nodes, limitMs } = at;
   const replies = await Promise.all(nodes.map(async (node) => node.scanLanes?.(limitMs, mostKeys)));
   const told = replies.flatMap((reply) => (reply?.outcome === 'accepted' ? [reply.value] : []));
@@ -62,7 +69,17 @@ export async function scanNodes(at: RegistryNodes, mostKeys?: number): Promise<{
   const lists = told.map((one) => entriesOf(one.listed));
   // A single node's reply must not hide a lane that has keys.
   const agreed = judgeLanes(lists, nodes.length).lanes;
-  return { names: told.flatMap(({ names }) => names).filter((name) => agreed.get(name)?.state !== 'removed'), lists };
+  const names = told.flatMap((one) => one.names).filter((name) => agreed.get(name)?.state !== 'removed');
+  return { names, lists, isPartial: isScanPartial(replies, nodes.length) };
+}
+
+/**
+ * A lane is on a quorum of the nodes. So it may have been missed only if a quorum of them was not scanned to the end.
+ */
+export function isScanPartial(replies: readonly (NodeReply<LanesScanned> | undefined)[], nodes: number): boolean {
+  const scans = replies.flatMap((reply) => (reply?.outcome === 'accepted' ? [reply.value] : []));
+  const complete = scans.filter(({ isPartial }) => !isPartial).length;
+  return complete < scans.length && nodes - complete >= quorumOf(nodes);
 }
 
 /**
@@ -73,10 +90,10 @@ export async function unlistedLanes(
   at: LaneAccess & RegistryNodes,
   isListed: (lane: string) => boolean,
   isLeftOut: (found: FoundLane) => boolean = () => false,
-): Promise<{ names: string[]; separate: string[] }> {
+): Promise<{ names: string[]; separate: string[]; isPartial: boolean }> {
   const scan = await scanNodes(at, MOST_KEYS_JUDGED).catch((error: unknown) => {
     if (!(error instanceof SeqError)) throw error;
-    return { names: [], lists: [] };
+    return { names: [], lists: [], isPartial: false };
   });
   const others = namesIn(scan).filter((lane) => !isListed(lane));
   const found = await inTurns(others, LANES_AT_ONCE, (lane) => findLane(at, lane));
@@ -87,7 +104,8 @@ export async function unlistedLanes(
     !isRemoved(one) && !isLeftOut(one) && memberViews(one).some(isThere) ? one.lane : [],
   );
   const remembered = mergeLanes(scan.lists);
-  return { names, separate: names.filter((lane) => remembered.get(lane)?.state !== 'open') };
+  const separate = names.filter((lane) => remembered.get(lane)?.state !== 'open');
+  return { names, separate, isPartial: scan.isPartial };
 }
 
 /** `lane add` has made it in this cluster, and has not listed it: nobody has run it, and the same command goes on. */

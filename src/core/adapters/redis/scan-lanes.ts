@@ -24,11 +24,15 @@ export async function scanLanes(
   return readAnswer(answer, (raw) => {
     const fields = list(raw).map(text);
     const listed = fields.flatMap((name, at) => (at % 2 === 0 ? [{ name, text: fields[at + 1] ?? '' }] : []));
-    return { names: names.value, listed };
+    return { ...names.value, listed };
   });
 }
 
-async function scanNames(connection: Connection, limitMs: number, mostKeys: number): Promise<NodeReply<string[]>> {
+async function scanNames(
+  connection: Connection,
+  limitMs: number,
+  mostKeys: number,
+): Promise<NodeReply<Omit<LanesScanned, 'listed'>>> {
   const lanes = new Set<string>();
   let cursor = '0';
   for (let keys = PAGE_KEYS; ; keys += PAGE_KEYS) {
@@ -42,6 +46,6 @@ async function scanNames(connection: Connection, limitMs: number, mostKeys: numb
     });
     if (page.outcome !== 'accepted') return page;
     for (const lane of page.value) lanes.add(lane);
-    if (cursor === '0' || keys >= mostKeys) return { ...page, value: [...lanes] };
+    if (cursor === '0' || keys >= mostKeys) return { ...page, value: { names: [...lanes], isPartial: cursor !== '0' } };
   }
 }

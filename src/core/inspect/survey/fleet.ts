@@ -20,6 +20,7 @@ interface FleetOptions {
   starts: StartCommands;
   /** Also the lanes of `cluster init --lane`. */
   withUnlisted?: boolean | undefined;
+  onPartialScan?: ((warning: string) => void) | undefined;
 }
 
 /** The lanes of a cluster that fit a pattern. */
@@ -35,7 +36,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
   static async open<Cluster extends OpenCluster>(
     cluster: Cluster,
     pattern: string,
-    { signal, starts, withUnlisted = false }: FleetOptions,
+    { signal, starts, withUnlisted = false, onPartialScan }: FleetOptions,
   ): Promise<Fleet<Cluster>> {
     const { identity } = cluster;
     const lanes = await cluster.lanes();
@@ -48,6 +49,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
       cluster: identity.cluster,
       pattern,
       withUnlisted,
+      onPartialScan,
       wanted: lanePattern(pattern),
       openLane: lanes.open,
     });

@@ -13,7 +13,7 @@ import { inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { inTurns } from '../../nodes/in-turns.js';
-import { hasNoMembers, isHalfAdded, unlistedLanes } from '../../fleet/lanes-held.js';
+import { hasNoMembers, isHalfAdded, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
 import { findLane, openFound, type LaneAccess, type NodeAt } from '../../nodes/find-lane.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -33,6 +33,8 @@ export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   pattern: string;
   /** Also the lanes of `cluster init --lane`, which no list names. */
   withUnlisted?: boolean;
+  /** Called when the servers hold too many keys to find every such lane. */
+  onPartialScan?: ((warning: string) => void) | undefined;
   signal: AbortSignal;
 }
 
@@ -133,6 +135,7 @@ export class LaneReader {
       const found = await unlistedLanes({ ...this.access, nodes }, isListed, (found) =>
         isHalfAdded(found, this.cluster),
       );
+      if (found.isPartial) this.options.onPartialScan?.(SCAN_INCOMPLETE);
       this.unlisted = { ...found, nextAt: clock.now() + SCAN_MS };
     }
     this.unlisted.names = this.unlisted.names.filter((lane) => !isListed(lane));

@@ -3,7 +3,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { seq } from '../../base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../base/verdicts.js';
-import { MOST_KEYS_JUDGED } from '../../fleet/lanes-held.js';
+import { isScanPartial, MOST_KEYS_JUDGED, SCAN_INCOMPLETE } from '../../fleet/lanes-held.js';
 import type { Overview } from './overview.js';
 import { oneLane, type LaneOptions, type LaneSet, type Outside } from './survey.js';
 import { isLate } from '../../protocol/no-answer.js';
@@ -32,6 +32,12 @@ const NOT_READ: Judgement = {
   next: [seq('status', { lanes: '*' })],
 };
 
+interface ScopeHooks {
+  starts: StartCommands;
+  /** Called when the servers hold too many keys to find every lane. */
+  onPartialScan: (warning: string) => void;
+}
+
 export class Scope<Cluster extends OpenCluster = OpenCluster> {
   constructor(
     /** With `--lanes`, of the default lane. */
@@ -41,7 +47,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     private readonly signal: AbortSignal,
     /** The time limit of the command. */
     private readonly timeoutMs: number,
-    private readonly starts: StartCommands,
+    private readonly hooks: ScopeHooks,
   ) {}
 
   lanes(listing: Listing, reading?: Reading): LaneSet {
@@ -53,10 +59,10 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   options(reading?: Reading): LaneOptions {
-    const { cluster, signal, starts } = this;
+    const { cluster, signal, hooks } = this;
     return {
       ...askingOf(cluster),
-      ...starts,
+      ...hooks.starts,
       strangers: cluster.strangers.map(({ port }) => port),
       signal,
       ...reading,
@@ -84,12 +90,13 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       tellAll(asked, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs)),
       Promise.all(asked.map(async (node) => node.scanLanes?.(nodeTimeoutMs, MOST_KEYS_JUDGED))),
     ]);
+    if (isScanPartial(scans, nodes.length)) this.hooks.onPartialScan(SCAN_INCOMPLETE);
     const hasKeysOfLanes = scans.some((scan) => scan?.outcome === 'accepted' && scan.value.names.length > 0);
     const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
     if (counts.every((count) => count === 0) && !hasKeysOfLanes) return null;
     const fleet = await (
       await import('./fleet.js')
-    ).Fleet.open(this.cluster, '*', { signal, starts: this.starts, withUnlisted: true });
+    ).Fleet.open(this.cluster, '*', { signal, starts: this.hooks.starts, withUnlisted: true });
     for (const { id, url } of skipsSilent ? nodes : []) {
       const view = views.get(id);
       if (view?.outcome === 'unknown' && isLate(view)) fleet.reader.hanging.assume(url, view);
