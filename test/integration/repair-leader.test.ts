@@ -68,9 +68,24 @@ describe('repair while a leader works', () => {
         await lab.waitForHeight(leader, height + 10);
         const plan = await seq(lab, 'repair', 'plan');
         expect([plan.data.by, steps(plan)]).toEqual(['leader', ['r3 backfill under-replicated']]);
-        const cut = await seq(lab, 'repair', 'apply', '--confirm', plan.data.digest, '--timeout', '1s');
-        expect([cut.code, cut.error?.code]).toEqual([79, 'REPAIR_UNFINISHED']);
-        expect(cut.error?.message).toContain('r3');
+        // Only the leader's link is cut. These commands reach r3, and learn the cause from the leader.
+        const cause = /seq-a cannot reach r3 \(.+\)/;
+        const printed = async (...words: string[]) => {
+          const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+          return (await runSeq(home, [...words, ...nodes, '--node-timeout', '1s'])).stdout.replace(/\s+/g, ' ');
+        };
+        await lab.waitFor(
+          'status to name the link',
+          60_000,
+          async () => cause.test(await printed('status')) || undefined,
+        );
+        for (const command of ['doctor', 'check', 'stream inspect'])
+          expect(await printed(...command.split(' ')), command).toMatch(cause);
+        // The header of the screen puts other fields between the two parts.
+        expect(await printed('watch', '--once')).toMatch(/seq-a cannot reach r3 .*\(.*ECONN/);
+        const cut = await seq(lab, 'repair', 'apply', '--confirm', plan.data.digest);
+        expect([cut.code, cut.error?.code, cut.error?.changed]).toEqual([79, 'REPAIR_UNFINISHED', 'nothing']);
+        expect(cut.error?.message).toMatch(cause);
         proxy.heal();
         await lab.waitFor('nothing left to repair', 120_000, async () =>
           (await seq(lab, 'repair', 'verify')).code === 0 ? true : undefined,

@@ -74,9 +74,7 @@ test('status: a sequencer runs and reaches no node → nobody says that it does 
   await cluster.clock.advance(5000);
   const { reason, next } = await status();
   expect({ reason, next: stepTexts(next) }).toEqual({
-    reason: expect.stringMatching(
-      /^there is no leader; no sequencer is sending heartbeats \(seq-a was last seen 5\.\d s ago\)$/,
-    ),
+    reason: expect.stringMatching(/^there is no leader; no heartbeat from seq-a for 5\.\d s$/),
     next: [...RESTART, expect.stringContaining('paused, partitioned or denied access'), 'seq explain NO_LEADER'],
   });
 });

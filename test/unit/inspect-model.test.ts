@@ -232,7 +232,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['-x9@3 -x9@3 -x9@3', said([waits]), 'there is no leader; seq-b is ready and should take over soon', 'seq status --watch'],
     // The record of one that was stopped is there for a while: it does not run.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'stopping')]), 'there is no leader; no sequencer is sending heartbeats (seq-b is stopping)', 'seq run --id seq-b --store DIR'],
-    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no sequencer is sending heartbeats (seq-c was last seen 42.0 s ago)', 'seq run --id seq-c --store DIR'],
+    ['-x9@3 -x9@3 -x9@3', said([], { absent: { 'seq-c': 42_000 } }), 'there is no leader; no heartbeat from seq-c for 42.0 s', 'seq run --id seq-c --store DIR'],
     ['-x9@3 -x9@3 -x9@3', said([]), 'there is no leader; no sequencer is sending heartbeats', 'seq run --id ID --store DIR'],
     // Each says why it cannot, and watching would not help.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r1: NOAUTH' } })]), 'there is no leader; no sequencer is ready to lead; seq-b is not ready (r1: NOAUTH)', 'give seq-b the user, password and certificates that this command uses; SIGHUP reloads those files'],

@@ -67,10 +67,10 @@ const said = (view: ClusterView) => {
 
 describe('said by all', () => {
   test.each([
-    [finding('TWO_LEADERS', 'seq-x leads r3 too'), 'however, seq-x leads r3 too', 'leader'],
-    [finding('NODES_SET_BACK', 'seq-b has announced block 12'), 'however, seq-b has announced block 12', 'stream'],
-    [finding('NO_QUORUM', '1 of 3 nodes can vote'), 'however, 1 of 3 nodes can vote', 'quorum'],
-    [finding('LOCK_STUCK', 'nobody can lead'), 'however, nobody can lead', 'leader'],
+    [finding('TWO_LEADERS', 'seq-x leads r3 too'), 'seq-x leads r3 too; ', 'leader'],
+    [finding('NODES_SET_BACK', 'seq-b has announced block 12'), 'seq-b has announced block 12; ', 'stream'],
+    [finding('NO_QUORUM', '1 of 3 nodes can vote'), '1 of 3 nodes can vote; ', 'quorum'],
+    [finding('LOCK_STUCK', 'nobody can lead'), 'nobody can lead; ', 'leader'],
   ])('$code → every verb that judges is CRIT by that code, and says why', (found, words, check) => {
     const all = said(seen(found));
     for (const verb of ['epoch show', 'repair plan', 'repair verify', 'stream verify'] as const)

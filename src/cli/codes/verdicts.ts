@@ -239,6 +239,7 @@ export const VERDICTS = {
       'run `seq stream inspect` to see the first divergent height',
       'if there is a leader that reaches the node, wait; it replaces the block',
       'otherwise run `seq repair`',
+      'see docs/DIVERGENCE.md',
     ],
   },
   NOT_INITIALISED: {
@@ -326,6 +327,7 @@ export const VERDICTS = {
       'if the leader is backfilling the node, run `seq wait --for healthy`',
       "if the leader cannot reach it, run `redis-cli -u URL ping` on the leader's host and fix the connection",
       'if there is no leader, run `seq repair`',
+      'see docs/DIVERGENCE.md',
     ],
   },
   NODE_FENCED: {
@@ -345,6 +347,7 @@ export const VERDICTS = {
       'run `seq stream inspect` to see both blocks',
       'if there is a leader, wait; it replaces the block',
       'otherwise run `seq repair`',
+      'see docs/DIVERGENCE.md',
     ],
   },
   PENDING_BLOCK: {

@@ -86,7 +86,11 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   const isQuiet: Record<string, boolean> = {
     // A critical verdict and a margin of zero already say that no node may be stopped.
     restart: restart.safe || view.verdict === 'CRIT' || view.margin < 1,
-    'power cut': !view.autoRecover || powerCut.recovers === true,
+    // During an outage the outage comes first, and an absent store has a finding of its own.
+    'power cut':
+      !view.autoRecover ||
+      powerCut.recovers === true ||
+      view.findings.some(({ verdict, code }) => verdict === 'CRIT' || code === 'STORE_ABSENT'),
     format:
       view.format?.level === FORMAT_LEVEL &&
       releases.every(({ level, version }) => level === FORMAT_LEVEL && version === releases[0]!.version),
@@ -97,14 +101,15 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   const isBelowFloor =
     view.nodes.some(({ admitted, head }) => admitted && (head ?? 0) < floor) ||
     view.sequencers.some(({ margin }) => margin !== 'inside');
-  const hideFloor = (table: Table): Table => ({
-    ...table,
-    columns: table.columns.map((column) => (column.key === 'floor' ? { ...column, wide: true } : column)),
+  const shorten = ({ columns, rows }: Table): Table => ({
+    columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
+    // The state EMPTY already says why such a node is not admitted.
+    rows: rows.map((row) => (row['state'] === 'EMPTY' ? { ...row, admitted: 'no' } : row)),
   });
   return {
     ...result,
     facts: result.facts?.filter(([name]) => !isQuiet[name]),
-    tables: isBelowFloor ? result.tables : result.tables?.map(hideFloor),
+    tables: result.tables?.map(shorten),
   };
 }
 

@@ -14,7 +14,6 @@ import { seconds } from '../cluster/cluster-view.js';
 /** The legend explains only the marks that the table shows. */
 const LEGEND: [mark: RegExp, meaning: string][] = [
   [/^[A-Z]/, 'A, B = blocks (within a row, the same letter is the same block)'],
-  [/@/, "A@7 = block A written in epoch 7, which is not the row's epoch"],
   [/^[a-z]/, 'a, b = blocks on a node that is not admitted'],
   [/^\.$/, '. = not there (the node has not reached this height)'],
   [/^-$/, '- = trimmed'],
@@ -25,7 +24,11 @@ const LEGEND: [mark: RegExp, meaning: string][] = [
 
 function legendOf(rows: readonly MatrixRow[]): string[] {
   const marks = [...new Set(rows.flatMap((row) => row.cells.map((cell) => markOf(cell, row))))];
-  return LEGEND.filter(([mark]) => marks.some((shown) => mark.test(shown))).map(([, meaning]) => meaning);
+  const [block, epoch] = marks.find((mark) => mark.includes('@'))?.split('@') ?? [];
+  return [
+    ...LEGEND.filter(([mark]) => marks.some((shown) => mark.test(shown))).map(([, meaning]) => meaning),
+    ...(block === undefined ? [] : [`${block}@${epoch} = block ${block}, written to that node in epoch ${epoch}`]),
+  ];
 }
 
 function markOf({ mark, epoch }: MatrixCell, row: MatrixRow): string {
@@ -173,7 +176,9 @@ export function matrixResult(
   const data = rows.map((row) => rowData(row, now));
   const listed = !asText ? [] : listsDivergence ? [...rows, ...divergentRows] : rows;
   const together = runs && !withData ? matrixRuns(listed) : listed.map((row) => [row]);
-  const notes = together.filter(([row]) => row?.same === false).map(runNote);
+  const notes = together.filter(([row]) => needsNote(row!)).map(runNote);
+  // On a terminal, a node that the headline describes gets no line of its own.
+  const described = runs ? (view.findings.find(({ reason }) => reason === own.reason)?.nodes ?? []) : [];
   return {
     data: {
       cluster: view.cluster,
@@ -203,7 +208,7 @@ export function matrixResult(
       ['committed', view.committed?.height ?? 'unknown'],
       ...(firstDivergence === null ? [] : [['divergence', divergenceText(firstDivergence)] as [string, string]]),
       ...shown
-        .filter((n) => n.state !== 'OK')
+        .filter((n) => n.state !== 'OK' && !described.includes(n.id))
         .map((n): [string, string] => [n.id, `${n.state}${n.note === '' ? '' : `: ${n.note}`}`]),
     ],
     // Text forms only: building a thousand rows of cells that nobody sees would cost as much as reading them.
@@ -223,9 +228,16 @@ export function matrixResult(
 
 const MAX_NOTES = 20;
 
+/** A committed block that some nodes merely lack, or did not show, is clear from the table alone. */
+function needsNote({ same, class: kind, cells }: MatrixRow): boolean {
+  return !same && (kind !== 'committed' || cells.some(({ mark }) => !'Aa.-?'.includes(mark)));
+}
+
 function divergenceText({ height, nodes, kind }: Divergence): string {
-  const lacks = `${nodes.join(', ')} ${verb(nodes, 'lacks', 'lack')} that block`;
-  return `starts at height ${height}${kind === 'missing-block' ? ` (${lacks})` : ''}`;
+  const start = `starts at height ${height}`;
+  if (kind === 'different-block') return start;
+  if (kind === 'damaged-block') return `${start} (that block is corrupt or missing on ${nodes.join(', ')})`;
+  return `${start} (${nodes.join(', ')} ${verb(nodes, 'lacks', 'lack')} that block)`;
 }
 
 export function strayTables(strays: readonly Stray[]): Table[] {

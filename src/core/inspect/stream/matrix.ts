@@ -13,6 +13,7 @@ import { count } from '../view/words.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { heldRange, readChunks, type Chunk } from './chunks.js';
+import { findFirstDamage } from './first-damage.js';
 import { firstDivergence, streamFindings, type Divergence } from './stream-findings.js';
 import { readStrays, straysText, type Stray, type Strays } from './strays.js';
 
@@ -87,7 +88,8 @@ export async function openMatrix(options: MatrixOptions, wish: MatrixRange): Pro
   const from = held === null ? 1 : Math.max(wish.from ?? 1, held.from, to - wish.limit + 1);
   const range = held === null || from > to ? null : { from, to };
   const strays = await readStrays({ ...options, probes });
-  const first = firstDivergence(view, options.only);
+  const damage = wish.withDivergence ? await findFirstDamage({ ...options, probes }) : [];
+  const first = firstDivergence(view, damage, options.only);
   const divergentRows: MatrixRow[] = [];
   if (wish.withDivergence && first !== null && held !== null && first.height < from) {
     const around = { from: Math.max(held.from, first.height - 1), to: Math.min(from - 1, first.height + 1) };

@@ -27,12 +27,16 @@ export function streamFindings({ findings }: ClusterView, nodes?: Iterable<strin
 export interface Divergence {
   height: number;
   nodes: string[];
-  /** `different-block`: the nodes hold another block there. `missing-block`: their streams end below that height. */
-  kind: 'different-block' | 'missing-block';
+  /** At that height the nodes hold a different block, a corrupt block or a hole, or their streams end below it. */
+  kind: 'different-block' | 'damaged-block' | 'missing-block';
 }
 
 /** The lowest height at which a node holds a wrong block. If there is none, the lowest height that a node lacks. */
-export function firstDivergence(view: ClusterView, only?: ReadonlySet<string>): Divergence | null {
+export function firstDivergence(
+  view: ClusterView,
+  damage: readonly Divergence[],
+  only?: ReadonlySet<string>,
+): Divergence | null {
   const rows = view.nodes.filter(({ id }) => only?.has(id) ?? true);
   const different = [
     ...view.conflicts.flatMap(({ height, nodes }) =>
@@ -41,6 +45,8 @@ export function firstDivergence(view: ClusterView, only?: ReadonlySet<string>): 
     ...rows.flatMap(({ id, firstDivergentHeight: height }) => (height === null ? [] : { id, height })),
   ];
   const missing = rows.flatMap(({ id, lag, head }) => ((lag ?? 0) > 0 ? { id, height: (head ?? 0) + 1 } : []));
+  const [damaged] = damage.toSorted((a, b) => a.height - b.height);
+  if (damaged !== undefined && different.every(({ height }) => damaged.height < height)) return damaged;
   const found = different.length > 0 ? different : missing;
   if (found.length === 0) return null;
   const height = Math.min(...found.map((one) => one.height));

@@ -29,6 +29,8 @@ export interface Violation {
 export class NodeProof {
   readonly violations: Violation[] = [];
   entries = 0;
+  /** The lowest height with a violation. A hole counts from its lower end. */
+  firstFaultyHeight: Height | null = null;
   private last: Entry | null = null;
   private highestEpoch: Entry | null = null;
   private lowestRead: Height | null = null;
@@ -98,6 +100,7 @@ export class NodeProof {
           entry.height - 1,
           'HOLE',
           `no block at ${span('height', expected, entry.height - 1)}, although the floor is ${view.floor}`,
+          expected,
         );
       if (entry.height === view.floor + 1 && entry.parent !== view.floorHash) {
         this.found(
@@ -124,7 +127,12 @@ export class NodeProof {
     }
     if (entry.height > last.height + 1) {
       if (!this.damagedAt.has(last.height + 1))
-        this.found(entry.height - 1, 'HOLE', `no block at ${span('height', last.height + 1, entry.height - 1)}`);
+        this.found(
+          entry.height - 1,
+          'HOLE',
+          `no block at ` + `${span('height', last.height + 1, entry.height - 1)}`,
+          last.height + 1,
+        );
       return;
     }
     if (entry.parent !== last.hash)
@@ -142,7 +150,8 @@ export class NodeProof {
       );
   }
 
-  private found(height: Height | null, code: ViolationCode, witness: string): void {
+  private found(height: Height | null, code: ViolationCode, witness: string, from = height): void {
+    if (from !== null) this.firstFaultyHeight = Math.min(from, this.firstFaultyHeight ?? from);
     this.violations.push({ node: this.node, height, code, witness });
   }
 }

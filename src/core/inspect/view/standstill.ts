@@ -38,7 +38,7 @@ export function saidByAll(view: ClusterView): Finding | null {
 
 /**
  * Combines a command's own result with the finding of `saidByAll`. The worse of the two sets the verdict, so fixing the
- * command's own subject can never make the verdict worse. The command's own result stays at the front of the reason.
+ * command's own subject can never make the verdict worse. The reason starts with a fault, never with good news.
  */
 export function withStandstill(own: Judgement, standing: Finding | null): Judgement {
   if (standing === null) return own;
@@ -46,8 +46,8 @@ export function withStandstill(own: Judgement, standing: Finding | null): Judgem
   // `seq repair` works without a leader. Every other standstill has to end before the command's own steps can work.
   const steps = code === 'NO_LEADER' ? [...own.next, ...next] : [...next, ...own.next];
   const worst = isWorse(standing, own) ? { verdict, reasonCode: code } : own;
-  const link = own.verdict === 'OK' ? 'however,' : 'also,';
-  const both = `${own.reason}; ${link} ${reason}`;
+  const cause = code === 'NO_LEADER' ? 'there is no leader' : reason;
+  const both = own.verdict === 'OK' ? `${cause}; ${own.reason}` : `${own.reason}; also, ${cause}`;
   return { verdict: worst.verdict, reasonCode: worst.reasonCode, reason: both, next: distinct(steps) };
 }
 

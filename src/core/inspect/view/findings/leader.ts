@@ -101,7 +101,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
   // One that has failed in this lane has said why.
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
-  if (opening.length === 0) return withAbsent(`no sequencer is sending heartbeats${told}`, start);
+  if (opening.length === 0) return withAbsent(whyNoSequencer(facts, told), start);
   const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
   if (options.isHomeLost)
     return withAbsent(`${list(opening)} ${have} no list of lanes while the default lane has no quorum`, [
@@ -112,6 +112,14 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
     advice(`if there is still no leader, the log of ${opening[0]} says why`),
     ...start,
   ]);
+}
+
+/** `details`: what is known about each sequencer. It is left out if all of them simply went silent. */
+function whyNoSequencer({ sequencers, absent }: Facts, details: string): string {
+  if (absent.length === 0 || sequencers.length > 0 || absent.some(({ lastWord }) => lastWord !== undefined))
+    return `no sequencer is sending heartbeats${details}`;
+  const ids = absent.map(({ id }) => id).sort();
+  return `no heartbeat from ${ids.join(' or ')} for ${inWords(Math.min(...absent.map(({ seenMs }) => seenMs)))}`;
 }
 
 /** The nodes may not know the sequencer that has the blocks, as after a recovery from its store. */
