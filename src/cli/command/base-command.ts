@@ -192,13 +192,10 @@ export abstract class SeqCommand extends Command {
       import('../../core/inspect/survey/scope.js'),
       listed?.cluster ?? this.cluster(request),
     ]);
-    return new Scope(
-      cluster,
-      listed,
-      this.signal,
-      (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS,
-      { starts: await startsOf(cluster), onPartialScan: (warning) => this.warning(warning) },
-    );
+    return new Scope(cluster, listed, this.signal, (await this.timeoutMs()) ?? DEFAULT_TIMEOUT_MS, {
+      starts: await startsOf(cluster),
+      onPartialScan: (warning) => this.warning(warning),
+    });
   }
 
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
