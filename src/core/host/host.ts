@@ -257,6 +257,7 @@ export class Host {
       maxBlockBytes: (name) => (only() ?? lanes.get(name)!).maxBlockBytes,
       wanted: (fits) => (fits ? lanes.count(fits) : lanes.size),
       failed: () => lanes.failed,
+      failedLanes: () => lanes.failedLanes,
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),
       processUrl: (other) => source.processUrl?.(other),
