@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest';
 import { forkWarnings } from '../../src/core/change/edit-roster.js';
 import { operatorPost, parsePost, postText } from '../../src/core/format/roster-text.js';
+import { parseSettings, settingsText } from '../../src/core/protocol/configuration.js';
 import { provesFork } from '../../src/core/protocol/fork.js';
 import {
   EMPTY_ROSTER,
@@ -74,4 +75,12 @@ test.each([
   const postOf = (id: string, ids: string[]) => ({ id, joined: true, round: 1, roster: rosterOf(ids) });
   const posts = [postOf('b', ['b', 'c']), ...(known ? [postOf('a', known)] : [])];
   expect(forkWarnings([seat('a'), seat('b')], { roster: rosterOf(['a', 'b', 'c']), posts })).toHaveLength(count);
+});
+
+// A node refuses two texts of one version, so every release must write the same text.
+test('a release that does not know lossless-from writes the same configuration text', () => {
+  const text = 'dedup-ms=1 dedup-items=1 max-block=1024 lossless=2-3 began=3@5:0123456789abcdef:30 lossless-from=2:20';
+  const { losslessFrom, ...known } = parseSettings(text)!;
+  const older = { ...known, other: { 'lossless-from': losslessFrom! } };
+  expect([settingsText({ ...known, losslessFrom }), settingsText(older)]).toEqual([text, text]);
 });

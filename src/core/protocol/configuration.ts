@@ -206,8 +206,9 @@ export function settingsText(settings: AgreedSettings): string {
     ...(settings.fence === undefined ? [] : [`${FENCE}=${settings.fence}`]),
     ...(settings.autoRecover ? [`${AUTO}=on`] : []),
     ...(settings.lossless === undefined ? [] : [`${LOSSLESS}=${settings.lossless}`]),
-    ...(settings.losslessFrom === undefined ? [] : [`${LOSSLESS_FROM}=${settings.losslessFrom}`]),
     ...(settings.began === undefined ? [] : [`${BEGAN}=${settings.began}`]),
+    // New settings come last, where older releases write back those that they do not know.
+    ...(settings.losslessFrom === undefined ? [] : [`${LOSSLESS_FROM}=${settings.losslessFrom}`]),
     ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`),
   ].join(' ');
 }
