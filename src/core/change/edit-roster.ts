@@ -147,10 +147,11 @@ export function forkWarnings(
 
 export const FORK_REMEDIES =
   'A forgotten store that knows none of the remaining stores forks the chain if it starts first after a power cut. ' +
-  'To prevent that, delete the old stores afterwards, and run SAVE on every Redis node';
+  'To prevent that, delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
 
-/** For the plan of a recovery, which forgets every store that is neither passed nor running. */
-export function forgettingWarnings(known: KnownRoster): string[] {
+/** For a recovery of every lane, which forgets each store that is neither passed nor running. */
+export function forgettingWarnings(known: KnownRoster | undefined): string[] {
+  if (known === undefined) return [`this recovery starts a new roster, which forgets every earlier store. ${FORK_REMEDIES}`];
   const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
   if (absent.length === 0) return [];
   const forgotten = absent.map(({ id, seat }) => ({ id, ...seat }));

@@ -110,6 +110,10 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     requireRecovered(request.isFleet ? lanes : withoutDefaultLane(lanes, request), request);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   const plans = plansOf(recovers);
+  const forgets =
+    home === DEFAULT_LANE &&
+    lanes.every(({ state }) => state !== 'left' && (state !== 'refused' || request.roster === undefined)) &&
+    plans.some(({ lane, configuration }) => configuration.settings.autoRecover && (request.roster || lane === home));
   const mayBeDurable = plans.some((plan) => plan.doubts.length === 0 && riskOf(plan, []) !== 'none');
   const durableUrls = (mayBeDurable && (await request.durableUrls?.())) || [];
   return {
@@ -124,7 +128,11 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     doubts: recovers.flatMap(({ lane, doubts = [] }) =>
       doubts.map((doubt) => (lane === home ? doubt : `lane ${lane}: ${doubt}`)),
     ),
-    warnings: [...knownLanes.warnings, ...cautions(plans, knownLanes, request)],
+    warnings: [
+      ...knownLanes.warnings,
+      ...(forgets ? forgettingWarnings(request.roster) : []),
+      ...cautions(plans, knownLanes, request),
+    ],
   };
 }
 
@@ -367,7 +375,7 @@ function plansOf(lanes: readonly LaneOutcome<LaneDecision>[]): (RecoveryPlan & {
 function cautions(
   plans: ReturnType<typeof plansOf>,
   knownLanes: KnownLanes,
-  { stores, home, roster }: RecoveryRequest,
+  { stores }: RecoveryRequest,
 ): string[] {
   const unset = plans.filter(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain === undefined);
   const unlisted = plans.filter(
@@ -385,7 +393,6 @@ function cautions(
   const guessed = plans.find(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain !== undefined);
   const isAssumed = plans.some(({ lane, emptyChain }) => lane === DEFAULT_LANE && emptyChain !== undefined);
   return [
-    ...(home === DEFAULT_LANE && plans.length > 0 && roster ? forgettingWarnings(roster) : []),
     guessed !== undefined &&
       'no node or store has the settings of the default lane, which new lanes inherit; they become ' +
         `${settingsText(chosenIn(guessed.configuration.settings))}, and seq cluster set changes them`,

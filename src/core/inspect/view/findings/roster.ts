@@ -163,7 +163,8 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
 }
 
 /** Adds what to do when a host will not come back, and keeps a forgotten store from being started again. */
-export function withLostHosts(finding: Finding, facts: Facts, { roster: seen }: SummarizeOptions): Finding {
+export function withLostHosts(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
+  const { roster: seen, startCommand } = options;
   const roster = seen !== undefined && isOn(seen.roster) ? seen : undefined;
   const forget = (roster ? absentStores(roster) : []).map((seat) =>
     advice(`if the store of ${seat.name} is permanently lost`, {
@@ -173,7 +174,8 @@ export function withLostHosts(finding: Finding, facts: Facts, { roster: seen }: 
   );
   // Both commands need a quorum, and `node replace` also needs a leader.
   if (facts.leader === null) return finding;
-  if (finding.code === 'NODE_DOWN') {
+  // A node that a known command starts, as in the lab, has not lost its host.
+  if (finding.code === 'NODE_DOWN' && startCommand?.(finding.nodes[0]!) === undefined) {
     const replace = seq('node replace', { on: finding.nodes[0], to: blank('URL'), 'dry-run': true });
     const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
     return { ...finding, next: [...finding.next, advice(text, replace), ...forget] };
