@@ -131,9 +131,17 @@ describe('doctor: what was read → findings', () => {
       { view: { sequencers: [producing('a', 'batch:seq/items/1'), producing('b', 'exec:seq/exec/1')] } },
       ['WARN sequencers'],
     ],
-    ['a lane that has agreed on no producer', { view: { config: `${AGREED} auto-recover=on | r1=n@u` } }, ['INFO sequencers']],
+    [
+      'a lane that has agreed on no producer',
+      { view: { config: `${AGREED} auto-recover=on | r1=n@u` } },
+      ['INFO sequencers'],
+    ],
     ['a lane that has', { view: { config: `${AGREED} producer=batch:seq/items/1 auto-recover=on | r1=n@u` } }, []],
-    ['automatic recovery is off', { view: { config: `${AGREED} producer=batch:seq/items/1 | r1=n@u` } }, ['INFO persistence']],
+    [
+      'automatic recovery is off',
+      { view: { config: `${AGREED} producer=batch:seq/items/1 | r1=n@u` } },
+      ['INFO persistence'],
+    ],
   ])('doctor: %s → %j', (_, over, expected) => {
     const found = diagnose([checked('r1', over), checked('r2'), checked('r3')], OPTIONS);
     expect(found.map((one) => `${one.severity} ${one.check}`)).toEqual(expected);

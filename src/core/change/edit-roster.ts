@@ -151,7 +151,8 @@ export const FORK_REMEDIES =
 
 /** For a recovery of every lane, which forgets each store that is neither passed nor running. */
 export function forgettingWarnings(known: KnownRoster | undefined): string[] {
-  if (known === undefined) return [`this recovery starts a new roster, which forgets every earlier store. ${FORK_REMEDIES}`];
+  if (known === undefined)
+    return [`this recovery starts a new roster, which forgets every earlier store. ${FORK_REMEDIES}`];
   const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
   if (absent.length === 0) return [];
   const forgotten = absent.map(({ id, seat }) => ({ id, ...seat }));

@@ -372,11 +372,7 @@ function plansOf(lanes: readonly LaneOutcome<LaneDecision>[]): (RecoveryPlan & {
 }
 
 /** What an operator must know besides the risk of data loss. */
-function cautions(
-  plans: ReturnType<typeof plansOf>,
-  knownLanes: KnownLanes,
-  { stores }: RecoveryRequest,
-): string[] {
+function cautions(plans: ReturnType<typeof plansOf>, knownLanes: KnownLanes, { stores }: RecoveryRequest): string[] {
   const unset = plans.filter(({ knowsSettings, emptyChain }) => !knowsSettings && emptyChain === undefined);
   const unlisted = plans.filter(
     ({ lane, cluster, nodes }) =>
