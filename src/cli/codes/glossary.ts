@@ -371,13 +371,13 @@ export const CONCEPTS: Record<string, Term[]> = {
       'To rebuild the cluster from the best chain in the stores and on the nodes, after a quorum of nodes ' +
         'restarted or lost its data.',
       'seq cluster recover --dry-run',
-      'docs/PERSISTENCE.md',
+      'docs/RECOVERY.md',
     ),
     term(
       'automatic recovery, auto-recover, power cut, power failure',
       'A recovery that the sequencers carry out themselves, once every store on the roster is running. `seq ' +
         'status` reports whether the cluster would come back from a power cut in this way.',
-      'docs/PERSISTENCE.md',
+      'docs/RECOVERY.md',
     ),
     term(
       'roster',
