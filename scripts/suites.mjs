@@ -30,6 +30,7 @@ const SEARCH = 'a search: how much it finds depends on how long it runs';
 export const LONG = {
   'test/sim/broken.test.ts': SEARCH,
   'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
+  'test/integration/check-scope.test.ts': COMMANDS,
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
   'test/integration/lock.test.ts': LEASES,

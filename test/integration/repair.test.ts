@@ -143,7 +143,9 @@ async function repaired(...args: string[]): Promise<Plan> {
     '--reason',
     'test',
   ]);
-  expect([applied.code, applied.error, applied.warnings]).toEqual([0, null, []]);
+  // A repair does not start a sequencer, and says so when none is running.
+  const warnings = applied.warnings.filter((text) => !text.startsWith('there is no leader'));
+  expect([applied.code, applied.error, warnings]).toEqual([0, null, []]);
   expect(await seq(['repair', 'verify'])).toMatchObject({
     code: 0,
     data: { result: 'repaired', violations: 0, steps: [], undecidable: [] },

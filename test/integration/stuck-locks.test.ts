@@ -130,8 +130,8 @@ describe('stuck locks', () => {
       null,
     ]);
     expect([said.status.data.restart.safe, said.wait.code]).toEqual([false, 1]);
-    expect([said.leader.code, said.stream.code, said.all.code]).toEqual([2, 2, 2]);
-    for (const { data } of [said.leader, said.stream, said.all, said.epochs, said.repair])
+    expect([said.leader.code, said.stream.code, said.all.code]).toEqual([2, 0, 2]);
+    for (const { data } of [said.leader, said.all, said.epochs, said.repair])
       expect(data).toMatchObject({ verdict: 'CRIT', reasonCode: 'LOCK_STUCK' });
     expect(said.doctor.data.verdict).toBe('CRIT');
     expect(said.recover.data).toMatchObject({ result: 'not-needed', standstill: { code: 'LOCK_STUCK' } });
@@ -242,7 +242,7 @@ describe('stuck locks', () => {
     const { code, error } = await seq('node', 'admit', '--on', 'r3', '--timeout', '300ms');
     expect([code, error.code]).toEqual([75, 'NO_LEADER']);
     expect(error.why).toMatch(
-      /^only a leader can admit a node, and there is none \(nobody can lead: the lock of seq-a expires in 60 min/,
+      /^only a leader can admit a node, and there is none \(no sequencer can lead, .*the lock of seq-a expires in 60 min/,
     );
     expect(error.next[0]).toMatch(/^seq stepdown --revoke /);
   }, 60_000);

@@ -16,14 +16,12 @@ import { makeFolder } from '../../core/base/home.js';
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
 
 export default class StreamExport extends SeqCommand {
-  static override summary =
-    'Write everything that the reading commands need into one file, to be read without the nodes ' +
-    '(--from-bundle FILE)';
+  static override summary = 'Save the state of all nodes to a file, for offline analysis with --from-bundle FILE';
   static override description = [
     "The bundle holds each node's state, stream and orphans, the operators' changes, the sequencers' presence " +
       'records, and what `seq doctor` reads. Passwords are removed.',
     'Without --from and --to it covers all heights that the nodes retain; the newest 64 heights are always ' +
-      'included. The file holds the items in the blocks, unless you give --no-payloads; hashes can be proven ' +
+      'included. The file holds the items in the blocks, unless you give --no-payloads; hashes can be verified ' +
       'either way.',
     'With --lanes, --file names a folder, and each lane is written to LANE.bundle in it. Closed lanes are included.',
   ].join('\n');

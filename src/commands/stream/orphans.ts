@@ -6,10 +6,10 @@ import { readOrphans } from '../../core/read/orphans.js';
 
 export default class StreamOrphans extends SeqCommand {
   static override summary =
-    'List what every node keeps as evidence: entries that another block superseded, and streams that were set aside';
+    'List the uncommitted blocks that were replaced on each node, and the streams that were set aside';
   static override description =
-    'A node keeps the newest 100 superseded entries, at most 32 MiB, and for a day the stream that ' +
-    'was set aside when it was last admitted again. --on narrows it to some nodes.';
+    'A node keeps the newest 100 replaced blocks, up to 32 MiB. It also keeps its previous stream for one day ' +
+    'after a re-admission. --on shows only some nodes.';
   static override examples = [
     '<%= config.bin %> stream orphans -c lab',
     '<%= config.bin %> stream orphans --on r2 -o json',

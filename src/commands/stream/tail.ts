@@ -17,15 +17,15 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 export default class StreamTail extends SeqCommand {
   static override summary = 'Print committed blocks, or their items, in order';
   static override description = [
-    'Blocks are read from a quorum of nodes: nothing is printed before it is committed. Blocks that the nodes ' +
-      'no longer retain come from --store, --backup, --peer or the feeds that running sequencers announce, once ' +
+    'Blocks are read from a quorum of nodes, so nothing is printed before it is committed. Blocks that the nodes ' +
+      'no longer retain come from --store, --backup, --peer or the running sequencers, once ' +
       'their hash chain is verified up to a block that the nodes prove.',
     'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, anything else as ' +
       "base64:…. --raw prints the bytes of each item and a line end. An exec block has one item: the child's own " +
       'data.',
     'In JSON each item has a `cursor`. --after continues after that item, and ends with 76 CURSOR_LOST when a ' +
       'recovery has left its block out.',
-    'There is no --timeout unless you give one: the output may be piped into a pager. Each single read still ' +
+    'There is no --timeout unless you give one, because the output may be piped into a pager. Each single read still ' +
       'has a time limit.',
   ].join('\n');
   static override examples = [
@@ -56,7 +56,7 @@ export default class StreamTail extends SeqCommand {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'URL',
-      description: "a sequencer's HTTP address, for blocks that the nodes no longer keep (default: the announced ones)",
+      description: "a sequencer's HTTP address, for blocks that the nodes no longer keep (default: all known ones)",
     }),
     ...CALLER_FLAGS,
   };
@@ -80,7 +80,7 @@ export default class StreamTail extends SeqCommand {
     if (flags.follow && asDocument)
       throw usageError(`-o ${format} is one document and never ends with --follow`, [advice('-o ndjson')]);
     if (typeof from === 'number' && flags.to !== undefined && flags.to < from)
-      throw usageError(`--to ${flags.to} is below --from ${from}`, [advice('a chain is read upwards')]);
+      throw usageError(`--to ${flags.to} is below --from ${from}`, [advice('give the lower height as --from')]);
     const { store, backup } = flags;
     const isLocal = store !== undefined || backup !== undefined;
     if (flags.offline && !isLocal) throw usageError('--offline needs --store or --backup', []);

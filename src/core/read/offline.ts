@@ -46,7 +46,7 @@ function notInArchive({ name }: Archive, { height }: Cursor): SeqError {
   return new SeqError({
     code: 'HEIGHT_NOT_FOUND',
     message: `${name} does not have the block that the cursor names at height ${height}`,
-    why: 'it ends below that height or has another block there, and no node was asked which chain counts',
+    why: 'it ends below that height or holds a different block there, and offline no node can confirm the chain',
     changed: 'nothing',
     next: [advice('name the cluster and leave out --offline')],
   });

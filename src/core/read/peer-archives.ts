@@ -26,7 +26,7 @@ function unreachable(id: string): Archive {
     id,
     // eslint-disable-next-line require-yield
     async *read() {
-      throw new Error('it announces no address');
+      throw new Error('it runs without --http');
     },
   };
 }

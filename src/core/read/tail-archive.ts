@@ -70,10 +70,10 @@ export async function* readArchives(
   if (trimmed) throw trimmed;
   throw new SeqError({
     code: 'BELOW_FLOOR',
-    message: `height ${range.from} is below the floor: the nodes keep ${range.to + 1} and above`,
+    message: `height ${range.from} was trimmed; the nodes keep ${range.to + 1} and above`,
     why:
       reasons.length > 0
-        ? `nobody else gave it: ${reasons.join('; ')}`
+        ? `no other source has it; ${reasons.join('; ')}`
         : 'no sequencer offers a feed, and no store was named',
     changed: 'nothing',
     next: [seq('stream tail', { from: range.to + 1 }), seq('stream tail', { from: range.from, store: blank('DIR') })],
@@ -154,8 +154,8 @@ async function* readAgain(
 function changed(archive: Archive, height: Height): SeqError {
   return new SeqError({
     code: 'ARCHIVE_CHANGED',
-    message: `${archive.name} did not give block ${height} a second time as it did the first`,
-    why: 'it went away or changed between the check and the reading',
+    message: `${archive.name} returned block ${height} once, but not on the second read`,
+    why: 'the source became unreachable or changed after its chain was verified',
     changed: 'nothing',
     next: [seq('stream tail', { from: height })],
     retryable: true,

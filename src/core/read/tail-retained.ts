@@ -159,7 +159,7 @@ function conflict(height: Height, one: Hash, nodes: string[], other: Hash): SeqE
     message:
       `height ${height}: two blocks are proven committed, ${one.slice(0, 12)} and ` +
       `${other.slice(0, 12)} (${nodes.join(', ')})`,
-    why: 'I4 is broken: an entry was tampered with, or a node was given data of another life',
+    why: 'an entry was edited by hand, or a node was restored from the data of another chain',
     changed: 'nothing',
     next: [seq('stream inspect', { from: height, to: height }), seq('stream verify')],
   });

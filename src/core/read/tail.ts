@@ -230,7 +230,7 @@ function firstHeight(options: TailOptions, probe: ProbeResult): Height {
       code: 'HEIGHT_NOT_FOUND',
       exit: EXIT.notFound,
       message: `height ${from} does not exist yet: ${committed.height} is the newest committed one`,
-      why: 'nothing above it is proven by the nodes that answered',
+      why: 'the nodes that responded have no committed block above it',
       changed: 'nothing',
       next: [seq('stream tail', { from, follow: true })],
     });
@@ -254,7 +254,7 @@ function unreadable(height: Height, view: ClusterView): SeqError {
   return new SeqError({
     code: 'BLOCK_UNREADABLE',
     exit: EXIT.noQuorum,
-    message: `block ${height} is committed, and no node gave it within its limit`,
+    message: `block ${height} is committed, but no node returned it before the timeout`,
     why: `asked: ${view.nodes
       .filter((n) => n.admitted)
       .map((n) => n.id)
@@ -269,7 +269,7 @@ function unproven(height: Height, view: ClusterView): SeqError {
   return new SeqError({
     code: 'NO_QUORUM',
     exit: EXIT.noQuorum,
-    message: `whether block ${height} of the cursor is committed cannot be said now`,
+    message: `it is not known yet whether block ${height} of the cursor is committed`,
     why: `some of the ${view.answered} nodes that answered have that height, and fewer than ${view.quorum} agree on it`,
     changed: 'nothing',
     next: [seq('status'), advice('try again, or wait for it with --follow')],
@@ -281,7 +281,7 @@ function broken(height: Height): SeqError {
   return new SeqError({
     code: 'CHAIN_MISMATCH',
     exit: EXIT.data,
-    message: `block ${height} does not link to the one handed out before it`,
+    message: `block ${height} does not link to the block that was printed before it`,
     why: 'what was read from the archive and from the nodes are different chains',
     changed: 'nothing',
     next: [seq('stream verify')],
