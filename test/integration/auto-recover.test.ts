@@ -156,7 +156,7 @@ test(
       await lab.waitForLeader();
       expect((await seq(lab, 'cluster', 'init', '--lane', 'solo')).error).toBeNull();
       const { data } = await seq(lab, 'cluster', 'set', '--auto-recover', 'on', '--yes');
-      expect(data.lanes).toContainEqual(expect.objectContaining({ lane: 'solo', state: 'not-needed' }));
+      expect(data.lanes).toContainEqual(expect.objectContaining({ lane: 'solo', state: 'left' }));
     }),
   LONG_MS,
 );
