@@ -24,7 +24,8 @@ export default class Chaos extends SeqCommand {
     'Clients submit and readers read throughout. Faults come in rounds. After each round all faults are ' +
       'healed, and the cluster must converge within a time limit.',
     'At the end, every answer that a client or reader got is checked against the chain: one block per height, ' +
-      'items exactly once where their receipts say and in order, rising epochs, identical nodes, and one append-only log.',
+      'items exactly once where their receipts say and in order, rising epochs, ' +
+      'identical nodes, and one append-only log.',
     'A seed repeats the faults, not the timing of the machine. On a busy machine use a longer ' +
       '--ttl. Faults and clients slow down with it, and --node-timeout defaults to two fifths of it.',
     '',

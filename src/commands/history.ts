@@ -15,7 +15,8 @@ export default class HistoryCommand extends SeqCommand {
     'produced, and GAP is the time between the previous block and its first one. Leaders record their terms on the ' +
     'nodes and in their stores. The default lane keeps 256 terms, and a named lane 48. Terms without a record, such ' +
     'as those of releases before 0.4.0, are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
-    'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the newest terms and changes of many lanes.';
+    'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the ' +
+    'newest terms and changes of many lanes.';
   static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
   static override deadline = false;
   static override flags = {

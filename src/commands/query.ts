@@ -74,7 +74,8 @@ function checkQuery(query: string, after: string | undefined): void {
   } catch (error) {
     throw usageError(`the query is not JSON: ${(error as Error).message}`, [
       advice(
-        `put the JSON in single quotes, and a JSON string also in double quotes: seq query '{"book": "BTC"}', seq query '"count"'`,
+        'put the JSON in single quotes, and a JSON string also in double quotes: seq ' +
+          `query '{"book": "BTC"}', seq query '"count"'`,
       ),
     ]);
   }

@@ -16,7 +16,8 @@ const FORM = { ...seq('replay', { store: blank('DIR') }), child: [blank('COMMAND
 export default class Replay extends SeqCommand {
   static override summary = 'Check a build of an application against the recorded blocks, before a deploy';
   static override description = [
-    'Starts the command after -- as a child, sends it the blocks of a lane, and compares its digests and results with ' +
+    'Starts the command after -- as a child, sends it the blocks of a lane, and ' +
+      'compares its digests and results with ' +
       'the recorded ones. It needs no cluster and does not change the store or backup, which may be in use.',
     'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed.',
     'Exits with 0 if the build passes. Otherwise it exits with 1, and names the first block that differs or fails.',

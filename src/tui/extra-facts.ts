@@ -1,5 +1,5 @@
-// What `seq status` reads in addition to the probes: the roster of stores, the fleet's view of a lane that stands still,
-// and the first divergent height. `seq watch` needs the same facts to arrive at the same findings.
+// What `seq status` reads in addition to the probes: the roster of stores, the fleet's view of a lane that stands
+// still, and the first divergent height. `seq watch` needs the same facts to arrive at the same findings.
 import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import type { Clock, NodePort } from '../core/base/ports.js';
 import { fleetFacts } from '../core/inspect/view/fleet-facts.js';

@@ -40,8 +40,8 @@ export function panelsOf(state: WatchState): readonly Panel[] {
 }
 
 /**
- * The rows of the last band that go to SEQUENCERS and AGREEMENT. EVENTS gets the rest, at full width. 0: the band is too
- * low for that, so SEQUENCERS and EVENTS are side by side.
+ * The rows of the last band that go to SEQUENCERS and AGREEMENT. EVENTS gets the rest, at full width. 0: the band is
+ * too low for that, so SEQUENCERS and EVENTS are side by side.
  */
 export function tablesHeight(state: WatchState, height: number): number {
   if (height < MIN_TABLE_HEIGHT + MIN_EVENTS_HEIGHT) return 0;

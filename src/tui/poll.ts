@@ -1,5 +1,5 @@
-// Probes every node at its own pace, so that a node that hangs delays only its own row. At most five probes and reads per
-// second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
+// Probes every node at its own pace, so that a node that hangs delays only its own row. At most five probes and reads
+// per second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
 import { familyOf, generationOf } from '../core/format/generation.js';
 import { bounded } from '../core/nodes/ask-all.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';

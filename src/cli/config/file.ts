@@ -146,7 +146,9 @@ async function removeAbandoned(lock: string, seen: string): Promise<void> {
   await rm(aside, { force: true });
 }
 
-/** The file that a chain of symbolic links ends in, whether it exists or not. A rename would replace the link itself. */
+/**
+ * The file that a chain of symbolic links ends in, whether it exists or not. A rename would replace the link itself.
+ */
 async function linkTarget(path: string): Promise<string> {
   let current = path;
   for (let hops = 0; hops < MAX_LINK_HOPS; hops++) {

@@ -63,7 +63,9 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
       verdict: {
         verdict: 'CRIT',
         reasonCode: 'REPLAY_DIFFERS',
-        reason: `the build differs from the recorded ${what} ${block ? 'at' : 'after loading the snapshot at'} block ${height}`,
+        reason:
+          `the build differs from the recorded ${what} ` +
+          `${block ? 'at' : 'after loading the snapshot at'} block ${height}`,
       },
       facts: [...facts, ['recorded', textOf(recorded)], ['replayed', textOf(now)], ...keys],
       next: [...hints.map((hint) => advice(hint)), seq('explain', 'REPLAY_DIFFERS')],
@@ -118,7 +120,8 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
 
 const NEW_LOGIC = 'do not deploy this build; activate new logic with an item in the chain (docs/APPLICATIONS.md)';
 const IF_DEPLOYED =
-  'if this build is already deployed, it may have started from a snapshot of older logic; check it with --from-snapshot';
+  'if this build is already deployed, it may have started from a snapshot of ' +
+  'older logic; check it with --from-snapshot';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
 const OTHER_HISTORY =
   'this build loads the state that was saved, but history has another: --trust-state may have replaced it since';

@@ -23,7 +23,8 @@ export default class ClusterInit extends SeqCommand {
       'with other values is refused. The first leader sets the values that you leave out here.',
   ].join('\n');
   static override examples = [
-    '<%= config.bin %> cluster init --auto-recover --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
+    '<%= config.bin %> cluster init --auto-recover --node r1=redis://10.0.0.1 --node ' +
+      'r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
     '<%= config.bin %> cluster init -c prod --auto-recover --dry-run',
   ];
   static override flags = {

@@ -99,7 +99,8 @@ export default class LabUp extends SeqCommand {
       warnings: recovered?.warnings ?? [],
       text:
         recovered !== null
-          ? `the lab is up again in ${directory}; cluster ${recovered.cluster} was recovered at height ${recovered.head}`
+          ? `the lab is up again in ${directory}; cluster ${recovered.cluster} was ` +
+            `recovered at height ${recovered.head}`
           : started.length > 0
             ? `the lab is up in ${directory}`
             : `the lab already exists in ${directory}; nothing was started`,

@@ -270,7 +270,8 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     );
   if (catalog.clusters.length > 1)
     doubts.push(
-      `${catalog.clusters.length} clusters have written to this target: ${catalog.clusters.map(({ id }) => id).join(', ')}`,
+      `${catalog.clusters.length} clusters have written to this target: ` +
+        `${catalog.clusters.map(({ id }) => id).join(', ')}`,
     );
   return doubts;
 }

@@ -6,7 +6,9 @@ const KINDS = [
   'unreachable',
   /** The server rejects the leader's calls. `code`: its reason, such as NOAUTH, NOPERM, OOM or WRONG_CLUSTER. */
   'refused',
-  /** The node needs a re-admission, and none is in progress. `code`: NO_READMIT, or WAITING if the leader will do it. */
+  /**
+   * The node needs a re-admission, and none is in progress. `code`: NO_READMIT, or WAITING if the leader will do it.
+   */
   'not-admitted',
   /** The leader is copying the chain to the node. */
   'readmitting',

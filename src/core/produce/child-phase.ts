@@ -4,7 +4,9 @@ import type { ChildFailure } from '../base/child-report.js';
 import type { Height } from '../protocol/types.js';
 
 export type Phase =
-  /** `preparing`: its snapshot is being checked or fetched. `queued`: it waits for its turn. `loading`: `open` is sent. */
+  /**
+   * `preparing`: its snapshot is being checked or fetched. `queued`: it waits for its turn. `loading`: `open` is sent.
+   */
   | { phase: 'starting'; step?: 'preparing' | 'queued' | 'loading' }
   /** The child is getting the blocks that it lacked when it started. */
   | { phase: 'catching-up' }

@@ -28,7 +28,8 @@ export class Quarantine {
 
   /** The first crash costs no pause, because it may have come from outside. */
   strike({ lane, kind }: Request, how: 'hang' | 'crash', reloadMs: number): void {
-    // These are not repeated by a reopened lane. Queries and items are set aside, and snapshots have their own schedule.
+    // These are not repeated by a reopened lane. Queries and items are set aside, and snapshots have their own
+    // schedule.
     if (kind === 'query' || kind === 'produce' || kind === 'snapshot') return;
     const before = this.lanes.get(lane)?.pauseMs;
     const maxMs = how === 'hang' ? MAX_PAUSE_MS : Math.max(MAX_CRASH_PAUSE_MS, PAUSE_PER_RELOAD * reloadMs);

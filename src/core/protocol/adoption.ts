@@ -83,7 +83,8 @@ export function adoptAfterClaims(context: StepContext): void {
     return end(
       context,
       'BEHIND',
-      `this store ends at ${local.height} and the nodes at ${height}, so the sequencer must catch up before it can lead`,
+      `this store ends at ${local.height} and the nodes at ${height}, so the ` +
+        'sequencer must catch up before it can lead',
     );
   }
   const from = Math.min(local.height + 1, height);
@@ -94,7 +95,8 @@ export function adoptAfterClaims(context: StepContext): void {
       context,
       'BEHIND',
       `this store ends at ${local.height}, but every up-to-date node has trimmed blocks up to ` +
-        `${Math.min(...best.nodes.map((node) => state.nodes[node]!.floor))}, so the sequencer must catch up before it ` +
+        `${Math.min(...best.nodes.map((node) => state.nodes[node]!.floor))}, so ` +
+        'the sequencer must catch up before it ' +
         'can lead',
     );
   }

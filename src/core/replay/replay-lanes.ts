@@ -1,4 +1,5 @@
-// The lanes of `seq replay`: one, or with `--lanes` every requested lane, each with a new child and a result of its own.
+// The lanes of `seq replay`: one, or with `--lanes` every requested lane, each with a new child and a result of its
+// own.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { amended, SeqError } from '../base/errors.js';
 import type { FleetReplay, LaneReplay, ReplayOutcome } from '../base/replayed.js';

@@ -1,5 +1,5 @@
-// Which blocks and snapshots of a lane in a store or a backup does `seq replay` give to a child? The child gets a copy of
-// a snapshot: it may write into the folder, and a running sequencer may remove the original.
+// Which blocks and snapshots of a lane in a store or a backup does `seq replay` give to a child? The child gets a copy
+// of a snapshot: it may write into the folder, and a running sequencer may remove the original.
 import type { RecordedBlock } from './read-ahead.js';
 import { replay, type ReplayOptions } from './replay.js';
 import { DEFAULT_LANE } from '../base/default-lane.js';
@@ -149,9 +149,9 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
 }
 
 /**
- * In the order in which they are offered. Without `--from-snapshot`, the replay covers as many blocks as it can. It needs
- * a snapshot when the first blocks were removed, or when `--trust-state` has replaced the records from some block on:
- * no build agrees both with those records and with the ones below.
+ * In the order in which they are offered. Without `--from-snapshot`, the replay covers as many blocks as it can. It
+ * needs a snapshot when the first blocks were removed, or when `--trust-state` has replaced the records from some block
+ * on: no build agrees both with those records and with the ones below.
  */
 async function snapshotIds(source: Source, highest: Height, request: ReplayRequest): Promise<string[]> {
   const { snapshots } = source;

@@ -30,7 +30,8 @@ export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
           ? {
               verdict: 'WARN' as const,
               reason:
-                `the epoch of ${stray.map((row) => row.id).join(', ')} is far above the leader's (${reference}) and was ` +
+                `the epoch of ${stray.map((row) => row.id).join(', ')} is far above ` +
+                `the leader's (${reference}) and was ` +
                 'probably set by hand; delete that key if the leader does not re-admit the node',
               reasonCode: 'NODE_FENCED',
             }

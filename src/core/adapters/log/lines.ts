@@ -127,7 +127,9 @@ export function lineOf(event: SeqEvent): LogLine {
     case 'window':
       return {
         level: event.to < event.from ? 'warn' : 'info',
-        message: `retention on the nodes changed from ${event.from} to ${event.to} blocks (${event.of} configured): ${event.why}`,
+        message:
+          `retention on the nodes changed from ${event.from} to ${event.to} blocks ` +
+          `(${event.of} configured): ${event.why}`,
         fields,
         same: sameness(type, event.to < event.from ? 'less' : 'more'),
       };
@@ -174,7 +176,8 @@ function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }:
   if (cause === 'first') return `${to} is the first leader, ${position}`;
   if (from === '') return `${to} became leader ${position}; the previous leader is unknown`;
   const change = from === to ? `${to} became leader again` : `leader changed from ${from} to ${to}`;
-  return `${change} ${position}; cause: ${cause === 'lost' || cause === 'released' ? `${from} ` : ''}${reason || 'unknown'}`;
+  const subject = cause === 'lost' || cause === 'released' ? `${from} ` : '';
+  return `${change} ${position}; cause: ${subject}${reason || 'unknown'}`;
 }
 
 function duration(ms: number): string {

@@ -101,7 +101,9 @@ function hasDoneItsPart({ ready, role, nodes }: SequencerStatus): boolean {
   return ready || (role === 'follower' && nodes.length > 0 && mayVote.length < quorumOf(nodes.length));
 }
 
-/** The child fails at a block that no replica has applied. A build that fails where another one got through is worse. */
+/**
+ * The child fails at a block that no replica has applied. A build that fails where another one got through is worse.
+ */
 function isPoisoned(api: SequencerApi): boolean {
   return lastingFailure(api.machine?.replica?.report())?.isPoison === true && api.status().leader === null;
 }

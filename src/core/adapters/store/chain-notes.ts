@@ -1,5 +1,5 @@
-// What a chain notes beside its blocks: its agreed settings, who led each epoch, and the term log. Nobody waits for these writes. A
-// disk that fails is reported by the next append.
+// What a chain notes beside its blocks: its agreed settings, who led each epoch, and the term log. Nobody waits for
+// these writes. A disk that fails is reported by the next append.
 import { parseObject } from '../../base/http-answer.js';
 import type { EarlierWindow } from '../../base/store-folder.js';
 import { mergeWindows, windowsEndedBy } from '../../format/earlier-windows.js';

@@ -248,7 +248,9 @@ async function cameBack(
   if (!options.revoke && waiting && (await withdraw(options, id))) {
     return new SeqError({
       code: 'EXPECTATION',
-      message: `${leader.id} renewed its term from epoch ${leader.epoch} to ${succession.epoch} before it saw the request`,
+      message:
+        `${leader.id} renewed its term from epoch ${leader.epoch} to ` +
+        `${succession.epoch} before it saw the request`,
       why: 'a request is valid only in the epoch for which it was made',
       changed: 'nothing',
       next: [seq('stepdown')],

@@ -115,8 +115,9 @@ export function chooseChain(all: readonly Candidate[]): Chosen | null {
 }
 
 /**
- * In a forked lane the operator chooses a side by the stores that are passed. These are the candidates of the chain that
- * is not on the nodes, if only that side was passed. Otherwise they are all candidates, and the later generation wins.
+ * In a forked lane the operator chooses a side by the stores that are passed. These are the candidates of the chain
+ * that is not on the nodes, if only that side was passed. Otherwise they are all candidates, and the later generation
+ * wins.
  */
 export function chosenSide(all: readonly Candidate[], fork: Fork | undefined): readonly Candidate[] {
   if (fork === undefined) return all;

@@ -73,7 +73,9 @@ export function nextConfiguration(
   return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
 }
 
-/** The time at which a run of automatic recoveries starts. It tells a fork from an abandoned store (protocol/fork.ts). */
+/**
+ * The time at which a run of automatic recoveries starts. It tells a fork from an abandoned store (protocol/fork.ts).
+ */
 function losslessStart(scene: Scene, generation: number): { losslessFrom?: string } {
   const [timeUs] = [
     ...configurationsIn(scene).map((text) => losslessStartTime(generation, parseConfiguration(text)?.settings ?? {})),

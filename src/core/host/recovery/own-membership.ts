@@ -84,7 +84,10 @@ export class OwnMembership {
         `only if that store is permanently lost, run seq store forget ${absent.map((one) => one.id).join(' ')}`
       );
     if (seen.founding || seen.posts.some((post) => isMember(post, roster))) return waits;
-    return `${waits}, and the nodes know no member; start one, or if none is left, run seq cluster set --auto-recover on`;
+    return (
+      `${waits}, and the nodes know no member; ` +
+      `start one, or if none is left, run seq cluster set --auto-recover on`
+    );
   }
 
   private newcomer({ round, roster }: Pick<Membership, 'round' | 'roster'>): Membership {

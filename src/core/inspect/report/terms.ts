@@ -14,8 +14,9 @@ const isCopy = (owner: Owner): boolean => owner.endsWith('+copy');
 
 /**
  * The epoch of a block, by the entries that the nodes hold of it. A leader writes its own blocks to a quorum, but
- * backfills only a minority, and a backfilled entry may have a later epoch than the block. So only a quorum of identical
- * original entries proves the term. Otherwise `copied` is true and `epoch` is an upper bound, or 0 if there is none.
+ * backfills only a minority, and a backfilled entry may have a later epoch than the block. So only a quorum of
+ * identical original entries proves the term. Otherwise `copied` is true and `epoch` is an upper bound, or 0 if there
+ * is none.
  */
 export function epochOfBlock(entries: readonly Entry[], quorum: number): { epoch: Epoch; copied: boolean } {
   const stamped = entries.filter(({ epoch }) => epoch > 0);

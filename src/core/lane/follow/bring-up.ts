@@ -141,11 +141,13 @@ export class BringUp {
     const { bounded, producer } = this.options;
     if (this.mayBeginAnew())
       return neededBy(producer) < firstHeld
-        ? 'its child process needs older blocks, so it is waiting for a snapshot (seq snapshot) or a --backup that holds them'
+        ? 'its child process needs older blocks, so it is waiting for a snapshot (seq ' +
+            'snapshot) or a --backup that holds them'
         : '';
     return bounded
       ? 'it will drop its old blocks and resynchronize as soon as its --backup holds them'
-      : 'restart it with a --backup that has the missing blocks, with --keep (which drops its old blocks), or with an empty --store';
+      : 'restart it with a --backup that has the missing blocks, with --keep (which drops ' +
+          'its old blocks), or with an empty --store';
   }
 
   private anew(): BeginAnew {

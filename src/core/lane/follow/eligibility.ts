@@ -86,7 +86,9 @@ export class Eligibility {
     const answering = admittedViews(seen).length;
     const missing = answering < quorum ? '' : this.judgeSetBack(seen, head, quorum);
     if (answering < quorum) {
-      this.reason = `it reaches ${answering} admitted ${answering === 1 ? 'node' : 'nodes'}, but the quorum is ${quorum} (${why})`;
+      this.reason =
+        `it reaches ${answering} admitted ${answering === 1 ? 'node' : 'nodes'}, ` +
+        `but the quorum is ${quorum} (${why})`;
     } else if (heads.floor > head) {
       this.reason =
         `its store ends at height ${head}, but the nodes have trimmed blocks up to ${heads.floor}; ` +

@@ -1,5 +1,5 @@
-// When a lane's next snapshot is due (docs/EXEC.md, "Snapshots"). A child may block while it writes one, so each replica
-// has a slot of its own in the interval, and the lanes of a fleet are spread over it too. Pure.
+// When a lane's next snapshot is due (docs/EXEC.md, "Snapshots"). A child may block while it writes one, so each
+// replica has a slot of its own in the interval, and the lanes of a fleet are spread over it too. Pure.
 import { sha256 } from '../../format/sha256.js';
 import type { Height } from '../../protocol/types.js';
 

@@ -1,4 +1,5 @@
-// Expired certificates, as the sequencers report them. Their open connections hide an expiry from everything else. Pure.
+// Expired certificates, as the sequencers report them. Their open connections hide an expiry from everything else.
+// Pure.
 import { seq } from '../../../base/steps.js';
 import type { Finding } from '../cluster-view.js';
 import { list, warning, type Facts } from './facts.js';
