@@ -127,7 +127,7 @@ const rows: Row[] = [
   {
     state: 'r3 is 500 blocks behind',
     code: 'NODE_LAGGING',
-    shows: [/r3 is 500 blocks behind/, /0 can fail/, /r3 +WARN/, /next: seq stream diff --on r3/],
+    shows: [/r3 is 500 blocks behind/, /0 can fail/, /r3 +WARN/, /next: seq wait --for healthy/],
     change: async () => {
       for (let more = 0; more < 500; more += 1) early.push(await writer.write([], only('r1', 'r2')));
     },
@@ -144,18 +144,12 @@ const rows: Row[] = [
     state: 'a block on r3 alone',
     change: astray,
     code: 'PENDING_BLOCK',
-    shows: [/height 504 is pending: 1 of 3/, /pending 1/, /next: seq stream inspect --from 504 --to 504/],
+    shows: [/block 504 is uncommitted; it is only on r3/, /pending 1/, /next: seq stream inspect --from 504 --to 504/],
   },
   {
     state: 'another block committed there by the next leader',
     code: 'NODE_ORPHAN',
-    shows: [
-      /r3 holds another block at height 504 than the committed one/,
-      /diverged 1/,
-      /epoch 2/,
-      /504 .*A +A +B/,
-      /next: seq stream diff --on r3/,
-    ],
+    shows: [/r3 diverged at height 504/, /diverged 1/, /epoch 2/, /504 .*A +A +B/, /next: seq wait --for healthy/],
     change: async () => {
       await newTerm(only('r1', 'r2'));
       await writer.write([], only('r1', 'r2'));
@@ -230,7 +224,7 @@ const rows: Row[] = [
       for (const server of servers) await server.kill();
     },
     code: 'NO_QUORUM',
-    shows: [/CRIT {3}0 of 3 nodes can vote/, /0\/3 voting, no quorum/, /r1 +DOWN/],
+    shows: [/CRIT {3}there is no quorum \(0 of 3 nodes can vote/, /0\/3 voting, no quorum/, /r1 +DOWN/],
   },
 ];
 
