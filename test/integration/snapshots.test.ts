@@ -147,7 +147,7 @@ test('divergence: an outvoted replica is named, refuses, stays out after a resta
   const { height } = await replicas.submit(a, 'bug:c');
   const { digest } = await replicas.state(a);
   const named = new RegExp(
-    `first differ at height ${height} \\(a, b: "${digest}"; c: "[0-9a-f]{16}"\\): c is outvoted`,
+    `first differ at height ${height} \\(a, b: "${digest}"; c: "[0-9a-f]{16}"\\); c is outvoted`,
   );
   await replicas.untilFinding(named);
   expect((await ask('check', 'all', ...nodes)).data).toMatchObject({ verdict: 'WARN', reasonCode: 'STATE_DIVERGED' });
@@ -172,7 +172,7 @@ test('divergence: no majority, and the leader dies → the other waits until an 
   const b = await replicas.start('b');
   await replicas.state(b);
   await replicas.submit(a, 'bug:a');
-  await replicas.untilFinding(/there is no majority; a goes on; b will not take over/);
+  await replicas.untilFinding(/there is no majority; a continues to lead; b will not take over/);
   await replicas.submit(a, 'it goes on');
   await Promise.all([replicas.kill(a), replicas.kill(b)]);
   const waiting = await replicas.start('b');
