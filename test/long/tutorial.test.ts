@@ -1,11 +1,12 @@
 // docs/TUTORIAL.md, typed line by line into a shell as a newcomer would type it: every line must end with 0. Only the
-// ports and the folder differ, because machines are shared.
+// ports and the folder differ, because machines are shared. The steps in the lab are in test/terminal/transcripts.test.ts.
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../src/lab/free-port.js';
-import { bin, environment, newHome, root } from '../support/spawn-seq.js';
+import { newHome, root } from '../support/spawn-seq.js';
+import { shellEnvironment } from '../support/transcript.js';
 
 const page = readFileSync(join(root, 'docs', 'TUTORIAL.md'), 'utf8');
 const WRITTEN_PORTS = ['7001', '7002', '7003', '7101', '7102'];
@@ -38,10 +39,6 @@ test('tutorial: every line typed in order → each ends with 0 and says what the
       '/tmp/first',
       join(home, 'first'),
     );
-  mkdirSync(join(home, 'bin'));
-  const program = join(home, 'bin', 'seq');
-  writeFileSync(program, `#!/bin/sh\nexec "${process.execPath}" "${bin}" "$@"\n`);
-  chmodSync(program, 0o755);
   const lines = linesOf(page).map(own);
   expect(lines.length).toBeGreaterThan(30);
   // Whatever fails, nothing is left running.
@@ -52,8 +49,7 @@ test('tutorial: every line typed in order → each ends with 0 and says what the
   const { status, stdout, stderr } = spawnSync('sh', [join(home, 'tutorial.sh')], {
     cwd: home,
     encoding: 'utf8',
-    // On a busy machine a healthy node must not look silent.
-    env: environment(home, { PATH: `${join(home, 'bin')}:${process.env['PATH']}`, SEQ_NODE_TIMEOUT: '700ms' }),
+    env: shellEnvironment(home),
     timeout: 180_000,
   });
   expect(status, `${stdout}\n${stderr}`).toBe(0);
