@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { shellWords } from '../support/command-lines.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq, type RunOptions } from '../support/spawn-seq.js';
+import { onTerminal } from '../support/transcript.js';
 
 const ROUNDS = Number(process.env['SEQ_SCENARIO_ROUNDS'] ?? 1);
 const TIMING = ROUNDS > 1 ? [] : ['--ttl', '2s', '--block-time', '200ms'];
@@ -81,6 +82,21 @@ describe('in the default lab', () => {
       await expectHealthy();
     }
     if (ROUNDS > 1) console.log(`${name}: ${ROUNDS} of ${ROUNDS} staged, the slowest in ${slowestMs} ms`);
+  });
+
+  it.each(Object.keys(STAGED))('%s: status names the cause on 80×24, and its steps alone end it', async (name) => {
+    for (let round = 0; round < ROUNDS; round++) {
+      const { affected } = await data(['lab', 'scenario', name]);
+      const screen = await onTerminal(home, 'seq status -c lab');
+      // The typed line and the next prompt need a row each.
+      expect(screen.length, screen.join('\n')).toBeLessThanOrEqual(22);
+      const { findings, next } = await status();
+      const named = findings.flatMap(({ reason, nodes }: any) => [reason, ...(nodes ?? [])]).join(' ');
+      for (const id of affected) expect(named).toContain(id);
+      expect(next.length).toBeLessThanOrEqual(4);
+      for (const line of next) await follow(line);
+      await expectHealthy();
+    }
   });
 
   it('each scenario is staged on top of the previous one, and the items survive', async () => {
