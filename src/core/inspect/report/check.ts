@@ -117,7 +117,10 @@ function noQuorum(view: ClusterView): Judgement | undefined {
 function leader({ view }: Seen): Answer {
   // The nodes may have a quorum in a generation that the sequencers have stopped for a recovery. Nobody leads it.
   const found = view.findings.find(
-    ({ code }) => code === 'SAME_SERVER' || code === 'NO_QUORUM' || (code !== 'OK' && SPEAKS[code] === 'leader'),
+    ({ code }) =>
+      code === 'SAME_SERVER' ||
+      (code === 'NO_QUORUM' && view.leader === null) ||
+      (code !== 'OK' && SPEAKS[code] === 'leader'),
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
   const judged =

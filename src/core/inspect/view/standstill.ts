@@ -29,7 +29,7 @@ export function standstill(view: ClusterView): Finding | null {
 }
 
 /** The chain itself is not one, or was cut: no answer about a part of it is good news. */
-const BROKEN: readonly ReasonCode[] = ['TWO_LEADERS', 'NODES_SET_BACK'];
+const BROKEN: readonly ReasonCode[] = ['FORKED', 'TWO_LEADERS', 'NODES_SET_BACK'];
 
 /** The findings that every command with a verdict reports, whatever it checks. */
 export function saidByAll(view: ClusterView): Finding | null {
