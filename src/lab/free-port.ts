@@ -20,7 +20,7 @@ export async function freePort(taken: ReadonlySet<number> = new Set()): Promise<
   }
   throw new SeqError({
     code: 'NO_FREE_PORT',
-    message: `no free loopback port between ${LOWEST} and ${HIGHEST} in ${ATTEMPTS} tries`,
+    message: `no free loopback port between ${LOWEST} and ${HIGHEST} after ${ATTEMPTS} attempts`,
     why: 'every port tried is in use',
     changed: 'nothing',
     next: [advice('free some ports (ss -ltn lists them), then try again')],

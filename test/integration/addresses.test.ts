@@ -177,7 +177,7 @@ test.each([
     await act(nodes.r3);
     const b = await start('b', nodes);
     await leads(b);
-    expect(b.log.find((line) => line.includes('NOT_MEMBER'))).toMatch(/"warn".*r3 .*is no member of the cluster/);
+    expect(b.log.find((line) => line.includes('NOT_MEMBER'))).toMatch(/"warn".*r3 .*is not a member of the cluster/);
   },
   180_000,
 );
@@ -194,7 +194,7 @@ test('a server was started with a copy of another node’s data → a sequencer 
   for (const key of await from.keys('*')) await to.restore(key, 0, (await from.dumpBuffer(key))!);
   const b = await start('b', nodes);
   await leads(b);
-  expect(b.log.find((line) => line.includes('its own record says r3'))).toMatch(/"warn".*it goes on without r2/);
+  expect(b.log.find((line) => line.includes('but identifies itself as r3'))).toMatch(/"warn".*continuing without r2/);
 }, 180_000);
 
 test('two names are swapped for everybody → a sequencer starts, and goes on when they are swapped back', async () => {

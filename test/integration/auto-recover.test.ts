@@ -116,7 +116,7 @@ test(
       renameSync(store, `${store}.original`);
       const from = lab.logEnd('seq-b');
       await lab.startProcess('seq-b', { wait: false });
-      await lab.waitForLog('seq-b', /waits until the cluster of seq-a is recovered/, { timeoutMs: 120_000, from });
+      await lab.waitForLog('seq-b', /waiting until the cluster of seq-a is recovered/, { timeoutMs: 120_000, from });
       await lab.kill('seq-b');
       rmSync(store, { recursive: true, force: true });
       cpSync(`${store}.original`, store, { recursive: true });

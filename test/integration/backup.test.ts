@@ -357,7 +357,7 @@ test.each([
   expect(scheduled).not.toHaveBeenCalled();
   expect([backup.blocksOf({ cluster: 'c1.2', lane: 'sound' }).savedTo(), facts.backupBehind]).toEqual([
     10,
-    expect.stringContaining('it needs a new target'),
+    expect.stringContaining('use a new backup target'),
   ]);
   expect(facts.backupBehind).toMatch(/Z: (.{1,199}|.{200}…)$/);
 });

@@ -54,7 +54,7 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
     const answer = await ask('status', ...flagsOf(replicas.nodes));
     return answer.data.sequencers.some(({ alive }: { alive: boolean }) => alive) ? answer : undefined;
   });
-  expect(warnings).toContainEqual(expect.stringContaining('a: it was started with --trust-state: remove that flag'));
+  expect(warnings).toContainEqual(expect.stringContaining('a: it was started with --trust-state; remove that flag'));
 });
 
 test('deploy: changed logic on an empty store → the history in its backup names the first block that differs', async () => {

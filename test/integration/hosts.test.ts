@@ -314,7 +314,7 @@ describe.skipIf(!mayNetwork)('two hosts', () => {
 
   test('run: --http 127.0.0.1 beside other hosts → no address is announced, and both say so', async () => {
     const [one] = await both(['--http', '127.0.0.1:7172']);
-    await one.line(/an address of this machine alone.*--advertise URL/);
+    await one.line(/is reachable only from this machine.*--advertise URL/);
     await eventually(() =>
       expect(submit(1, 7172, 'http://127.0.0.1:7172')).toMatch(/the leader seq-a has no address to forward to/),
     );
@@ -324,7 +324,7 @@ describe.skipIf(!mayNetwork)('two hosts', () => {
     await both(['--http', '127.0.0.1:7173', '--advertise', 'http://127.0.0.1:7173']);
     await eventually(() =>
       expect(submit(1, 7173, 'http://127.0.0.1:7173')).toMatch(
-        /LEADER_ADDRESS.*seq-a announces http:\/\/127.0.0.1:7173, and seq-b answers there/,
+        /LEADER_ADDRESS.*seq-a advertises http:\/\/127.0.0.1:7173, but seq-b responds at that address/,
       ),
     );
     const doctor = (await runSeq(home, ['doctor', ...nodes])).stdout;

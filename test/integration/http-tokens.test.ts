@@ -187,5 +187,5 @@ test.each(['read:', 'read:T-1', 'read:t-1,t-2', 'metrics:t-*', 'write:t-*', 'rea
 );
 
 test('tokens: the first token is for some lanes → the file is refused', () => {
-  expect(() => tokenFile(['token-all submit:t-*,read:t-*,metrics'])).toThrow('is not for everything');
+  expect(() => tokenFile(['token-all submit:t-*,read:t-*,metrics'])).toThrow('does not have full access');
 });

@@ -93,7 +93,7 @@ test(
     const after = start();
     afterTest(() => after.child.kill('SIGKILL'));
     await after.line(
-      /it begins a new store, and \S+ holds blocks of cluster .* run seq cluster recover with --store \S+/,
+      /is starting a new store, although \S+ holds blocks of cluster .* run seq cluster recover with --store \S+/,
     );
   },
   LONG_MS,

@@ -169,7 +169,7 @@ test('keep: all is lost, and the restore ends just above the first block → eve
   const gone = ['--old-server-is-gone', 'r1,r2,r3', '--node-timeout', '2s'];
   const recover = ['cluster', 'recover', ...flagsOf(nodes), ...gone, '--store', restored];
   const planned = await ask(...recover, '--dry-run');
-  expect(JSON.stringify(planned)).toContain('may lack remembered keys');
+  expect(JSON.stringify(planned)).toContain('may lack de-duplication keys');
   expect(await ask(...recover, '--accept-possible-loss', '--confirm', planned.data.digest)).toMatchObject({ ok: true });
   await logged(await start('a', nodes, KEEP, restored), /ALARM KEYS_MISSING/);
 });

@@ -181,7 +181,9 @@ test('run: password, token and certificate are replaced under load → 0 failed 
   copyFileSync(file('first.key'), file('http.key'));
   writeFileSync(file('tokens'), 'no\n');
   both[0].child.kill('SIGHUP');
-  await both[0].line(/^SIGHUP: .*http.key are no pair.*stays in force CERTIFICATE_UNREADABLE$/);
+  await both[0].line(
+    /^SIGHUP: .*http.key are not a usable certificate and key pair.*stays in force CERTIFICATE_UNREADABLE$/,
+  );
   await both[0].line(/^SIGHUP: the token file .*stays in force HTTP_TOKEN_FILE$/);
   expect(await fingerprint(urls[0]!)).toBe(last);
   expect(JSON.stringify(both.map((one) => one.lines()))).not.toMatch(/sesame|second-token/);

@@ -117,7 +117,7 @@ describe('run: refused, and why', () => {
         during: (child) => until(child, /"event":"stored"/, 'SIGTERM'),
       });
       expect(ran.code, ran.stderr).toBe(0);
-      expect(ran.stdout).toMatch(new RegExp(`"level":"warn".*"code":"${code}".*it goes on without r3`));
+      expect(ran.stdout).toMatch(new RegExp(`"level":"warn".*"code":"${code}".*continuing without r3`));
       expect(ran.stdout).not.toContain('[object Object]');
     } finally {
       redis(...(code === 'NODE_DENIED' ? ['-a', 'sesame-open'] : []), ...restore);
@@ -136,7 +136,7 @@ describe('run: refused, and why', () => {
   test('run: case 24: a node in the list that the cluster does not have → 78, and who leads goes on undisturbed', async () => {
     const [r1, r2] = lab.nodeFlags as [string, string];
     const stranger = `r4=${empty[0]!.url}`;
-    const says = new RegExp(`r4 \\(${empty[0]!.url}\\) is no member of cluster .*its nodes are r1, r2, r3`, 's');
+    const says = new RegExp(`r4 \\(${empty[0]!.url}\\) is not a member of cluster .*the members are r1, r2, r3`, 's');
     // A member that answers too late would look like a lost quorum, which refuses no start.
     const patient = ['--ttl', '10s', '--node-timeout', '2s'];
     expectRefused(await run([...nodes(r1, r2, stranger), ...patient]), 78, 'NOT_MEMBER', says);
@@ -149,7 +149,9 @@ describe('run: refused, and why', () => {
       during: (child) => until(child, /"event":"stored"/, 'SIGTERM'),
     });
     expect(ran.code, ran.stderr).toBe(0);
-    expect(ran.stdout).toMatch(/"quorum":2.*not listed, and a member of the cluster: r1 \(.*\), r2 \(/);
+    expect(ran.stdout).toMatch(
+      /"quorum":2.*discovered cluster members that are not in the node list: r1 \(.*\), r2 \(/,
+    );
   });
 
   test('run: nodes not initialised → 76; a password needed → 77; a Redis Cluster → 78', async () => {
@@ -276,10 +278,10 @@ describe('run: refused, and why', () => {
     let keys: unknown;
     await run([...nodes(`w1=${url}`), '--bootstrap', ...flags], {
       during: async (child) => {
-        await until(child, /may be paused|made cluster/);
+        await until(child, /may be paused|created cluster/);
         keys = await command(url, 'dbsize');
         paused.close();
-        if (keys === 0) await until(child, /made cluster/);
+        if (keys === 0) await until(child, /created cluster/);
         child.kill('SIGTERM');
       },
     });

@@ -157,7 +157,7 @@ it(
     expect(await ask(sentinels.wrong, sentinels.wrong)).toMatchObject({
       outcome: 'unknown',
       step: 'handshake',
-      cause: expect.stringContaining('no master'),
+      cause: expect.stringContaining('not a master'),
     });
   },
   300_000,

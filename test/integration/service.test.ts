@@ -214,9 +214,9 @@ describe('service print', () => {
   });
 
   test.each([
-    ['compose', 'redis://127.0.0.1', /does not reach redis:\/\/127.0.0.1:6379[^]*user 65532 .* cannot read .*closed/],
-    ['kubernetes', 'redis://[::1]', /^warning: a container does not reach [^\n]*\n$/],
-    ['kubernetes', 'unix:/run/redis.sock', /does not reach unix:/],
+    ['compose', 'redis://127.0.0.1', /cannot reach redis:\/\/127.0.0.1:6379[^]*user 65532 .* cannot read .*closed/],
+    ['kubernetes', 'redis://[::1]', /^warning: containers cannot reach [^\n]*\n$/],
+    ['kubernetes', 'unix:/run/redis.sock', /cannot reach unix:/],
     ['kubernetes', 'redis://10.0.0.1', /^$/],
     ['systemd', 'redis://localhost', /^$/],
   ])('%s with node %s and a token for its owner alone → warns %s', async (kind, url, expected) => {

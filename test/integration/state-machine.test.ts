@@ -109,7 +109,7 @@ test('apply: results that cannot be used → unknown with the reason, and the ch
   const cases: [items: string[], results: object[]][] = [
     [
       ['large', 'a'],
-      [unknown('RESULT_TOO_LARGE', /70002 bytes, and at most 65536/), { json: '{"count":2,"item":"a"}' }],
+      [unknown('RESULT_TOO_LARGE', /70002 bytes, and the limit is 65536/), { json: '{"count":2,"item":"a"}' }],
     ],
     [
       ['few', 'b'],
@@ -162,7 +162,9 @@ test('apply: the child is killed and gives another result the second time → th
 
 test('apply: the child begins with a later state → earlier results are unknown', async () => {
   const lane = await start(hostOf({ opened: 1 }), {}, [batch('a')]);
-  expect(await lane.resultAt(1)).toEqual(unknown('RESULT_NOT_KEPT', /began with a state that included block 1/));
+  expect(await lane.resultAt(1)).toEqual(
+    unknown('RESULT_NOT_KEPT', /started from a state that already included block 1/),
+  );
 });
 
 test.each([

@@ -151,7 +151,7 @@ test('a changed block in one lane → verify and plan find that lane, and its ne
 
 test('no quorum, then no node → CRITICAL as for one lane, and wait says no', async () => {
   await seq('lab kill r1');
-  await says('stream verify --lanes tile-*', { warnings: expect.arrayContaining([text('nothing of it is verified')]) });
+  await says('stream verify --lanes tile-*', { warnings: expect.arrayContaining([text('so it was not verified')]) });
   await seq('lab kill r2');
   await says('status --lanes tile-*', { code: 0, reasonCode: 'NO_QUORUM', counts: { CRIT: 3 } });
   await says('check all --lanes tile-*', { code: 2 });

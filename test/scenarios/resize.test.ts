@@ -411,8 +411,8 @@ describe('resize', () => {
     await cluster.grown(3);
     const none = async (): Promise<void> => {};
     const found = all.filter(({ id }) => id !== 'r3');
-    expect(await replaceR3(cluster, all, none), 'named by hand').toBe('NOT_MEMBER: r3 is no member of the cluster');
-    expect(await replaceR3(cluster, found, none), 'the members').toBe('NOT_MEMBER: r3 is no member of the cluster');
+    expect(await replaceR3(cluster, all, none), 'named by hand').toBe('NOT_MEMBER: r3 is not a member of the cluster');
+    expect(await replaceR3(cluster, found, none), 'the members').toBe('NOT_MEMBER: r3 is not a member of the cluster');
     expect(cluster.servers[2]!.state.record?.cluster).toBe(IDENTITY.cluster);
   });
 

@@ -37,7 +37,7 @@ test('results: the memory is full → the busy lane forgets its oldest, and neve
   expect([quiet.at(1, 0), busy.at(1000, 0)]).toEqual([{ json: '"q"' }, { json: '1000' }]);
   expect(busy.at(1, 0)).toEqual({
     code: 'RESULT_NOT_KEPT',
-    unknown: expect.stringContaining('remembers results from block') as string,
+    unknown: expect.stringContaining('keeps results only from block') as string,
   });
 });
 

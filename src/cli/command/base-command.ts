@@ -165,7 +165,7 @@ export abstract class SeqCommand extends Command {
       import('../../core/inspect/survey/fleet.js'),
       this.cluster({ lane: DEFAULT_LANE }),
     ]);
-    this.step('asking every node about its lanes');
+    this.step('querying every node for its lanes');
     const onPartialScan = (warning: string): void => this.warning(warning);
     return Fleet.open(cluster, pattern, {
       signal: this.signal,

@@ -174,7 +174,7 @@ export async function openFuelNodes(
 
 /** What `seq doctor` reads of a node. */
 export async function checkNode(node: NodePort, limitMs: number): Promise<NodeReply<NodeCheckup>> {
-  return node.checkup?.(limitMs) ?? { outcome: 'unknown', step: 'call', cause: 'it is no Redis server' };
+  return node.checkup?.(limitMs) ?? { outcome: 'unknown', step: 'call', cause: 'it is not a Redis server' };
 }
 
 /**

@@ -10,8 +10,8 @@ export function localNodeWarnings({ nodes }: Service): string[] {
   const local = nodes.map(({ url }) => url).filter((url) => url.startsWith('unix:') || hostsOf(url).some(isLoopback));
   if (local.length === 0) return [];
   return [
-    `a container does not reach ${local.join(', ')}: its loopback and its sockets are its own. ` +
-      'Name the nodes by addresses that containers reach',
+    `containers cannot reach ${local.join(', ')}, because each has its own loopback interface and sockets. Use ` +
+      'node addresses that are reachable from a container',
   ];
 }
 
@@ -22,7 +22,7 @@ export function backupWarnings({ env }: Service): string[] {
   return [
     target.startsWith('s3://')
       ? `the backup in ${target} needs AWS_REGION and credentials: add them to the service's environment`
-      : `the service may write only its store: give its user a writable mount for the backup in ${target}`,
+      : `the service can write only to its store; give its user a writable mount for the backup in ${target}`,
   ];
 }
 

@@ -17,12 +17,12 @@ const quantile = (share: number, name: string, by: string) =>
 
 const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
   [
-    'Does it write?',
+    'Is the cluster committing?',
     [
       { title: 'Verdict', kind: 'stat', queries: [['{{verdict}}', 'max by (verdict) (seq_verdict{SEL}) == 1']] },
       { title: 'Findings', kind: 'stat', queries: [['{{code}}', 'max by (code) (seq_finding{SEL})']] },
       {
-        title: 'Nodes that may still fail',
+        title: 'Node failures tolerated',
         kind: 'stat',
         showsValue: true,
         queries: [['margin', 'min(seq_margin{SEL})']],
@@ -40,7 +40,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         queries: [['items', `max(rate(seq_committed_items_total{SEL}${RATE}))`]],
       },
       {
-        title: 'Time to commit a block',
+        title: 'Commit latency',
         kind: 'timeseries',
         unit: 's',
         queries: [
@@ -49,13 +49,13 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         ],
       },
       {
-        title: 'Time to sync the store',
+        title: 'Store sync latency',
         kind: 'timeseries',
         unit: 's',
         queries: [['{{instance}} 99 of 100', quantile(0.99, 'seq_store_sync_seconds', 'le, instance')]],
       },
       {
-        title: 'Items that wait for a block',
+        title: 'Items waiting for a block',
         kind: 'timeseries',
         queries: [['{{instance}}', 'seq_inbox_items{SEL}']],
       },
@@ -87,7 +87,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         ],
       },
       {
-        title: 'Clocks, ahead of the median',
+        title: 'Clock offset from the median',
         kind: 'timeseries',
         unit: 's',
         queries: [
@@ -119,7 +119,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
       { title: 'Lease left', kind: 'timeseries', unit: 's', queries: [['{{instance}}', 'seq_lease_seconds{SEL}']] },
       {
         // Not an increase: the series of a code begins with its first end, so that one would not show.
-        title: 'Ends of terms since the start',
+        title: 'Terms ended since process start',
         kind: 'timeseries',
         queries: [['{{code}} on {{instance}}', 'seq_stepdowns_total{SEL}']],
       },
@@ -135,7 +135,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         queries: [['{{route}} {{status}}', `sum by (route, status) (rate(seq_http_requests_total{SEL}${RATE}))`]],
       },
       {
-        title: 'HTTP, 99 of 100 answers within',
+        title: 'HTTP latency, p99',
         kind: 'timeseries',
         unit: 's',
         queries: [['{{route}}', quantile(0.99, 'seq_http_request_seconds', 'le, route')]],
@@ -168,7 +168,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
     ],
   ],
   [
-    'Processes of many lanes',
+    'Processes with many lanes',
     [
       { title: 'Lanes led', kind: 'timeseries', queries: [['{{instance}}', 'seq_lanes{SEL,role="leader"}']] },
       { title: 'Lanes without a leader', kind: 'timeseries', queries: [['{{instance}}', 'seq_lanes_leaderless{SEL}']] },

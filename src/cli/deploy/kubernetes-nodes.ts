@@ -39,11 +39,12 @@ export function nodeBudget(service: Service, namespace: string, labels: Record<s
  */
 export function ownNodes(service: Service, options: { namespace: string; image: string; redisImage: string }) {
   if (service.credentialsDiffer)
-    throw usageError('--redis-image prints servers with one user and password, and the nodes have their own', [
-      seq('config show'),
-    ]);
+    throw usageError(
+      '--redis-image generates servers that share one user and password, but the nodes have different credentials',
+      [seq('config show')],
+    );
   if (!service.secrets.some(({ name }) => name === 'redis-password'))
-    throw usageError('--redis-image needs a context with a password: every pod can reach these servers', [
+    throw usageError('--redis-image needs a context with a password, because every pod can reach these servers', [
       seq('context set', { help: true }),
     ]);
   const { namespace } = options;

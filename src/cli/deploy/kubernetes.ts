@@ -55,7 +55,7 @@ function secretCommand({ name, secrets }: Service, namespace: string): string[] 
   if (secrets.length === 0) return [];
   const files = secrets.map((secret) => `--from-file=${secret.name}=${secret.path}`).join(' ');
   return [
-    '# The secret is not part of this file. Make it first:',
+    '# The secret is not part of this file. Create it first:',
     `# kubectl create secret generic ${name}-secrets -n ${namespace} ${files}`,
   ];
 }

@@ -23,7 +23,7 @@ export function agreedGiven(sources: Sources, producer?: 'batch' | 'exec'): Agre
     throw new SeqError({
       code: 'BAD_BLOCK_SIZE',
       message: `--max-block-bytes is ${value}; it must be between 1KiB and 16MiB`,
-      why: 'a block has to fit into one write within the node timeout',
+      why: 'a block must be small enough to write within the node timeout',
       changed: 'nothing',
       next: [seq('run', { help: true })],
     });

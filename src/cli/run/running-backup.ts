@@ -103,11 +103,13 @@ export class RunningBackup {
     // The child ends by itself when its output is closed, so it does not outlive a sequencer that was killed.
     const child = startCommand(['create', ...flags], target, (round: Round) => this.take(round));
     this.child = child;
-    child.on('error', (error) => this.failed('BACKUP_UNREACHABLE', `it could not be started: ${error.message}`));
+    child.on('error', (error) =>
+      this.failed('BACKUP_UNREACHABLE', `could not start the backup process: ${error.message}`),
+    );
     child.once('close', (_code, signal) => {
       this.child = undefined;
       if (signal !== null && !this.stopped.signal.aborted)
-        this.failed('BACKUP_UNREACHABLE', `its process was ended by ${signal}`);
+        this.failed('BACKUP_UNREACHABLE', `the backup process was terminated by ${signal}`);
     });
   }
 
@@ -137,7 +139,7 @@ export class RunningBackup {
         for (const text of warnings) warn(text);
       },
     );
-    this.pruner.on('error', (error) => warn(`its prune could not be started: ${error.message}`));
+    this.pruner.on('error', (error) => warn(`could not start the prune: ${error.message}`));
     this.pruner.once('close', () => (this.pruner = undefined));
   }
 
@@ -166,14 +168,14 @@ export class RunningBackup {
       this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });
     // The saved lanes may be trimmed, but the lag goes on growing until a round has saved them all.
     if (failure) return;
-    if (this.failure !== '') this.host.log.line('info', 'the backup is written again', { event: 'backup' });
+    if (this.failure !== '') this.host.log.line('info', 'backups are succeeding again', { event: 'backup' });
     this.asOfMs = Date.parse(data.asOf);
     this.failure = '';
     this.noteLag();
   }
 
   private failed(code: string, cause: string): void {
-    const why = code === 'BACKUP_FOREIGN' ? `it needs a new target, unless this store is outdated: ${cause}` : cause;
+    const why = code === 'BACKUP_FOREIGN' ? `use a new backup target, unless this store is outdated: ${cause}` : cause;
     if (why !== this.failure) this.host.log.line('warn', `backup: ${why}`, { event: 'backup', code });
     this.failure = why;
     // The target may have been lost, so it no longer justifies trimming any block.
@@ -186,7 +188,7 @@ export class RunningBackup {
     facts.backupLagMs = lagMs;
     if (this.isForeign || lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
       const mark = this.failure.length > MOST_REASON_CHARACTERS ? '…' : '';
-      const why = `${this.failure.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'a round has not ended yet';
+      const why = `${this.failure.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'a backup round has not finished yet';
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;
     } else if (this.lacks === undefined) delete facts.backupBehind;

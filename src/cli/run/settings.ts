@@ -60,7 +60,7 @@ export async function runSettings(
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
       advice("a producer's command goes after --: seq run --producer exec -- CMD …"),
-      advice('so does that of a state machine: seq run --apply -- CMD …'),
+      advice('the same applies to a state machine: seq run --apply -- CMD …'),
     ]);
   const applies = get('apply');
   const producer = child && !applies ? 'exec' : 'batch';
@@ -79,7 +79,7 @@ export async function runSettings(
     throw bad(
       'BAD_BLOCK_TIME',
       '--block-time must be at least 1ms',
-      'work is the heartbeat of the lease: blocks without a pause would be all the nodes do',
+      'each block renews the lease, and without a pause between blocks the nodes would be saturated',
     );
   checkTiming(timing);
   const agreed = agreedGiven(sources, producer);
@@ -88,11 +88,7 @@ export async function runSettings(
     retainBytes: get('retain-bytes'),
   };
   if (retention.retainBlocks < 2)
-    throw bad(
-      'BAD_RETENTION',
-      '--retain-blocks must be at least 2',
-      'the newest block and the one it proves are always kept',
-    );
+    throw bad('BAD_RETENTION', '--retain-blocks must be at least 2', 'the newest block and its parent are always kept');
   const http = get('http');
   const files = new HttpFiles({
     tokens: get('http-token-file'),
@@ -179,7 +175,10 @@ function storesBelow(place: string, id: string): string[] {
 function execOf(producer: string, applies: boolean, child: string[] | null): RunSettings['exec'] {
   const ways = [advice('use --producer exec -- CMD …'), advice('or, to apply the items of batches: --apply -- CMD …')];
   if (applies && producer === 'exec')
-    throw usageError('--apply and --producer exec do not go together: a child of --apply makes no blocks', ways);
+    throw usageError(
+      '--apply cannot be combined with --producer exec, because a state machine does not produce blocks',
+      ways,
+    );
   if (!applies && producer === 'batch' && child) throw usageError('--producer batch takes no command', ways);
   if (!applies && producer !== 'exec') return null;
   const [command, ...args] = child ?? [];
@@ -196,16 +195,16 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
   if (text === '') return '';
   lanePattern(text);
   if (cluster.lane !== DEFAULT_LANE)
-    throw usageError(`--lanes runs many lanes, and lane ${cluster.lane} is named as the only one`, [
-      advice('leave out --lane (and the lane of the context)'),
+    throw usageError(`--lanes cannot be combined with the single lane ${cluster.lane}`, [
+      advice('remove --lane (and the lane setting of the context)'),
     ]);
   if (given.bootstrap)
-    throw usageError('--lanes and --bootstrap do not go together', [
+    throw usageError('--lanes cannot be combined with --bootstrap', [
       seq('cluster init'),
       seq('lane add', blank('LANE')),
     ]);
   if (given.adoptNodes)
-    throw usageError('--lanes and --adopt-nodes do not go together', [
+    throw usageError('--lanes cannot be combined with --adopt-nodes', [
       seq('run', { 'adopt-nodes': true, lane: blank('LANE') }),
     ]);
   return text;
@@ -213,24 +212,24 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
 
 function capacityOf(capacity: number): number {
   if (capacity >= 1) return capacity;
-  throw usageError('--capacity must be at least 1', [advice('a standby that gets no share has a higher --priority')]);
+  throw usageError('--capacity must be at least 1', [
+    advice('for a standby that gets no share of the lanes, use a higher --priority instead'),
+  ]);
 }
 
 function idOf(text: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(text)) return text;
   throw bad(
     'BAD_ID',
-    `${JSON.stringify(text)} cannot be the id of a sequencer`,
-    'an id is 1 to 64 letters, digits, dots, dashes or underscores: it stands in owner tokens, keys and logs',
+    `${JSON.stringify(text)} is not a valid sequencer id`,
+    'an id is 1 to 64 letters, digits, dots, dashes or underscores, because it appears in lock values, keys and logs',
   );
 }
 
 function adminOf(text: string, listen: Listen | null): Listen | null {
   if (text === '') return null;
   if (listen !== null) return parseListen(text, '--admin');
-  throw usageError('--admin needs --http', [
-    advice('health and metrics are those of the HTTP server: add --http HOST:PORT'),
-  ]);
+  throw usageError('--admin needs --http', [advice('the admin port is part of the HTTP server; add --http HOST:PORT')]);
 }
 
 function bad(code: ErrorCode, message: string, why: string): SeqError {

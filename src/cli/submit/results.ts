@@ -59,7 +59,7 @@ export class ItemOutcomes {
     const { unknown, leftOut } = this;
     const are = unknown.count === 1 ? 'item is' : 'items are';
     return [
-      ...(unknown.count > 0 ? [`${unknown.count} ${are} sequenced without a known result; ${unknown.first}`] : []),
+      ...(unknown.count > 0 ? [`${unknown.count} ${are} sequenced, but the result is unknown; ${unknown.first}`] : []),
       ...(leftOut > 0 ? [`the last ${leftOut} results do not fit into one document: use -o ndjson`] : []),
     ];
   }

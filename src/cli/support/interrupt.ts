@@ -15,7 +15,7 @@ export class Interrupted extends Error {
 
 export class DeadlinePassed extends Error {
   constructor(readonly limitMs: number) {
-    super(`the limit of ${limitMs} ms passed`);
+    super(`timed out after ${limitMs} ms`);
     this.name = 'DeadlinePassed';
   }
 }

@@ -35,7 +35,7 @@ export function badValue(
     code: 'BAD_VALUE',
     exit,
     message: `${what}: '${masked(text)}' is not ${wanted}${meant === undefined ? '' : `; did you mean ${meant}?`}`,
-    why: 'the value cannot be read',
+    why: 'the value is invalid',
     changed: 'nothing',
     next: [meant === undefined ? advice(`give ${what} as ${wanted}`) : advice(`${what} ${meant}`)],
   });

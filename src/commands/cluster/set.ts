@@ -35,7 +35,7 @@ export default class ClusterSet extends ChangeCommand {
       description: "in every lane that matches ('*': all, with the default lane)",
       exclusive: ['lane', 'expect-leader', 'expect-epoch'],
     }),
-    'dedup-window': durationFlag({ description: 'how long a key is remembered' }),
+    'dedup-window': durationFlag({ description: 'how long an idempotency key is remembered' }),
     'dedup-items': positiveFlag({ description: 'maximum number of remembered keys' }),
     'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1KiB to 16MiB)' }),
     'auto-recover': Flags.string({

@@ -27,7 +27,7 @@ export default class RepairPlan extends RepairCommand {
   }
 
   private async plan(cluster: Cluster, flags: RepairFlags): Promise<Result> {
-    this.step('reading what every node holds');
+    this.step('reading the blocks of every node');
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);
     options.endProgress();

@@ -34,7 +34,7 @@ export default class RepairVerify extends RepairCommand {
 
   private async verify(cluster: Cluster, flags: RepairFlags): Promise<Result> {
     const options = this.evidenceOptions(cluster, flags);
-    this.step('reading what every node holds');
+    this.step('reading the blocks of every node');
     const { plan, evidence } = await plannedRepair(options);
     this.step('verifying every stream');
     const verified = await verifyStreams(options);

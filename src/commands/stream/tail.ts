@@ -68,7 +68,7 @@ export default class StreamTail extends SeqCommand {
     if (typeof cursor === 'string')
       throw usageError(`--after ${cursor}`, [advice('pass the `cursor` of an item of --items -o ndjson')]);
     if (cursor && !metadata.flags['from']?.setFromDefault)
-      throw usageError('--after and --from both say where to start', [advice('pass one of the two')]);
+      throw usageError('--after cannot be combined with --from', [advice('pass one of the two')]);
     const items = flags.items || cursor !== undefined;
     const from = cursor
       ? cursor.height
@@ -78,7 +78,9 @@ export default class StreamTail extends SeqCommand {
     const format = await this.format();
     const asDocument = !flags.raw && (format === 'json' || format === 'yaml');
     if (flags.follow && asDocument)
-      throw usageError(`-o ${format} is one document and never ends with --follow`, [advice('-o ndjson')]);
+      throw usageError(`-o ${format} prints a single document, so it cannot be used with --follow`, [
+        advice('-o ndjson'),
+      ]);
     if (typeof from === 'number' && flags.to !== undefined && flags.to < from)
       throw usageError(`--to ${flags.to} is below --from ${from}`, [advice('give the lower height as --from')]);
     const { store, backup } = flags;

@@ -220,10 +220,10 @@ export function httpCall(call: HttpCall): Promise<HttpAnswer> {
         stepped('received');
         size += chunk.length;
         if (size > call.maxReplyBytes)
-          failed(`the answer of ${target.host} is larger than ${call.maxReplyBytes} bytes`);
+          failed(`the response from ${target.host} is larger than ${call.maxReplyBytes} bytes`);
         else chunks.push(chunk);
       });
-      response.on('error', (error) => failed(`the answer of ${target.host} broke off: ${error.message}`));
+      response.on('error', (error) => failed(`the response from ${target.host} was interrupted: ${error.message}`));
       response.on('end', () =>
         settle({
           outcome: 'answered',
@@ -249,5 +249,5 @@ function writeInPieces(request: ClientRequest, body: Buffer, onSent: () => void)
 }
 
 function whyAborted({ reason }: AbortSignal): string {
-  return typeof reason === 'string' ? reason : 'given up by the caller';
+  return typeof reason === 'string' ? reason : 'cancelled by the caller';
 }

@@ -180,7 +180,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
       code: 'PARTIAL',
       exit: EXIT.partial,
       message: `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not joined the roster`,
-      why: 'the lanes have the setting, but a recovery must know every store that may lead',
+      why: 'the lanes have the setting, but automatic recovery must know every store whose sequencer could lead',
       changed: 'some',
       next: [
         seq('status'),

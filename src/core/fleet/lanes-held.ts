@@ -59,10 +59,12 @@ export async function scanNodes(
     throw new SeqError({
       code: 'LANES_UNKNOWN',
       exit: denied ? EXIT.denied : EXIT.noQuorum,
-      message: `${told.length} of ${nodes.length} nodes told which lanes they hold: ${silent.join('; ')}`,
-      why: 'each lane has members of its own, and one that is not known would be left behind',
+      message: `only ${told.length} of ${nodes.length} nodes returned their list of lanes: ${silent.join('; ')}`,
+      why: 'each lane has its own membership, so a lane that is not found would be skipped',
       changed: 'nothing',
-      next: denied ? [advice('give the user the right +scan'), seq('doctor', { acl: true })] : [seq('status')],
+      next: denied
+        ? [advice('grant the Redis user the ACL permission +scan'), seq('doctor', { acl: true })]
+        : [seq('status')],
       retryable: !denied,
     });
   }

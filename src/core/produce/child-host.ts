@@ -341,7 +341,7 @@ export class ChildHost {
 
   private hello(run: Run, hello: Hello): void {
     const { protocol, height, features } = hello;
-    if (run.protocol !== null) return this.fail(run, 'it said hello twice');
+    if (run.protocol !== null) return this.fail(run, 'it sent its hello message twice');
     if (protocol === 1 && this.options.manyLanes)
       return this.fail(run, 'it speaks protocol 1, which supports only one lane; --lanes needs protocol 2');
     if (protocol === 1 && this.options.applies)

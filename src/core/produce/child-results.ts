@@ -60,7 +60,7 @@ export class ChildResults {
   private whyNone(height: Height, pending: string | undefined): UnknownResult {
     if (pending !== undefined) return { unknown: pending, code: 'RESULT_PENDING' };
     if (height <= this.openedAt) {
-      const unknown = `the child of this sequencer began with a state that included block ${height}`;
+      const unknown = `the child of this sequencer started from a state that already included block ${height}`;
       return { unknown, code: 'RESULT_NOT_KEPT' };
     }
     if (height <= this.droppedUpTo) {

@@ -62,7 +62,8 @@ class ExecProducer implements Producer {
   produce(request: ProduceRequest): Promise<Produced> {
     const eligibility = this.ready();
     if (!eligibility.ready) return Promise.reject(failed(eligibility.why));
-    if (this.build !== null) return Promise.reject(failed(`it is still asked for block ${this.build.request.height}`));
+    if (this.build !== null)
+      return Promise.reject(failed(`a request for block ${this.build.request.height} is still pending`));
     return new Promise((resolve, reject) => {
       const { clock, host } = this.options;
       const { items, deadlineMs } = request;

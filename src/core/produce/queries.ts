@@ -74,7 +74,7 @@ export class Queries {
     const { clock, answerMs } = this.options;
     const suspect = this.suspects.size === 0 ? undefined : this.suspects.get(nameOf(json));
     if (suspect !== undefined && clock.now() < suspect.asideUntil)
-      return Promise.resolve({ outcome: 'failed', why: `the child has failed at it twice: ${suspect.why}` });
+      return Promise.resolve({ outcome: 'failed', why: `the child has failed twice on this query: ${suspect.why}` });
     return new Promise((resolve) => {
       let cancel = clock.after(limitMs, () => {
         // The child's own timeout decides. A transient error now would send a query that hangs it to the next replica.
@@ -103,7 +103,7 @@ export class Queries {
     if (this.suspects.size > 0) this.suspects.delete(nameOf(query.json));
     query.resolve(
       json === null || Buffer.byteLength(json) > MAX_ANSWER_BYTES
-        ? { outcome: 'too-large', why: `at most ${MAX_ANSWER_BYTES} bytes are passed on` }
+        ? { outcome: 'too-large', why: `an answer is limited to ${MAX_ANSWER_BYTES} bytes` }
         : { outcome: 'answered', height: this.options.applied(), json },
     );
     const isSlow = this.options.clock.now() - this.beganAt > SLOW_MS;

@@ -61,7 +61,7 @@ export class Results {
       return height > this.forgottenUpTo
         ? undefined
         : {
-            unknown: `this sequencer remembers results from block ${this.forgottenUpTo + 1} on`,
+            unknown: `this sequencer keeps results only from block ${this.forgottenUpTo + 1} onward`,
             code: 'RESULT_NOT_KEPT',
           };
     if ('unknown' in block) return block;
@@ -70,7 +70,7 @@ export class Results {
     if (json === undefined) return { unknown: `block ${height} has no item ${index}`, code: 'RESULT_NOT_GIVEN' };
     const bytes = Buffer.byteLength(json);
     if (bytes <= MAX_RESULT_BYTES) return { json };
-    const unknown = `the result has ${bytes} bytes, and at most ${MAX_RESULT_BYTES} are passed on: use a query`;
+    const unknown = `the result has ${bytes} bytes, and the limit is ${MAX_RESULT_BYTES}; use a query instead`;
     return { unknown, code: 'RESULT_TOO_LARGE' };
   }
 

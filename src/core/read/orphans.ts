@@ -25,7 +25,8 @@ export async function readOrphans(options: {
   const { nodes, limitMs, clock, limit } = options;
   const rows = await Promise.all(
     nodes.map(async (node): Promise<NodeOrphans> => {
-      if (node.readOrphans === undefined) return { id: node.id, url: node.url, read: null, why: 'it keeps none' };
+      if (node.readOrphans === undefined)
+        return { id: node.id, url: node.url, read: null, why: 'this node keeps no orphans' };
       const reply = await bounded(node.readOrphans(limit, limitMs), limitMs + MOVING_MS, clock);
       return reply.outcome === 'accepted'
         ? { id: node.id, url: node.url, read: reply.value, why: '' }
@@ -38,7 +39,7 @@ export async function readOrphans(options: {
       message:
         `none of ${rows.length} nodes answered: ` +
         `${rows.map(({ id, url, why }) => `${id} (${url}): ${why}`).join('; ')}`,
-      why: 'without an answer it is not known what they keep',
+      why: 'their orphan blocks cannot be listed without a response',
       changed: 'nothing',
       next: [seq('status')],
       retryable: true,

@@ -100,7 +100,7 @@ async function verifyChain(archive: Archive, range: Range, signal: AbortSignal |
       if (block.height !== next)
         return { ok: false, why: `it gave height ${block.height} where ${next} was asked for` };
       if (blockHash(block) !== block.hash)
-        return { ok: false, why: `its block ${block.height} does not have the hash it names` };
+        return { ok: false, why: `its block ${block.height} does not match its hash` };
       if (parent !== null && block.parent !== parent)
         return { ok: false, why: `its block ${block.height} does not link to the one before` };
       const at = 32 * (block.height - range.from);

@@ -183,7 +183,7 @@ async function probeOrThrow(options: TailOptions, members: TailNodes): Promise<P
       code,
       exit: EXIT.noQuorum,
       message: `the committed chain cannot be read: ${view.reason}`,
-      why: `a block is committed by ${view.quorum} of ${view.configured} nodes, and ${nodes.length} can be asked`,
+      why: `a commit needs ${view.quorum} of ${view.configured} nodes, but only ${nodes.length} can be queried`,
       changed: 'nothing',
       next: view.next,
       retryable: true,
@@ -255,10 +255,11 @@ function unreadable(height: Height, view: ClusterView): SeqError {
     code: 'BLOCK_UNREADABLE',
     exit: EXIT.noQuorum,
     message: `block ${height} is committed, but no node returned it before the timeout`,
-    why: `asked: ${view.nodes
-      .filter((n) => n.admitted)
-      .map((n) => n.id)
-      .join(', ')}; their copies are damaged, or the payload takes longer than --node-timeout allows`,
+    why:
+      `queried ${view.nodes
+        .filter((n) => n.admitted)
+        .map((n) => n.id)
+        .join(', ')}; their ` + 'copies are damaged, or reading the payload takes longer than --node-timeout',
     changed: 'nothing',
     next: [seq('stream inspect', { from: height, to: height })],
     retryable: true,
@@ -282,7 +283,7 @@ function broken(height: Height): SeqError {
     code: 'CHAIN_MISMATCH',
     exit: EXIT.data,
     message: `block ${height} does not link to the block that was printed before it`,
-    why: 'what was read from the archive and from the nodes are different chains',
+    why: 'the archive and the nodes hold different chains',
     changed: 'nothing',
     next: [seq('stream verify')],
   });

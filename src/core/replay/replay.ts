@@ -122,7 +122,7 @@ class Replay {
     const { version, openedAt, applied, compared, whyNoSnapshot, loadedAsSaved } = this;
     if (outcome.end === 'through' && compared.blocks > 0 && this.uncheckedFrom !== undefined)
       this.options.warn(
-        `no digest was compared from block ${this.uncheckedFrom} on, so the state that its items make is unchecked`,
+        `no digest was compared from block ${this.uncheckedFrom} on, so the resulting state is unchecked`,
       );
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;

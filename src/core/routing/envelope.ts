@@ -84,7 +84,7 @@ const REFUSED: Record<
   'not-leader': {
     status: 503,
     code: 'NOT_LEADER',
-    message: 'this sequencer does not lead',
+    message: 'this sequencer is not the leader',
     retryable: true,
     next: 'send it again; another sequencer is the leader, or is about to be',
   },

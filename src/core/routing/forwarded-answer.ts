@@ -38,7 +38,7 @@ export function readForwarded(answer: Answered, leader: { id: string; url: strin
     return { outcome: 'refused', refusal: otherAddress(leader, String(by)) };
   const error = [421, 503].includes(answer.status) ? sequencerErrorOf(parseObject(answer.body)) : undefined;
   if (error?.code === 'WRONG_CLUSTER')
-    return { outcome: 'refused', refusal: otherAddress(leader, 'a sequencer of another chain') };
+    return { outcome: 'refused', refusal: otherAddress(leader, 'a sequencer of a different chain') };
   const code = NOT_TAKEN.find((one) => one === error?.code);
   return error && code
     ? { outcome: 'refused', refusal: unavailable(code, error.message, error.why, 500) }
@@ -62,7 +62,7 @@ function isReceiptOrError(line: Record<string, unknown> | undefined): boolean {
 function otherAddress({ id, url }: { id: string; url: string }, who: string, said = ''): HttpError {
   return unavailable(
     'LEADER_ADDRESS',
-    `the leader ${id} announces ${url}, and ${who} answers there`,
+    `the leader ${id} advertises ${url}, but ${who} responds at that address`,
     `${said}from this sequencer, the address leads to another machine or to a proxy; start the leader with --advertise`,
     500,
   );

@@ -81,7 +81,9 @@ export class ReadIndex {
       status: 404,
       code: 'NO_BLOCK',
       message: `from is ${from}, and the head is at ${head}`,
-      why: `a feed waits for at most ${MOST_AHEAD} blocks; the height may be one of another cluster or lane`,
+      why:
+        `a feed can start at most ${MOST_AHEAD} blocks ahead of the head; the height may belong to another ` +
+        'cluster or lane',
       next: ['compare the height with GET /v1/sync'],
       retryable: false,
     });
@@ -128,7 +130,8 @@ export class ReadIndex {
     }
     if (leader === null || leader.id === id) return `no sequencer leads right now${why === '' ? '' : `: ${why}`}`;
     const url = leader.url || this.options.addressOf(leader.id, status.lane);
-    if (url === undefined) return `the leader ${leader.id} has announced no address to ask: it may run without --http`;
+    if (url === undefined)
+      return `the leader ${leader.id} advertises no HTTP address; it may be running without --http`;
     return this.askLeader(status, { id: leader.id, url });
   }
 
@@ -148,14 +151,14 @@ export class ReadIndex {
     });
     stop();
     this.lastCallMs = clock.now() - beganAt;
-    if (answer.outcome !== 'answered') return `the leader ${leader.id} gave no answer: ${answer.why}`;
+    if (answer.outcome !== 'answered') return `the leader ${leader.id} did not respond: ${answer.why}`;
     const said = parseObject(answer.body);
     const { height, hash } = said ?? {};
     if (answer.status === 200 && Number.isSafeInteger(height) && typeof hash === 'string')
       return { height: height as Height, hash };
     const error = sequencerErrorOf(said);
     const why = error ? `${error.message} (${error.why})` : describeForeignAnswer(answer);
-    return `the leader ${leader.id} was asked: ${why}`;
+    return `the request to the leader ${leader.id} failed: ${why}`;
   }
 
   private pause(): Promise<void> {

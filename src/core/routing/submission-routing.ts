@@ -285,7 +285,7 @@ async function passOn(
       ? undefined
       : (cancelAbort ?? clock.after(lastMs(), () => broken.abort(`${leader.id} no longer leads`)));
   });
-  const left = (): void => broken.abort('the caller went away');
+  const left = (): void => broken.abort('the client disconnected');
   gone.addEventListener('abort', left, { once: true });
   try {
     if (gone.aborted) left();
@@ -308,5 +308,5 @@ async function passOn(
 
 /** A leader that cannot tell the outcome may have ceased to lead. Its successor knows the items by their keys. */
 function untold(answer: Extract<HttpAnswer, { outcome: 'answered' }>, leader: string): string {
-  return answer.status === 504 ? `the leader ${leader} could not tell the outcome` : '';
+  return answer.status === 504 ? `the leader ${leader} could not determine the outcome` : '';
 }

@@ -147,7 +147,11 @@ export class Client {
       if (answer.outcome === 'answered' && (answer.status === 200 || answer.status === 207)) {
         const lines = answer.body.toString('utf8').trim().split('\n');
         if (lines.length !== open.length)
-          this.options.record.trouble(this.options.name, 'answer', `${lines.length} lines answer ${open.length} items`);
+          this.options.record.trouble(
+            this.options.name,
+            'answer',
+            `the response has ${lines.length} lines for ${open.length} items`,
+          );
         lines.forEach((line, at) => this.committed(open[at]!, line));
       } else if (answer.outcome === 'unknown' || (answer.outcome === 'answered' && !isRefusal(answer))) {
         for (const item of open) item.outcome = 'unknown';

@@ -24,7 +24,10 @@ export function listResult(survey: Overview, order: LaneOrder, leader: string | 
   if (survey.lanes.length === 0) return { ...result, next: [seq('lane add', blank('NAME'))] };
   if (leader === undefined) return result;
   const known = survey.sequencers.some(({ id }) => id === leader);
-  return { ...result, facts: [['led', `${lanes.length} by ${leader}${known ? '' : ', which no lane knows'}`]] };
+  return {
+    ...result,
+    facts: [['led', `${lanes.length} by ${leader}${known ? '' : ', which is unknown in every lane'}`]],
+  };
 }
 
 /** `brief`: for a person, who gets the worst lanes only. */
@@ -71,7 +74,11 @@ export function besideLanes(
   status: Result,
   { survey, finding }: { survey: Overview | null; finding: Judgement | null },
 ): Result {
-  const { verdict, reason, counts } = survey?.whole ?? { verdict: 'UNKNOWN', reason: 'not read in time', counts: null };
+  const { verdict, reason, counts } = survey?.whole ?? {
+    verdict: 'UNKNOWN',
+    reason: 'timed out before it was read',
+    counts: null,
+  };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
   const restart = unsafeRestart(unsafe);
   const powerCut = powerCutOfAll((status.data as { powerCut: PowerCut }).powerCut, survey?.manual);

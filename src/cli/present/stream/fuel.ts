@@ -173,7 +173,7 @@ export function fuelMatrixResult(
     verdict,
     next,
     items: data,
-    warnings: unread.map((id) => `${id} could not be read: what it holds is unknown`),
+    warnings: unread.map((id) => `${id} could not be read, so its content is unknown`),
     facts: [
       [
         'heights',
@@ -219,14 +219,14 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
             verdict: 'UNKNOWN' as const,
             reason:
               `only ${read} of ${nodes.length} nodes could be ` +
-              `read${undetermined === 0 ? '' : `, and ${undetermined} heights cannot be judged`}; nothing else ` +
+              `read${undetermined === 0 ? '' : `, and ${undetermined} heights could not be evaluated`}; nothing else ` +
               'was found',
             reasonCode: read < options.quorum ? 'NO_QUORUM' : 'UNDETERMINED',
           }
         : {
             verdict: 'OK' as const,
             reason:
-              `nothing found on ${read} of ${nodes.length} nodes` +
+              `no violation on ${read} of ${nodes.length} nodes` +
               (range === null ? ', which hold no entry' : `, ${heights} heights from ${range.from} to ${range.to}`) +
               (unread.length === 0 ? '' : `; ${unread.join(', ')} could not be read`),
             reasonCode: 'OK',
@@ -248,7 +248,7 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
     verdict,
     next,
     items: violations,
-    warnings: unread.map((id) => `${id} could not be read: nothing of it is verified`),
+    warnings: unread.map((id) => `${id} could not be read, so it was not verified`),
     facts: [
       [
         'normal here',

@@ -50,7 +50,7 @@ function maySuggestRotation({ name = '', code = '', $metadata }: Failure): boole
 }
 
 /** A proxy or a console may answer every request with status 200 and a page, which the SDK takes for a success. */
-const NOT_S3 = 'the answer is not that of an S3 server: a proxy or a web page may be at the endpoint';
+const NOT_S3 = 'the response is not from an S3 server; the endpoint may be a proxy or a web page';
 
 /** The SDK reads any other document as an empty listing. */
 function isListing({ Name, IsTruncated, KeyCount, Contents }: ListObjectsV2Output): boolean {

@@ -378,8 +378,8 @@ async function handshake(client: Wire, settings: ConnectionSettings): Promise<vo
   const results = await Promise.allSettled(sent);
   for (const result of results) if (result.status === 'rejected') throw result.reason;
   const pong = (results[results.length - 1] as PromiseFulfilledResult<unknown>).value;
-  if (!Buffer.isBuffer(pong) && typeof pong !== 'string') throw new Error('PING was answered with something else');
-  if (pong.toString() !== 'PONG') throw new Error('PING was answered with something else');
+  if (!Buffer.isBuffer(pong) && typeof pong !== 'string') throw new Error('unexpected reply to PING');
+  if (pong.toString() !== 'PONG') throw new Error('unexpected reply to PING');
 }
 
 /**

@@ -260,7 +260,8 @@ export class RedisNode implements NodePort {
     if (missing === undefined) return denial;
     const user = missing?.user ?? asked.user;
     const words = missing?.words.length ? missing.words : wordsOfDenial(denial.detail.message ?? '', asked);
-    const message = words === null ? `user ${user} lacks a right that the server does not name` : lackText(user, words);
+    const message =
+      words === null ? `user ${user} lacks an ACL permission that the server does not name` : lackText(user, words);
     const grant = grantCommand(
       user,
       words ?? ['resetkeys', 'resetchannels', ...allRights(asked.keys, asked.channel, asked.db)],

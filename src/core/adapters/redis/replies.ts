@@ -12,7 +12,7 @@ export function text(raw: unknown): string {
   if (typeof raw === 'string') return raw;
   if (Buffer.isBuffer(raw)) return raw.toString();
   if (typeof raw === 'number') return String(raw);
-  throw new UnreadableReply(`a text was expected, not ${kindOf(raw)}`);
+  throw new UnreadableReply(`a string was expected, not ${kindOf(raw)}`);
 }
 
 /** Digits only, at most 2^53−1. */
@@ -20,7 +20,7 @@ export function whole(raw: unknown): number {
   if (typeof raw === 'number' && raw >= 0 && Number.isSafeInteger(raw)) return raw;
   const digits = text(raw);
   if (!/^(0|[1-9]\d{0,15})$/.test(digits))
-    throw new UnreadableReply(`a whole number was expected, not '${digits.slice(0, 40)}'`);
+    throw new UnreadableReply(`an integer was expected, not '${digits.slice(0, 40)}'`);
   const value = Number(digits);
   if (!Number.isSafeInteger(value)) throw new UnreadableReply(`${digits} is above 2^53-1`);
   return value;
@@ -125,7 +125,7 @@ export function readOrUnknown<T>(read: () => NodeReply<T>): NodeReply<T> {
     return {
       outcome: 'unknown',
       step: 'reply',
-      cause: `the answer cannot be read: ${error instanceof Error ? error.message : String(error)}`,
+      cause: `the reply cannot be parsed: ${error instanceof Error ? error.message : String(error)}`,
       alarm: true,
     };
   }

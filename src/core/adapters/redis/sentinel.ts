@@ -64,5 +64,5 @@ export function parseSentinelUrl(
  */
 export async function assertMaster(client: Wire): Promise<void> {
   const info = text(await client.send('info', ['replication']));
-  if (!/^role:master\r?$/m.test(info)) throw new Error('the sentinels name a server that is no master');
+  if (!/^role:master\r?$/m.test(info)) throw new Error('the sentinels point to a server that is not a master');
 }

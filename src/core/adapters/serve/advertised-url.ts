@@ -23,7 +23,7 @@ export function checkAdvertised(given: string): string {
   throw new SeqError({
     code: 'HTTP_ADDRESS',
     message: `--advertise: ${target}`,
-    why: 'it is the address under which the other sequencers reach this one',
+    why: 'other sequencers use this address to reach this one',
     changed: 'nothing',
     next: [advice('--advertise http://HOST:PORT')],
   });
@@ -47,8 +47,9 @@ export async function advertisedUrl(
     return {
       url: '',
       warning:
-        `${url} is an address of this machine alone, and there are nodes on others: no address is announced, ` +
-        'and sequencers there cannot forward to this one; give --http HOST:PORT with a token, or --advertise URL',
+        `${url} is reachable only from this machine, but some nodes are on other hosts. No address is ` +
+        'advertised, so remote sequencers cannot forward to this one; set --http HOST:PORT with a token, or ' +
+        '--advertise URL',
     };
   }
   const known = outward ?? routes.find((route) => route !== null) ?? null;

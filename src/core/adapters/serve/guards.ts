@@ -50,7 +50,7 @@ export function refuseOtherNames(request: FastifyRequest): void {
   throw new HttpError({
     status: 403,
     code: 'HOST_REFUSED',
-    message: `this port does not answer for the host name ${JSON.stringify(host.slice(0, 100))}`,
+    message: `this server does not accept requests for the host name ${JSON.stringify(host.slice(0, 100))}`,
     why: 'without a token, only requests to localhost, 127.0.0.1 or [::1] are accepted',
     next: ['use 127.0.0.1 as the host of the request', 'or run with --http-token-file and send the token'],
     retryable: false,

@@ -128,7 +128,7 @@ export function pemPair(certificate: string, key: string): { cert: Buffer; key: 
   try {
     createSecureContext(pair);
   } catch (error) {
-    throw unusable(`--http-cert ${certificate} and --http-key ${key} are no pair that can be used`, error);
+    throw unusable(`--http-cert ${certificate} and --http-key ${key} are not a usable certificate and key pair`, error);
   }
   return pair;
 }

@@ -127,7 +127,7 @@ export function countLanes(directory: LaneDirectory): LaneCounts {
     inboxItems += status.inbox.items;
     inboxBytes += status.inbox.bytes;
   }
-  if (counts.running < counts.wanted) why ||= `${counts.wanted - counts.running} lanes do not run yet`;
+  if (counts.running < counts.wanted) why ||= `${counts.wanted - counts.running} lanes are not running yet`;
   if (!directory.isListed()) why = 'it has not read the list of lanes yet';
   return { ...counts, why, inboxItems, inboxBytes };
 }

@@ -43,7 +43,7 @@ const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer,
 
 const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {
   behind: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'is behind' },
-  down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no state to answer from' },
+  down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no application state available for queries' },
   diverged: { ...NOT_READY, code: 'STATE_DIVERGED', message: 'has a state that differs from another replica' },
   busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child process can keep up with' },
   unsupported: {
@@ -56,9 +56,9 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
   'too-large': {
     status: 422,
     code: 'ANSWER_TOO_LARGE',
-    message: 'got an answer from its child that is too large',
+    message: 'received an answer from its child process that is too large',
     retryable: false,
-    next: ['ask for a part of it'],
+    next: ['query a smaller part of the state'],
   },
   failed: {
     status: 422,
@@ -108,7 +108,8 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
         // A slow body may have outlived its token.
         options.authorize(request);
         const json = queryOf(body);
-        if (machine === undefined) throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child' });
+        if (machine === undefined)
+          throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child process' });
         const { after } = request.query as { after?: unknown };
         const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
         if (outcome.outcome !== 'answered') throw failure(lane, outcome);

@@ -49,15 +49,15 @@ const health = (yes: string, no: string, name: string): Route['answers'] => ({
   503: { description: no, content: json(name) },
 });
 
-const CHAIN = text('CLUSTER/LANE. A sequencer of another chain answers 421 WRONG_CLUSTER.');
+const CHAIN = text('The expected CLUSTER/LANE. A sequencer of a different chain responds with 421 WRONG_CLUSTER.');
 const TO = height('The last height. Without it the feed is live.');
 const SUBMIT_PARAMETERS = {
-  'Idempotency-Key': text("The item's key. With NDJSON, the lines without a key get keys that are made from it."),
+  'Idempotency-Key': text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
   '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child's result of each item." },
   '?chain': CHAIN,
 };
 const RECEIPT_HEADERS = {
-  'seq-duplicates': whole('How many of the items had been sequenced before.'),
+  'seq-duplicates': whole('How many of the items were duplicates of items already sequenced.'),
   'seq-leader': text('The sequencer to which the request was forwarded.'),
 };
 const SUBMISSION: Pick<Route, 'method' | 'ofLane' | 'needs' | 'body' | 'answers' | 'errors'> = {
@@ -81,15 +81,22 @@ export const ROUTES: readonly Route[] = [
     ...SUBMISSION,
     id: 'submit',
     path: '/submit',
-    summary: 'Sequence one item, or a line of NDJSON for each of many',
-    parameters: { ...SUBMIT_PARAMETERS, '?batch': batchName('A name by which a later batch can follow this one.') },
+    summary: 'Submit one item, or a batch with one item per NDJSON line',
+    parameters: {
+      ...SUBMIT_PARAMETERS,
+      '?batch': batchName('A name for this batch, so that a later batch can be ordered after it.'),
+    },
   },
   {
     ...SUBMISSION,
     id: 'submitAfter',
     path: '/submit/after',
-    summary: 'Sequence items behind an earlier batch that has no answer yet',
-    parameters: { ...SUBMIT_PARAMETERS, '?batch!': batchName('This batch.'), '?after!': batchName('The one before.') },
+    summary: 'Submit items after an earlier batch that is still in flight',
+    parameters: {
+      ...SUBMIT_PARAMETERS,
+      '?batch!': batchName('This batch.'),
+      '?after!': batchName('The name of the preceding batch.'),
+    },
   },
   {
     id: 'followItems',
@@ -101,22 +108,25 @@ export const ROUTES: readonly Route[] = [
     summary: 'Read items with their cursors, each once and in order',
     parameters: {
       '?from': height('The first height. Without from and after it is 1.'),
-      '?after': text('The cursor of the last item that the reader has.'),
+      '?after': text('The cursor of the last item that the consumer has received.'),
       '?to': TO,
       '?chain': CHAIN,
-      'Last-Event-ID': text('A cursor. It takes the place of from and after.'),
+      'Last-Event-ID': text('A cursor. It overrides from and after.'),
     },
     answers: {
       200: {
-        description: 'One item a line. An empty line is a heartbeat, and an error is the last line.',
+        description: 'One item per line. An empty line is a heartbeat. An error, if any, is the last line.',
         content: {
           ...lines('Item'),
           [JSON_TYPE]: {
             type: 'array',
-            description: "Where Accept names only this type. Without to it ends at this sequencer's head.",
+            description:
+              "Used when Accept lists only this type. Without `to`, the response ends at this sequencer's head.",
             items: { anyOf: [named('Item'), named('Error')] },
           },
-          [EVENT_STREAM]: text("An event's data is an Item and its id the cursor. An event named error has an Error."),
+          [EVENT_STREAM]: text(
+            'Each event has an Item as its data and the cursor as its id. An event named error has an Error.',
+          ),
         },
       },
       204: { description: 'Server-sent events only: no item is left up to the last height.' },
@@ -129,7 +139,7 @@ export const ROUTES: readonly Route[] = [
     path: '/query',
     ofLane: true,
     needs: 'read',
-    summary: "Ask the application's child",
+    summary: "Query the application's state machine",
     parameters: {
       '?after': text('A height or a cursor that the state must include. Without it the read is linearizable.'),
       '?chain': CHAIN,
@@ -144,9 +154,9 @@ export const ROUTES: readonly Route[] = [
     path: '/sync',
     ofLane: true,
     needs: 'read',
-    summary: 'Wait until this sequencer and its child have all that was committed before the request',
+    summary: 'Wait until this sequencer and its child process have every block committed before the request',
     parameters: { '?chain': CHAIN },
-    answers: ok('The block that they have reached.', 'Synced'),
+    answers: ok('The block that the sequencer and its child process have reached.', 'Synced'),
     errors: [307, 421],
   },
   {
@@ -169,7 +179,9 @@ export const ROUTES: readonly Route[] = [
     kind: 'feed',
     summary: 'Read blocks in order',
     parameters: { '?from!': height('The first height.'), '?to': TO },
-    answers: { 200: { description: 'One block a line. An error is the last line.', content: lines('Block') } },
+    answers: {
+      200: { description: 'One block per line. An error, if any, is the last line.', content: lines('Block') },
+    },
     errors: [307, 421],
   },
   {
@@ -192,8 +204,8 @@ export const ROUTES: readonly Route[] = [
     path: '/status',
     ofLane: true,
     needs: 'token',
-    summary: 'What this sequencer knows of itself and of the nodes',
-    answers: ok('Its status and its limits.', 'Status'),
+    summary: 'Get the status of this sequencer and its view of the nodes',
+    answers: ok('The status and limits of this sequencer.', 'Status'),
   },
   {
     id: 'listTerms',
@@ -202,8 +214,11 @@ export const ROUTES: readonly Route[] = [
     ofLane: true,
     needs: 'read',
     kind: 'costly',
-    summary: "The terms that this sequencer's store shows",
-    parameters: { '?below': height('Only terms with blocks below it.'), '?limit': { type: 'integer', minimum: 1 } },
+    summary: "List the leadership terms in this sequencer's store",
+    parameters: {
+      '?below': height('List only terms with blocks below this height.'),
+      '?limit': { type: 'integer', minimum: 1 },
+    },
     answers: ok('Up to 100 terms, the newest first.', 'Terms'),
   },
   {
@@ -213,9 +228,9 @@ export const ROUTES: readonly Route[] = [
     ofLane: true,
     needs: 'read',
     kind: 'costly',
-    summary: 'What this sequencer knows of one item, by its key or by its position',
+    summary: 'Trace one item on this sequencer, by its key or position',
     parameters: { '?key': text(), '?height': HEIGHT, '?index': whole() },
-    answers: ok('item is null when it is not in the chain here.', 'Trace'),
+    answers: ok("`item` is null if this sequencer's chain does not contain the item.", 'Trace'),
   },
   {
     id: 'listSnapshots',
@@ -223,8 +238,8 @@ export const ROUTES: readonly Route[] = [
     path: '/snapshots',
     ofLane: true,
     needs: 'read',
-    summary: 'The snapshots that this sequencer gives out',
-    answers: ok('The newest first.', 'Snapshots'),
+    summary: 'List the snapshots that this sequencer serves',
+    answers: ok('The snapshots, newest first.', 'Snapshots'),
   },
   {
     id: 'takeSnapshot',
@@ -255,7 +270,9 @@ export const ROUTES: readonly Route[] = [
     needs: 'read',
     summary: 'Download a snapshot',
     parameters: { id: text() },
-    answers: { 200: { description: 'The bytes of its files, in the order of the manifest.', content: BYTES } },
+    answers: {
+      200: { description: "The content of the snapshot's files, in the order of the manifest.", content: BYTES },
+    },
   },
   {
     id: 'listLanes',
@@ -263,8 +280,8 @@ export const ROUTES: readonly Route[] = [
     path: '/v1/lanes',
     needs: 'read',
     kind: 'costly',
-    summary: 'The named lanes that run here',
-    answers: ok('Those that the token may read.', 'Lanes'),
+    summary: 'List the named lanes that this process runs',
+    answers: ok('The lanes that the token may read.', 'Lanes'),
   },
   {
     id: 'getOpenApi',
@@ -279,24 +296,28 @@ export const ROUTES: readonly Route[] = [
     method: 'GET',
     path: '/livez',
     needs: 'nothing',
-    summary: 'Whether the process runs, whatever Redis does',
-    answers: health('Its main loop turns.', 'Its main loop stood still.', 'Live'),
+    summary: 'Liveness of the process, independent of Redis',
+    answers: health('The main loop is running.', 'The main loop has stalled.', 'Live'),
   },
   {
     id: 'isReady',
     method: 'GET',
     path: '/readyz',
     needs: 'metrics',
-    summary: 'Whether it could lead',
-    answers: health('It could.', 'It could not; why says what is missing.', 'Ready'),
+    summary: 'Whether this sequencer is ready to lead',
+    answers: health('It could.', 'The sequencer is not ready; `why` gives the reason.', 'Ready'),
   },
   {
     id: 'isLeader',
     method: 'GET',
     path: '/leader',
     needs: 'metrics',
-    summary: 'Whether it leads',
-    answers: health('It leads, or leads one of its lanes.', 'It does not.', 'Leader'),
+    summary: 'Whether this sequencer is the leader',
+    answers: health(
+      'The sequencer is the leader, or leads at least one of its lanes.',
+      'The sequencer is not the leader.',
+      'Leader',
+    ),
   },
   {
     id: 'getMetrics',
@@ -305,7 +326,7 @@ export const ROUTES: readonly Route[] = [
     needs: 'metrics',
     kind: 'costly',
     summary: 'Metrics for Prometheus',
-    answers: { 200: { description: 'The text format.', content: { 'text/plain': text() } } },
+    answers: { 200: { description: 'The Prometheus text format.', content: { 'text/plain': text() } } },
   },
 ];
 

@@ -364,7 +364,7 @@ function createApp(
     : Fastify({ ...shared, http })) as unknown as FastifyInstance;
   limitConnections(app.server, asksClients ? bounds.connections : bounds.adminConnections, options.tls !== undefined);
   limitSlowBodies(app.server, bounds.requestMs, (socket) =>
-    refuseUnread(socket, id, { code: TIMED_OUT, message: 'its body stopped arriving' }),
+    refuseUnread(socket, id, { code: TIMED_OUT, message: 'timed out while receiving the request body' }),
   );
   app.addHook('onRoute', ({ method, url }) => {
     for (const one of [method].flat())

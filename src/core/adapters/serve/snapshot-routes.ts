@@ -32,7 +32,7 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
       status: 404,
       code: 'NOT_FOUND',
       message: 'there is no such snapshot here',
-      why: 'newer ones have replaced it, or its state is in doubt',
+      why: 'newer snapshots have replaced it, or its state may have diverged',
       next: ['GET /v1/snapshots lists the available snapshots'],
       retryable: false,
     });
@@ -46,7 +46,7 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
   app.post(path, async (request) => {
     const { snapshots } = apiOf(request);
     try {
-      if (snapshots === undefined) throw noSnapshots('it runs no child');
+      if (snapshots === undefined) throw noSnapshots('this sequencer runs no child process');
       const taken = await snapshots.take();
       return { ...taken, digest: digestOfSnapshot(taken.id) };
     } catch (error) {
@@ -63,7 +63,11 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
   app.get(`${path}/:id/content`, { exposeHeadRoute: false }, async (request, reply) => {
     const { snapshots, id } = await wanted(request);
     if (downloads >= MOST_DOWNLOADS)
-      throw unavailable('BUSY', 'too many snapshots are being downloaded', 'more would slow down commits');
+      throw unavailable(
+        'BUSY',
+        'too many snapshots are being downloaded',
+        'more concurrent downloads would slow down commits',
+      );
     downloads++;
     const chunks = whileAllowed(snapshots.content(id), () => authorize(request));
     const content = Readable.from(chunks, { objectMode: false }).once('close', () => downloads--);

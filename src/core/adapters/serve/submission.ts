@@ -45,7 +45,7 @@ export function checkSize(item: Item, at: string, limits: HttpLimits, facts?: Re
     status: 413,
     code: 'ITEM_TOO_LARGE',
     message: `${at} has ${item.data.length} bytes; at most ${most} fit into one block`,
-    why: `a block holds ${limits.maxBlockBytes} bytes, less its framing and the key`,
+    why: `a block holds ${limits.maxBlockBytes} bytes, including its framing and the item's key`,
     retryable: false,
     next: [`split the item, or ${RAISE_BLOCK_LIMIT}`],
     facts: { ...facts, limit: most },

@@ -40,7 +40,7 @@ interface OpenReceipt {
 export function wantsResults(request: FastifyRequest): boolean {
   const wait = (request.query as { wait?: unknown }).wait ?? request.headers[WAIT_HEADER];
   if (wait === undefined || wait === 'result') return wait === 'result';
-  throw malformed('wait has an unknown value', 'a submission waits for its receipt, or for its result', [
+  throw malformed('wait has an unknown value', 'a submission can wait either for its receipt or for its result', [
     'POST /v1/submit?wait=result',
   ]);
 }

@@ -258,7 +258,8 @@ function handBack(
       ...unavailable(
         'FORWARD_DENIED',
         `the leader ${id} refused the ${answered.status === 401 ? 'token' : 'certificate'} of ${self}`,
-        'the sequencers of one cluster need the same --http-token-file, and certificates of one --http-client-ca',
+        'all sequencers of a cluster need the same --http-token-file, and certificates signed by the same ' +
+          '--http-client-ca',
       ).failure,
       next: [`send the same request to ${id}`, `give ${self} and ${id} the same files`],
     });

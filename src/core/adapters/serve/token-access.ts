@@ -39,8 +39,8 @@ export class TokenAccess {
     throw new HttpError({
       status: 403,
       code: 'TOKEN_SCOPE',
-      message: `this token is not for ${request.method} ${request.url.split('?', 1)[0]!.slice(0, 100)}`,
-      why: `it is for ${granted.join(', ').slice(0, 300)}; this needs ${needed}`,
+      message: `this token does not allow ${request.method} ${request.url.split('?', 1)[0]!.slice(0, 100)}`,
+      why: `the token has the scopes ${granted.join(', ').slice(0, 300)}, but this request needs ${needed}`,
       next: ['send another token', `or add ${needed} to its line in the file of --http-token-file`],
       retryable: false,
     });

@@ -85,8 +85,8 @@ export class TokenFile {
     if (tokens[0].scopes.length >= SCOPES.length) return tokens;
     throw refusal(
       this.path,
-      `the first token of ${this.path} is not for everything`,
-      'the sequencers use it with each other: to forward submissions, and to read blocks',
+      `the first token in ${this.path} does not have full access`,
+      'the sequencers use that token to forward submissions to each other and to read blocks',
     );
   }
 }
@@ -126,8 +126,8 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
       if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood) return { token, scopes, laneScopes };
       throw refuse(
         `the token file ${path} does not hold a token in each line: see line ${number}`,
-        `a line is at least 8 printable ASCII characters, and then, if wanted, some of ${SCOPES.join(',')}; ` +
-          'submit and read may name lanes, as in submit:t-*,read:t-1',
+        'each line is a token of at least 8 printable ASCII characters, optionally followed by scopes from ' +
+          `${SCOPES.join(',')}; submit and read may name lanes, as in submit:t-*,read:t-1`,
       );
     });
   if (first === undefined) throw refuse(`the token file ${path} is empty`, 'it needs at least one token');

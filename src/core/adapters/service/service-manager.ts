@@ -31,7 +31,7 @@ function start(socket: string, env: NodeJS.ProcessEnv, log: HostLog): ChildProce
   const failed = (why: string) => log.line('warn', `cannot notify the service manager: ${why}`, { event: 'service' });
   relay.on('error', (error) => failed(error.message));
   relay.on('exit', (code) => {
-    if (code !== 0 && code !== null) failed(`systemd-notify ended with ${code}`);
+    if (code !== 0 && code !== null) failed(`systemd-notify exited with ${code}`);
   });
   // A relay that is gone has said why.
   relay.stdin?.on('error', () => undefined);

@@ -49,7 +49,7 @@ export function peerSnapshots(
         if (response.statusCode !== 200) throw new Error(`it answered ${response.statusCode}`);
         yield* response as AsyncIterable<Buffer>;
       } catch (error) {
-        throw new Error(`the download broke off: ${(error as Error).message}`, { cause: error });
+        throw new Error(`the download was interrupted: ${(error as Error).message}`, { cause: error });
       } finally {
         signal.removeEventListener('abort', stop);
         request.destroy();

@@ -107,7 +107,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
   if (old === undefined || (configuration !== null && !memberOf(configuration, id)))
     throw refused(
       'NOT_MEMBER',
-      `${id} is no member of the cluster`,
+      `${id} is not a member of the cluster`,
       'only a current member can be replaced; a removed node must be added again',
       [status, seq('cluster resize', { add: `${id}=${successor.url}`, 'dry-run': true })],
     );

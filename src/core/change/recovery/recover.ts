@@ -166,7 +166,7 @@ async function fill(
     const blocks = await blocksFrom(from, plan, gathered, options);
     const replies = await node.backfill({ ...by, ttlMs: LOCK_MS, mode: 'repair', blocks }, 10_000);
     const bad = replies.find((reply) => reply.outcome !== 'accepted');
-    if (bad) throw brokenOff(options, [`${one.id} could not be filled at height ${from}: ${describeReply(bad)}`]);
+    if (bad) throw brokenOff(options, [`${one.id} could not be backfilled at height ${from}: ${describeReply(bad)}`]);
     from += blocks.length;
   }
 }

@@ -89,7 +89,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   const { home, cluster, signal, step } = request;
   // Every HTTP call listens to the signal, in many lanes at once.
   setMaxListeners(0, signal);
-  step('gathering what every node and store holds');
+  step('reading every node and store');
   const knownLanes =
     home === DEFAULT_LANE
       ? await findKnownLanes(await seeking(request), cluster, request)
@@ -198,7 +198,7 @@ function refuseOtherFleet(
   throw new SeqError({
     code: 'STORE_FOREIGN',
     message: `the stores hold chains of cluster ${theirs}, and the nodes hold cluster ${ours}`,
-    why: 'these are other servers, or they were initialised after they had lost their data',
+    why: 'either these are the wrong servers, or they were initialised again after losing their data',
     changed: 'nothing',
     next: [
       seq('status'),

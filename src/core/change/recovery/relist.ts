@@ -59,7 +59,7 @@ export function relistLateLane(
     return [];
   }).catch((error: unknown) => {
     if (!(error instanceof SeqError)) throw error;
-    return [`the lane may be missing in the list of lanes, so run this command again: ${error.message}`];
+    return [`the lane may be missing from the list of lanes, so run this command again: ${error.message}`];
   });
 }
 

@@ -34,7 +34,7 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
   if (plan.hand.by !== 'leader')
     throw new SeqError({
       code: 'BUG',
-      message: 'the leader was asked without one',
+      message: 'a repair by the leader was requested, but the plan has no leader',
       why: plan.hand.by,
       changed: 'nothing',
       next: [],
@@ -51,7 +51,7 @@ export async function repairByLeader(plan: RepairPlan, options: LeaderRepairOpti
     throw refusal;
   }
   const asked: Asked = { leader, id };
-  options.step(`waiting for ${asked.leader.id} to carry it out`);
+  options.step(`waiting for ${asked.leader.id} to finish the repair`);
   const askedAt = options.clock.now();
   const answer = await answerOf(asked.id, options);
   if (answer === null) throw await withdraw(asked, Math.round(options.clock.now() - askedAt), options);

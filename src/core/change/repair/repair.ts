@@ -48,7 +48,7 @@ export async function plannedRepair(
 
 export async function applyRepair(options: RepairOptions): Promise<Repaired> {
   const { clock, step } = options;
-  step('reading what every node holds');
+  step('reading the blocks of every node');
   const { plan, evidence } = await planWithSettledLeader(options);
   refuseUnexpected(evidence, options);
   if (options.dryRun || plan.steps.length === 0) {

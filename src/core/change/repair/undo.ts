@@ -42,7 +42,7 @@ const ORPHANS_READ = 100;
 
 export async function undoRepair(options: RepairOptions): Promise<Undone> {
   const { step } = options;
-  step('reading what every node holds, and the last repair');
+  step('reading the blocks of every node, and the record of the last repair');
   const last = await lastRepair(options);
   const evidence = await gatherEvidence(options);
   const none = { last, plan: null, done: null, warnings: [] };

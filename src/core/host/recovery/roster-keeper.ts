@@ -190,7 +190,12 @@ export class RosterKeeper {
       const isNews = await this.turn().catch((error: unknown) => {
         // A node that cannot be opened now is tried again. A disk that fails ends the process.
         if (!(error instanceof SeqError) || error.code.startsWith('STORE_')) throw error;
-        log.line('warn', `the roster of stores: ${error.message}`, { code: error.code }, `roster ${error.code}`);
+        log.line(
+          'warn',
+          `could not update the roster of stores: ${error.message}`,
+          { code: error.code },
+          `roster ${error.code}`,
+        );
         return false;
       });
       if (!isNews) this.settle();
@@ -231,7 +236,7 @@ export class RosterKeeper {
     this.host.lanes.restart(running, 'its store was taken off the roster');
     if (own.now.roster.givenUp !== before.roster.givenUp) await this.host.stopGivenUp();
     if (own.now.joined && !before.joined)
-      this.host.ports.log.line('info', `its store is on the roster as ${own.now.id}`, { event: 'roster' });
+      this.host.ports.log.line('info', `this sequencer's store is on the roster as ${own.now.id}`, { event: 'roster' });
     if (isNews || seen.trouble !== '') return isNews;
     this.settle();
     await rounds.turn(seen, this.over.signal);
@@ -315,9 +320,11 @@ export class RosterKeeper {
     for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
       const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
       if (others(seen).some((post) => post.roster.gone.has(id)))
-        return log.line('info', `its store ${id} has left the roster`, { event: 'roster' });
+        return log.line('info', `this sequencer's store ${id} has left the roster`, { event: 'roster' });
       await pause(clock, HOST_TIMES.recovery.urgentMs);
     }
-    log.line('warn', `no other store has noted yet that its store ${id} has left the roster`, { event: 'roster' });
+    log.line('warn', `no other store has recorded yet that this sequencer's store ${id} has left the roster`, {
+      event: 'roster',
+    });
   }
 }

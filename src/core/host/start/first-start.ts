@@ -36,8 +36,8 @@ export async function firstBootstrap(
   await cluster.close();
   const hanging = await refuseOldChain(cluster.identity, settings, ports);
   if (hanging.length > 0) {
-    const text = `no answer from the peer ${hanging.join(', ')}, which may be paused and hold a chain`;
-    return log.line('warn', `bootstrap: ${text}; waiting until it answers or is stopped`, {}, 'peer-hangs');
+    const text = `the peer ${hanging.join(', ')} did not respond; it may be paused and hold an existing chain`;
+    return log.line('warn', `bootstrap: ${text}; waiting until it responds or is stopped`, {}, 'peer-hangs');
   }
   log.line(
     'info',
@@ -58,7 +58,7 @@ export async function firstBootstrap(
       random,
       settings: firstSettings(settings.agreed),
     });
-    log.line('info', `made cluster ${result.cluster} of ${result.nodes.length} empty nodes`, {
+    log.line('info', `created cluster ${result.cluster} from ${result.nodes.length} empty nodes`, {
       cluster: result.cluster,
     });
   } catch (error) {

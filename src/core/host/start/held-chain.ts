@@ -62,7 +62,9 @@ export async function warnOfFormerChain(
         .find((one) => clusterIdOf(one.cluster) !== id && one.head().height > 0);
       const members = parseConfiguration(chain?.config ?? '')?.members ?? [];
       if (!members.some(({ url }) => nodes.some((node) => node.url === url))) continue;
-      const text = `it begins a new store, and ${dir} holds blocks of cluster ${chain!.cluster} on these nodes`;
+      const text =
+        `this sequencer is starting a new store, although ${dir} holds blocks of cluster ${chain!.cluster}, ` +
+        'which ran on these nodes';
       ports.log.line('warn', `${text}; ${ifInitialisedByMistake(dir)}`, { code: 'STORE_FOREIGN' });
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;

@@ -90,7 +90,7 @@ export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[
     }
     const named = cluster.listed[cluster.nodes.indexOf(port)]?.id !== null;
     if (view.cluster !== '' && view.node !== '' && view.node !== port.id && named) {
-      const said = `${port.url} is called ${port.id} here, but its own record says ${view.node}`;
+      const said = `${port.url} is configured as ${port.id} here, but identifies itself as ${view.node}`;
       const why = 'a node must keep its id, or its votes would be counted for another node';
       return [{ node: port, error: notThisNode(said, port.url, why) }];
     }

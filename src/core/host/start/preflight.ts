@@ -59,7 +59,11 @@ export async function waitForCluster<Cluster extends FoundCluster>(
       const found = await usable(cluster, replies, settings, ports, signal);
       if (typeof found === 'object') {
         await cluster.close();
-        log.line('warn', `the nodes are empty: it goes on as its store remembers cluster ${found.cluster}`, {});
+        log.line(
+          'warn',
+          `the nodes are empty; continuing with cluster ${found.cluster}, as recorded in this sequencer's store`,
+          {},
+        );
         return {
           cluster: await ports.openCluster(found),
           agreed: agreedForNow(settings.agreed, [found]),
@@ -162,8 +166,8 @@ async function awaitsRecovery(
   const names = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name).sort();
   if (names.length === 0) return false;
   const text =
-    `the nodes have lost their data, and its store is not on the roster: it waits until the cluster of ` +
-    `${names.join(', ')} is recovered; seq status says what that needs`;
+    "the nodes have lost their data, and this sequencer's store is not on the roster; waiting until the " +
+    `cluster of ${names.join(', ')} is recovered (seq status shows what that needs)`;
   log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
   return true;
 }
@@ -191,11 +195,16 @@ function refuseStrangers(cluster: FoundCluster, log: HostLog, isLost: boolean): 
     throw new SeqError({
       code: 'NOT_MEMBER',
       message:
-        `${ids.join(', ')} ${named.length === 1 ? 'is no member' : 'are no members'} of cluster ` +
+        `${ids.join(', ')} ${named.length === 1 ? 'is not a member' : 'are not members'} of cluster ` +
         cluster.identity.cluster,
-      why: `its nodes are ${members}: who counts is agreed by them, and a list of addresses changes nothing of it`,
+      why:
+        `the members are ${members}; the membership is stored on the nodes, and listing other addresses does not ` +
+        'change it',
       changed: 'nothing',
-      next: [advice(`name ${members} only, or some of them: the others are found`), seq('status')],
+      next: [
+        advice(`list only ${members}, or some of them; the other members are discovered automatically`),
+        seq('status'),
+      ],
     });
   }
   // A removed node stays in a list until somebody edits it, and a sequencer that is started meanwhile must not stand
@@ -203,20 +212,30 @@ function refuseStrangers(cluster: FoundCluster, log: HostLog, isLost: boolean): 
   for (const { port, listed } of cluster.strangers) {
     const reply = cluster.views.get(port.id);
     const what = listed.id === null ? port.url : `${port.id} (${port.url})`;
-    const why = reply?.outcome === 'accepted' ? reply.value.admissionWhy : 'it does not answer';
-    log.line('warn', `${what} is no member of the cluster, and is left out: ${why}`, { code: 'NOT_MEMBER' }, port.url);
+    const why = reply?.outcome === 'accepted' ? reply.value.admissionWhy : 'it does not respond';
+    log.line(
+      'warn',
+      `${what} is not a member of the cluster, and is ignored: ${why}`,
+      { code: 'NOT_MEMBER' },
+      port.url,
+    );
   }
   for (const { id, from, to } of cluster.readdressed)
     log.line(
       'warn',
-      `${id} is asked at ${to}: ${from} does not show the incarnation that counts as ${id}`,
+      `using ${to} for ${id}, because the server at ${from} is not the current ${id}`,
       { node: id, code: 'NODE_ADDRESS' },
       `${id} ${to}`,
     );
   const found = cluster.nodes.filter((_, at) => cluster.listed[at] === null);
   if (found.length > 0) {
     const list = found.map(({ id, url }) => `${id} (${url})`).join(', ');
-    log.line('info', `not listed, and a member of the cluster: ${list}`, { quorum: cluster.quorum }, list);
+    log.line(
+      'info',
+      `discovered cluster members that are not in the node list: ${list}`,
+      { quorum: cluster.quorum },
+      list,
+    );
   }
 }
 
@@ -232,8 +251,8 @@ function tolerate(cluster: FoundCluster, replies: readonly Answer[], faults: rea
   for (const { node, error } of faults)
     log.line(
       'warn',
-      `it goes on without ${node.id}, which would be refused alone: ${error.message}; ${error.why}; ` +
-        `to fix it: ${stepLine(error.steps[0] ?? seq('doctor')).text}`,
+      `continuing without ${node.id}, which is unusable: ${error.message}; ${error.why}; to fix it: ` +
+        `${stepLine(error.steps[0] ?? seq('doctor')).text}`,
       { code: error.code, node: node.id },
       `${node.id} ${error.code}`,
     );
@@ -245,7 +264,7 @@ function sameCluster(seen: readonly Seen[], log: HostLog): boolean {
   const guessed = seen.find(({ port, view }) => view.cluster !== '' && view.node !== '' && view.node !== port.id);
   if (guessed === undefined) return true;
   const { port, view } = guessed;
-  const text = `asking again: ${port.url} is called ${port.id} here, and its record says ${view.node}`;
+  const text = `retrying, because ${port.url} is configured as ${port.id} here, but identifies itself as ${view.node}`;
   log.line('warn', text, {}, port.url);
   return false;
 }
@@ -276,7 +295,7 @@ function silenceOf(reply: NodeReply<NodeView>): string {
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 
-const BOOTSTRAP = advice('or seq run --bootstrap, when all of this is new');
+const BOOTSTRAP = advice('or use seq run --bootstrap, if both the cluster and its sequencers are new');
 const RECOVER = advice(
   'if the cluster had a chain, do not initialise it',
   seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
@@ -285,11 +304,11 @@ const RECOVER = advice(
 /** `held`: a store of this sequencer has blocks, so the nodes have lost their data, and must not be initialised. */
 function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
   const refusal = { code: 'NOT_INITIALISED', changed: 'nothing' } as const;
-  const why = 'a sequencer never admits nodes by itself: an empty node may be one that lost its data';
+  const why = 'a sequencer never initialises empty nodes by itself, because an empty node may have lost its data';
   if (held !== undefined)
     return new SeqError({
       ...refusal,
-      message: `the nodes hold nothing of this lane, but ${held.text}`,
+      message: `the nodes have no data for this lane, but ${held.text}`,
       why,
       next: [
         manual(
@@ -303,8 +322,9 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
     ...refusal,
     message:
       lane === DEFAULT_LANE
-        ? 'the nodes are empty: no cluster has been made of them yet, or they have lost their data'
-        : `the nodes hold nothing of lane ${lane}: its name is wrong, it was never added, or they have lost it`,
+        ? 'the nodes are empty; either no cluster has been created on them yet, or they have lost their data'
+        : `the nodes have no data for lane ${lane}; the name is wrong, the lane was never added, or the nodes ` +
+          'have lost it',
     why,
     next:
       lane === DEFAULT_LANE ? [RECOVER, INIT_IF_NEW, BOOTSTRAP, seq('status')] : [...unknownLaneSteps(lane), BOOTSTRAP],
@@ -321,12 +341,12 @@ function refuseDrift(cluster: FoundCluster, seen: readonly Seen[], ownId: string
     if (other) {
       throw new SeqError({
         code: 'CONFIG_DRIFT',
-        message: `sequencer ${other.id} runs with another list of nodes than this one (seen on ${port.id})`,
-        why: 'two sequencers that count different nodes can both reach a quorum',
+        message: `sequencer ${other.id} runs with a different node list than this one (seen on ${port.id})`,
+        why: 'two sequencers with different node lists could both reach a quorum',
         changed: 'nothing',
         next: [
           advice('give every sequencer the same nodes'),
-          advice('a record of a stopped sequencer is gone after some seconds: try again'),
+          advice('if that sequencer has stopped, its heartbeat expires within seconds; try again'),
         ],
         retryable: true,
       });

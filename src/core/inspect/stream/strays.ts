@@ -68,7 +68,7 @@ async function straysOf(node: NodePort, view: NodeView, { limitMs, clock }: Stra
     clock,
   );
   if (above.outcome !== 'accepted' || below.outcome !== 'accepted' || again.outcome !== 'accepted')
-    return { found: [], untold: [`${node.id}: the entries outside its record could not be read`] };
+    return { found: [], untold: [`${node.id}: the entries outside its recorded range could not be read`] };
   if (!sameRecord(view, again.value)) return { found: [], untold: [] };
   const high = outside(node.id, above.value, (height, seq) =>
     height > view.head
@@ -83,7 +83,7 @@ async function straysOf(node: NodePort, view: NodeView, { limitMs, clock }: Stra
   const more = Math.max(high.length, low.length) > MOST;
   return {
     found: [...low.slice(0, MOST), ...high.slice(0, MOST)],
-    untold: more ? [`${node.id} holds further entries outside its record: ${MOST} are listed`] : [],
+    untold: more ? [`${node.id} holds more entries outside its recorded range; only ${MOST} are listed`] : [],
   };
 }
 

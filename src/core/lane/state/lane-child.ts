@@ -12,8 +12,8 @@ import { Snapshots, type SnapshotsParts } from './snapshots.js';
 import { StateWatch, type StateWatchParts } from './state-watch.js';
 
 const TRUSTS_STATE =
-  'it was started with --trust-state: remove that flag before its next start, or a build that contradicts history ' +
-  'will replace it';
+  'it was started with --trust-state; remove that flag before the next start, or a build that contradicts the ' +
+  'recorded history will overwrite that history';
 
 export interface LaneChildParts extends StateWatchParts, Omit<SnapshotsParts, 'role'> {
   blockBuilder: BlockBuilder;

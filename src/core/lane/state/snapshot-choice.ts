@@ -146,11 +146,11 @@ export class SnapshotChoice {
     } else if (history.suspectsSnapshot && offered !== undefined) {
       this.tell(offered.id, this.wrong.add(offered.id, offered.version, history.rewrite));
       this.detour = 'trying';
-      child.reopen('its snapshot has given a wrong state');
+      child.reopen('the snapshot that it loaded produced a wrong state');
     } else if (detour === 'trying' && !isBarred) {
       // A child without a version goes on with its state, so its changed logic gets as few old blocks as can be.
       this.detour = 'failed';
-      child.reopen('it differs from history without that snapshot, too');
+      child.reopen('its state differs from the recorded history even without that snapshot');
     }
   }
 

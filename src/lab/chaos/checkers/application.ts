@@ -30,14 +30,15 @@ export function resultsAndAnswers(history: History): Anomaly[] {
   for (const entry of results) {
     const expected = afterItem.get(entry.token);
     if ('result' in entry && !isDeepStrictEqual(entry.result, expected))
-      found(`${entry.token} got another result than its place in the chain gives`, entry, { expected });
+      found(`${entry.token} got a result that does not match its position in the chain`, entry, { expected });
   }
   for (const entry of answers) {
     const { who, height, after, answer } = entry;
     const expected = afterBlock.get(height);
     if (!isDeepStrictEqual(answer, expected))
-      found(`${who} answered with another state than the chain gives at height ${height}`, entry, { expected });
-    if (after !== null && height < after) found(`${who} answered at height ${height}, asked after ${after}`, entry);
+      found(`${who} answered from a state that does not match the chain at height ${height}`, entry, { expected });
+    if (after !== null && height < after)
+      found(`${who} answered at height ${height}, although the query required height ${after}`, entry);
   }
   return anomalies;
 }

@@ -102,13 +102,13 @@ export function readersInOrder(history: History): Anomaly[] {
     if (before !== undefined && entry.height !== before.height + 1) {
       anomalies.push({
         checker: 'readers in order',
-        what: `${entry.reader} was handed block ${entry.height} after block ${before.height}`,
+        what: `${entry.reader} received block ${entry.height} after block ${before.height}`,
         witness: [before, entry],
       });
     } else if (before !== undefined && entry.parent !== before.hash) {
       anomalies.push({
         checker: 'readers in order',
-        what: `${entry.reader}: block ${entry.height} does not link to the block handed out before it`,
+        what: `${entry.reader}: block ${entry.height} does not link to the block delivered before it`,
         witness: [before, entry],
       });
     }

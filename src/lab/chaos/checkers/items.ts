@@ -47,7 +47,8 @@ export function itemsAsTold(history: History): Anomaly[] {
         ...at,
       );
     }
-    if (at.some(({ digest }) => digest !== item.digest)) say(`${item.token} has other bytes in the chain`, item, ...at);
+    if (at.some(({ digest }) => digest !== item.digest))
+      say(`${item.token} has different content in the chain`, item, ...at);
   }
   const sent = new Set(items.map(({ token }) => token));
   for (const [token, at] of places)
@@ -79,7 +80,7 @@ export function clientOrder(history: History): Anomaly[] {
       if (before !== null && comparePlaces(at, before.at) < 0) {
         anomalies.push({
           checker: 'client order',
-          what: `${client}: item ${item.order} stands before item ${before.item.order}`,
+          what: `${client}: item ${item.order} is ordered before item ${before.item.order}`,
           witness: [before, { item, at }],
         });
       }

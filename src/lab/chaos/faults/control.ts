@@ -105,6 +105,9 @@ function parse(bytes: Buffer, at: number): { value: RedisValue | Error; next: nu
       return { value: values, next };
     }
     default:
-      return { value: new Error(`this is no Redis reply: ${bytes.toString('utf8', at, at + 20)}`), next: bytes.length };
+      return {
+        value: new Error(`not a valid Redis reply: ${bytes.toString('utf8', at, at + 20)}`),
+        next: bytes.length,
+      };
   }
 }

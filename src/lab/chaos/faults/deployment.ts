@@ -16,8 +16,9 @@ const TELL_AGAIN_MS = 200;
 export const DEPLOYMENT_FAULTS: readonly Fault[] = [
   {
     name: 'hung-disk',
-    help: "no sync of a sequencer's store returns (needs strace and the right to trace)",
-    aim: (setting, prng) => (mayHang() ? aSequencer(setting, prng) : { skip: 'strace is missing, or may not trace' }),
+    help: "every disk sync of a sequencer's store hangs (needs strace and permission to trace)",
+    aim: (setting, prng) =>
+      mayHang() ? aSequencer(setting, prng) : { skip: 'strace is missing, or is not permitted to trace' },
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const holdMs = ttlMs * prng.between(0.5, 6);
       const disk = await hangDisk(cluster.pid(target));
@@ -56,7 +57,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
         for (const proxy of proxies) proxy.set(direction, { link });
       }
       return {
-        what: `${target} carries ${kBPerS} kB/s for ${Math.round(holdMs)} ms`,
+        what: `${target} is throttled to ${kBPerS} kB/s for ${Math.round(holdMs)} ms`,
         holdMs,
         heal: async () => proxies.forEach((proxy) => proxy.heal()),
       };
@@ -64,7 +65,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
   },
   {
     name: 'cutting-proxy',
-    help: 'a proxy resets each connection whose answer is longer than 1 to 512 KiB',
+    help: 'a proxy resets each connection whose reply exceeds a limit of 1 to 512 KiB',
     aim: aPlace,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);
@@ -80,7 +81,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
   },
   {
     name: 'rotation',
-    help: 'the password of all nodes is replaced, with --tls their certificate too; then all connections end',
+    help: 'the password of all nodes is rotated (with --tls also their certificate), then all connections are closed',
     aim: () => ({ target: 'credentials', locks: ['credentials'] }),
     begin: async ({ cluster, credentials, ttlMs }, _target, prng) => {
       await credentials.introduce(serversOf(cluster));

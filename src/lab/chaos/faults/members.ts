@@ -7,9 +7,7 @@ import { aNodeThatMayForget, aSequencer, revive, sleep, type Fault } from './tar
 export const MEMBER_FAULTS: readonly Fault[] = [
   {
     name: 'redirect',
-    help:
-      'the address of one node leads some or all sequencers to another server, an empty one or a ' +
-      'promoted replica of it',
+    help: 'for some or all sequencers, the address of one node points to another server (empty, or a promoted replica)',
     aim: aNodeThatMayForget,
     begin: async ({ cluster, intact, ttlMs }, target, prng) => {
       const gone = intact.lose(target);
@@ -44,9 +42,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   },
   {
     name: 'edit-context',
-    help:
-      'a sequencer started again with an edited list: another server for a node, a part of the nodes, ' +
-      'or a server that is no member',
+    help: 'a sequencer restarts with a wrong node list: another server for a node, only some nodes, or a non-member',
     aim: (setting, prng) => {
       const sequencer = aSequencer(setting, prng);
       const node = aNodeThatMayForget(setting, prng);
@@ -74,7 +70,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
         kind === 'elsewhere'
           ? `another server for ${contested}`
           : kind === 'more'
-            ? 'a server that is no member'
+            ? 'a server that is not a member'
             : `${only} only`;
       await cluster.kill(target, 'SIGKILL');
       cluster.edit(
@@ -101,7 +97,7 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   },
   {
     name: 'clock-lie',
-    help: 'a sequencer started again with a wall clock that is hours off, for 2.5 s or until it is started once more',
+    help: 'a sequencer restarts with a wall clock that is hours off, for 2.5 s or until its next restart',
     aim: aSequencer,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const hours = prng.pick([25, 25, -25, 2, -2]);

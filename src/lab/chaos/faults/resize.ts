@@ -17,7 +17,7 @@ const LIMITS = ['--node-timeout', '2s', '--timeout', '20s'];
 
 export const RESIZE: Fault = {
   name: 'resize',
-  help: 'one or two empty servers become nodes under load, one after the other, and leave again',
+  help: 'one or two empty servers join the cluster under load, one at a time, and are then removed',
   aim: () => ({ target: 'members', locks: ['members'] }),
   begin: async ({ cluster, ttlMs }, _target, prng) => {
     const added = SPARES.slice(0, prng.int(1, SPARES.length));

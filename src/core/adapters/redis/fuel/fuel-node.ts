@@ -133,7 +133,7 @@ function probeOf(
 ): FuelProbeResult {
   const wrong: WrongKey[] = [];
   for (const one of [raw.owner, raw.token, raw.entries, raw.indexed])
-    if (one instanceof WrongType) wrong.push({ key: one.key, why: 'it is of another type' });
+    if (one instanceof WrongType) wrong.push({ key: one.key, why: 'it has the wrong Redis type' });
   const known = (value: unknown): unknown => (value instanceof WrongType ? null : value);
   const owner = known(raw.owner);
   const pttlMs = Number(text(known(raw.pttl) ?? -2));
@@ -142,7 +142,7 @@ function probeOf(
   let epoch: bigint | null = null;
   if (token !== null) {
     epoch = u64(text(token));
-    if (epoch === null) wrong.push({ key: keys.epoch, why: 'it is not a whole number' });
+    if (epoch === null) wrong.push({ key: keys.epoch, why: 'it is not an integer' });
   }
   const info = raw.info === null ? {} : parseInfo(text(raw.info));
   const entries = Number(text(known(raw.entries) ?? 0));

@@ -132,7 +132,7 @@ export class OwnWire implements Wire {
       return;
     }
     const waits = this.waiting[this.first];
-    if (waits === undefined) throw new Error('Protocol error: an answer that nobody asked for');
+    if (waits === undefined) throw new Error('Protocol error: a reply without a request');
     const { answers } = waits;
     if (answers !== null && answers.push(reply) < waits.count) return;
     this.removeFirst();

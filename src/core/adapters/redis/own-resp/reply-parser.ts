@@ -125,7 +125,7 @@ export class ReplyParser {
       this.at = this.lineEnd;
       return true;
     }
-    if (type !== SIMPLE && type !== ERROR) throw new Error('Protocol error: no reply starts like this');
+    if (type !== SIMPLE && type !== ERROR) throw new Error('Protocol error: unknown reply type');
     const end = buffer.indexOf(CR, at);
     if (end < 0 || end + 2 > buffer.length) return this.wantsLine();
     return this.value(

@@ -31,7 +31,7 @@ export function evalScript(client: Wire, { sha }: ScriptText, { keys, args }: Sc
 
 export async function loadScript(client: Wire, { lua, sha }: ScriptText): Promise<void> {
   const loaded = text(await send(client, 'script', ['LOAD', lua]));
-  if (loaded !== sha) throw new Error('SCRIPT LOAD answered with another digest');
+  if (loaded !== sha) throw new Error('SCRIPT LOAD returned an unexpected SHA-1');
 }
 
 export function isNoScript(error: unknown): boolean {

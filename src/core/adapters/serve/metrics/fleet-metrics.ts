@@ -21,7 +21,11 @@ export class FleetMetrics extends ProcessMetrics {
   readonly #wanted = this.gauge('lanes_wanted', 'Lanes that should run in this process');
   readonly #ready = this.gauge('lanes_ready', 'Lanes that this sequencer leads or could lead');
   readonly #leaderless = this.gauge('lanes_leaderless', 'Lanes of this process in which it sees no leader');
-  readonly #rates = this.gauge('lane_items_per_second', 'Items committed lately, for the busiest lanes', ['lane']);
+  readonly #rates = this.gauge(
+    'lane_items_per_second',
+    'Recent commit rate in items per second, for the busiest lanes',
+    ['lane'],
+  );
   readonly #unhealthy = this.gauge('lanes_unhealthy', 'Unhealthy lanes of this process, by reason', ['reason']);
   readonly #named = this.gauge('lane_unhealthy', 'Constant 1, for up to 20 unhealthy lanes', ['lane', 'reason']);
   /** Items by lane since `#countedSince`. */

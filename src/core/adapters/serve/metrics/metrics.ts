@@ -10,10 +10,10 @@ export class Metrics extends ProcessMetrics {
     height: this.gauge('committed_height', 'Highest committed height known'),
     stored: this.gauge('store_height', 'Highest block in the local store, synced'),
     role: this.gauge('role', '1 for the role this sequencer has', ['role']),
-    epoch: this.gauge('epoch', 'Epoch of the term held, 0 without one'),
-    lease: this.gauge('lease_seconds', 'Lease validity left as this process counts it'),
-    ready: this.gauge('ready', '1 when it could lead'),
-    inboxLimit: this.gauge('inbox_limit_bytes', 'Bytes the inbox takes before it answers busy'),
+    epoch: this.gauge('epoch', "Epoch of this sequencer's current term, or 0 without one"),
+    lease: this.gauge('lease_seconds', 'Remaining lease time, by the clock of this process'),
+    ready: this.gauge('ready', '1 when this sequencer is ready to lead'),
+    inboxLimit: this.gauge('inbox_limit_bytes', 'Inbox capacity in bytes, above which submissions get BUSY'),
     node: this.gauge('node_state', '1 for the state each node is in', ['node', 'state']),
   };
 

@@ -35,10 +35,10 @@ type Phase = 'claim' | 'first_block';
 export abstract class ProcessMetrics {
   readonly #registry = new Registry();
   readonly #counters = {
-    blocks: this.counter('committed_blocks_total', 'Blocks committed, by the part this sequencer had in it', ['by']),
+    blocks: this.counter('committed_blocks_total', "Blocks committed, by this sequencer's role in the commit", ['by']),
     items: this.counter('committed_items_total', 'Items in committed blocks'),
     bytes: this.counter('committed_bytes_total', 'Payload bytes of committed blocks'),
-    elections: this.counter('elections_total', 'Promotions tried by this sequencer', ['result']),
+    elections: this.counter('elections_total', 'Election attempts by this sequencer', ['result']),
     stepdowns: this.counter('stepdowns_total', 'Terms of this sequencer that ended', ['code']),
     renewals: this.counter('term_renewals_total', 'Terms renewed to regain a node'),
     alarms: this.counter('alarms_total', 'Alarms raised', ['code']),
@@ -50,20 +50,16 @@ export abstract class ProcessMetrics {
     requests: this.counter('http_requests_total', 'HTTP requests that were answered', ['route', 'method', 'status']),
   };
   readonly #gauges = {
-    info: this.gauge('info', 'Constant 1, who this is', ['id']),
-    build: this.gauge('build_info', 'Constant 1, what runs', ['version', 'node_version']),
-    child: this.gauge('child_info', 'Constant 1, the version that the child has named', ['version']),
+    info: this.gauge('info', 'Constant 1, with the identity of this sequencer as labels', ['id']),
+    build: this.gauge('build_info', 'Constant 1, with the software versions as labels', ['version', 'node_version']),
+    child: this.gauge('child_info', 'Constant 1, with the version that the child process reports', ['version']),
     inboxItems: this.gauge('inbox_items', 'Items waiting for a block'),
     inboxBytes: this.gauge('inbox_bytes', 'Bytes waiting for a block'),
-    loopAge: this.gauge('loop_age_seconds', 'Time since the main loop last turned'),
+    loopAge: this.gauge('loop_age_seconds', 'Time since the last iteration of the main loop'),
     memory: this.gauge('resident_memory_bytes', 'Resident memory of the process'),
-    started: this.gauge('start_time_seconds', 'When it started, seconds since the epoch of Unix'),
-    alarmAt: this.gauge('alarm_timestamp_seconds', 'When this alarm was last raised, seconds since the epoch of Unix', [
-      'code',
-    ]),
-    stepdownAt: this.gauge('stepdown_timestamp_seconds', 'When a term last ended so, seconds since the epoch of Unix', [
-      'code',
-    ]),
+    started: this.gauge('start_time_seconds', 'Start time of the process, Unix time'),
+    alarmAt: this.gauge('alarm_timestamp_seconds', 'When this alarm was last raised, Unix time', ['code']),
+    stepdownAt: this.gauge('stepdown_timestamp_seconds', 'When a term last ended with this code, Unix time', ['code']),
     feeds: this.gauge('feeds', 'Live feeds being served'),
     expiry: this.gauge(
       'certificate_expiry_timestamp_seconds',
@@ -78,8 +74,8 @@ export abstract class ProcessMetrics {
     feedLimit: this.gauge('feeds_limit', 'Consumers that may read one lane at once'),
   };
   readonly #times = {
-    commit: this.histogram('commit_seconds', 'From proposal to acceptance by a quorum, blocks of this leader'),
-    sync: this.histogram('store_sync_seconds', 'From the commit of a block to its sync in the local store'),
+    commit: this.histogram('commit_seconds', 'Time from proposal to acceptance by a quorum, for blocks of this leader'),
+    sync: this.histogram('store_sync_seconds', 'Time from the commit of a block to its sync in the local store'),
     takeover: this.histogram(
       'takeover_seconds',
       'Phases of taking over: claim (from the promotion until it leads), first_block (until its first commit)',

@@ -6,14 +6,14 @@ const ERRORS: Record<number, string> = {
   307: 'LANE_MOVED: this process is being drained. Location has the new address.',
   400: 'The request is malformed.',
   401: 'TOKEN_NEEDED.',
-  403: 'The token is not for this route or this lane, or the caller is refused for another reason.',
+  403: 'The token does not allow this route or lane, or the caller is refused for another reason.',
   404: 'There is no such lane, block or snapshot here. BLOCK_TRIMMED: the block was removed.',
   408: 'REQUEST_TIMEOUT: the request stopped arriving.',
   409: 'KEY_CONFLICT, CURSOR_LOST, NO_SNAPSHOTS or STATE_DIVERGED.',
   413: 'The item, the batch or the body is too large.',
-  415: 'ENCODED_BODY: bodies are not compressed.',
+  415: 'ENCODED_BODY: compressed bodies are not supported.',
   421: 'WRONG_CLUSTER, or LANE_MOVED to a sequencer without an address.',
-  422: 'The child refused the item or the query, or failed at it.',
+  422: 'The child process rejected the item or the query, or failed while processing it.',
   501: 'NO_STATE_MACHINE: no child of this sequencer answers queries.',
   503:
     'Retry after Retry-After, at any sequencer. The request had no effect, except that a line of a batch with ' +
@@ -32,7 +32,7 @@ const NEEDS: Record<Route['needs'], string> = {
   read: 'A token needs the scope read.',
   metrics: 'A token needs the scope metrics.',
   token: 'A token needs no particular scope.',
-  nothing: 'It needs no token.',
+  nothing: 'No token is required.',
 };
 
 export function openApiText(): string {

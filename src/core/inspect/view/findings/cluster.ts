@@ -112,7 +112,7 @@ function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): F
     'the lane was removed with seq lane rm, so no recovery brings it back',
     [],
     [
-      advice('name another lane (--lane), or repeat the removal to delete what the nodes still hold of it'),
+      advice('choose another lane (--lane), or repeat the removal to delete its remaining data from the nodes'),
       { ...seq('lane rm', lane, { 'dry-run': true }), lane: DEFAULT_LANE },
     ],
   );
