@@ -272,6 +272,7 @@ describe('alerts in virtual time', () => {
         [`seq_node_memory_limit_bytes{${OWN},node="r1"}`, '100', '100'],
       ],
     },
+    { alert: 'SeqCertificateExpiring', series: [[`seq_certificate_warning_timestamp_seconds{${OWN}}`, '9e9', '1']] },
     { alert: 'SeqStoreDiskFull', series: [[`seq_store_free_bytes{${OWN}}`, '9e9', '1e6']] },
   ];
 
