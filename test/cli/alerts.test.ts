@@ -141,7 +141,7 @@ describe('metrics', () => {
     const text = await scrapeFleet();
     for (const sample of ['reading_failed{} 0', 'committed_items_total{} 78', 'lanes_leaderless{} 1'])
       expect(text.split('\n')).toContain(`seq_${sample.replace('{}', '{cluster="test.1"}')}`);
-    expect(text.match(/(?<=lane="tile-)\d+/g)?.join(' ')).toBe('12 11 10 9 8 7 6 5 4 3');
+    expect(text.match(/(?<=^seq_lane_items_per_second.*lane="tile-)\d+/gm)?.join(' ')).toBe('12 11 10 9 8 7 6 5 4 3');
   });
 
   test('metrics: docs/MONITORING.md explains each, and no other', async () => {

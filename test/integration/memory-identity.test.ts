@@ -172,7 +172,7 @@ test('a stray epoch while nobody leads → `epoch heal` does not spread it', asy
   await client(nodes.r2).set('seq:epoch:token', 7);
   await client(nodes.r3).set('seq:epoch:token', 2 ** 48 - 1);
   const ask = () => runSeq(newHome(), ['epoch', 'heal', ...flagsOf(nodes), '--node-timeout', '2s']);
-  expect((await ask()).stderr).toContain('raise the epoch of r1 to 7 ');
+  expect((await ask()).stderr).toMatch(/raise the epoch of r1 to 7\b/);
   await client(nodes.r3).set('seq:epoch:token', 2 ** 40);
-  expect((await ask()).stderr).toContain('raise the epoch of r1 to 7 ');
+  expect((await ask()).stderr).toMatch(/raise the epoch of r1 to 7\b/);
 }, 180_000);
