@@ -76,8 +76,8 @@ describe.each([
   });
 });
 
-test('small screens: thirty heights of one kind are one row, and one line below it', async () => {
+test('small screens: thirty heights of one kind are one row, and only the uncommitted head gets a note', async () => {
   const answer = await runSeq(home, ['stream', 'inspect', '--limit', '20', '--from-bundle', bundle, '-o', 'table']);
   expect(answer.stdout).toMatch(/^ *11-29 +committed +1\/3 /m);
-  expect(answer.stdout.match(/^heights? .* r3 could not be read$/gm)?.length).toBe(2);
+  expect(answer.stdout.match(/^heights? .* r3 could not be read$/gm)?.length).toBe(1);
 });
