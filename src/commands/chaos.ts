@@ -78,23 +78,24 @@ export default class Chaos extends SeqCommand {
     const { flags } = await this.parse(Chaos);
     const named = (['context', 'node', 'on', 'lane'] as const).find((flag) => flags[flag] !== undefined);
     if (named !== undefined)
-      throw usageError(`--${named} has no meaning here: chaos runs on a cluster of its own, never on yours`, [
+      throw usageError(`--${named} is not accepted, because chaos always starts its own temporary cluster`, [
         seq('chaos'),
       ]);
     if (flags.lanes !== undefined && flags.producer === 'exec')
-      throw usageError('--lanes and --producer exec do not go together: the child of chaos serves one lane', [
-        seq('chaos', { lanes: flags.lanes }),
-      ]);
+      throw usageError(
+        '--lanes cannot be combined with --producer exec, because the test child process serves only one lane',
+        [seq('chaos', { lanes: flags.lanes })],
+      );
     const autoRecover = flags['auto-recover'] === true;
     const faults = flags.faults === undefined ? defaultFaults(autoRecover) : faultsOf(flags.faults);
     if (!autoRecover && faults.includes('power-cut'))
-      throw usageError('the fault power-cut needs --auto-recover: any other cluster waits for an operator', [
+      throw usageError('the fault power-cut needs --auto-recover; without it the cluster would wait for an operator', [
         seq('chaos', { 'auto-recover': true, faults: faults.join(',') }),
       ]);
     const seed = flags.seed ?? Math.floor(Math.random() * 2 ** 32);
     const ttlMs = flags.ttl ?? (flags.lanes === undefined ? 500 : 3000);
     const directory = mkdtempSync(join(tmpdir(), 'seq-chaos-'));
-    this.step('running the chaos');
+    this.step('running the chaos test');
     let kept = true;
     try {
       const report = await runChaos({
@@ -119,7 +120,7 @@ export default class Chaos extends SeqCommand {
       return { ...chaosResult(report, kept ? directory : null), exit: report.anomalies.length > 0 ? EXIT.no : EXIT.ok };
     } catch (error) {
       kept = flags.keep || !this.signal.aborted;
-      if (kept) this.note(`seed ${seed}; what there is, is in ${directory}`);
+      if (kept) this.note(`seed ${seed}; the files written so far are in ${directory}`);
       throw error;
     } finally {
       if (!kept) rmSync(directory, { recursive: true, force: true });

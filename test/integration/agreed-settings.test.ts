@@ -46,7 +46,7 @@ test('two sequencers, and a window of another length → refused by name', async
     'the de-duplication window is 1d in this cluster, but --dedup-window sets it to 1s',
   );
   expect(variable.code, variable.stderr).toBe(78);
-  expect(variable.stderr.replace(/\s+/g, ' ')).toContain('and 1MiB by SEQ_MAX_BLOCK_BYTES');
+  expect(variable.stderr.replace(/\s+/g, ' ')).toContain('but SEQ_MAX_BLOCK_BYTES sets it to 1MiB');
 }, 180_000);
 
 test("two sequencers that are told nothing → the cluster's window, whoever leads", async () => {

@@ -102,7 +102,7 @@ describe.each([
     });
     const { dir, ranges, warnings } = await restore(target, { acceptsMissingSnapshots: true });
     expect([ranges[0], await remembered(dir, 'k56')]).toMatchObject(['t-1 45-60', [{ height: 56 }, 5]]);
-    expect(warnings).toContain('lane t-1 begins at block 45 without a snapshot: its child cannot replay it');
+    expect(warnings).toContain('lane t-1 begins at block 45 without a snapshot, so its child cannot replay it');
   });
 
   test.each([
@@ -320,7 +320,7 @@ describe('rounds: their folder is lost', () => {
     expect(await restore(target)).toMatchObject({
       ranges: ['t-1 25-60', 't-2 36-60'],
       snapshots: [45, undefined],
-      warnings: [expect.stringContaining('may lack newer blocks')],
+      warnings: [expect.stringContaining('may lack its newest blocks')],
     });
   });
 

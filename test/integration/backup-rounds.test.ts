@@ -129,7 +129,7 @@ describe.each([
     await saveUpTo(/t-1.*gz$/);
     await expect(restored(target)).rejects.toMatchObject({ code: 'BACKUP_NOT_FOUND' });
     await saveUpTo(/t-2.*gz$/);
-    expect(await warnings()).toEqual(['the first backup is not finished for lane t-2 (up to block 0 of 10)']);
+    expect(await warnings()).toEqual(['the first backup has not finished for lane t-2 (up to block 0 of 10)']);
     const warned: string[] = [];
     await restored(target, { warn: (text: string) => warned.push(text) });
     expect(warned).toEqual(await warnings());

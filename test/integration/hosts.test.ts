@@ -328,6 +328,6 @@ describe.skipIf(!mayNetwork)('two hosts', () => {
       ),
     );
     const doctor = (await runSeq(home, ['doctor', ...nodes])).stdout;
-    expect(doctor).toMatch(/seq-a and seq-b announce one address, http:\/\/127.0.0.1:7173/);
+    expect(doctor).toMatch(/seq-a and seq-b advertise the same address, http:\/\/127.0.0.1:7173/);
   });
 });

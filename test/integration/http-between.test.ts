@@ -50,7 +50,7 @@ const HTML = { 'content-type': 'text/html' };
 const page = (words: string) => `<html><head><title>${words}</title></head><body><h1>${words}</h1></body></html>`;
 /** What proxies say by themselves, and how it is told. */
 const OWN: [name: string, answer: OwnAnswer, told: RegExp][] = [
-  ['301', { status: 301, headers: { location: 'https://seq.example/' } }, /301.*it names https:\/\/seq.example\//],
+  ['301', { status: 301, headers: { location: 'https://seq.example/' } }, /301.*Location: https:\/\/seq.example\//],
   ['a login page with 200', { status: 200, headers: HTML, body: page('Sign in') }, /200.*text\/html.*Sign in/],
   ['502', { status: 502, headers: HTML, body: page('Bad Gateway') }, /502.*Bad Gateway/],
   ['503', { status: 503, headers: { 'content-type': 'text/plain' }, body: 'no server' }, /503.*no server/],

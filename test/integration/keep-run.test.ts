@@ -103,7 +103,7 @@ test('keep: the peers were trimmed beyond a stopped store → it says so, and be
   const unbounded = await start('b', nodes, RETAIN, store);
   await logged(unbounded, new RegExp(`the oldest available block is ${firstHeight}: .*an empty --store`));
   expect(await unbounded.get('/v1/status')).toMatchObject({ firstHeight: 1, ready: false });
-  const stranded = /peers have trimmed the blocks that it needs: restart it with a --backup .* with --keep/;
+  const stranded = /sequencers have trimmed the blocks that it needs; restart it with a --backup .* with --keep/;
   await until('the finding', async () => stranded.exec(JSON.stringify(await ask('status', ...flagsOf(nodes))))?.[0]);
   await kill(unbounded);
   const bounded = await start('b', nodes, KEEP, store);

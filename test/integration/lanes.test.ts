@@ -166,7 +166,9 @@ describe('lanes that are removed', () => {
         event: 'stopped',
         code: 'LANE_REMOVED',
       });
-      expect(ran.stderr).toMatch(/^LANE_REMOVED: lane one was removed.*\n[^]*changed: nothing\n[^]*seq lane ls/);
+      expect(ran.stderr).toMatch(
+        /^LANE_REMOVED: lane one was permanently removed.*\n[^]*changed: nothing\n[^]*seq lane ls/,
+      );
     },
   );
 

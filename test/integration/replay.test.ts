@@ -140,7 +140,7 @@ describe('replay', () => {
   });
 
   test.each([
-    ['all are declined', [], 'reply.declined = snapshot?.version === "old"', /it declined each one/],
+    ['all are declined', [], 'reply.declined = snapshot?.version === "old"', /it declined every one/],
     ['none is below --to', ['--to', '9'], '', /has no usable one$/],
   ])(
     'replay --from-snapshot: %s → the warning gives that reason, and blames no feature',

@@ -166,7 +166,7 @@ test(
     const remove = ['cluster', 'resize', '--remove', 'r3', '--yes'];
     expect((await seq(nodes, ...remove, ...ALL)).error).toMatchObject({
       code: 'PARTIAL',
-      message: expect.stringContaining('1 of 3 lanes are done; lane alone: nobody leads'),
+      message: expect.stringContaining('1 of 3 lanes are done; lane alone: there is no leader'),
     });
     expect((await seq(nodes, ...remove)).error).toMatchObject({ code: 'LANES_LEFT', changed: 'nothing' });
     for (const server of Object.values(nodes)) await client(server).acl('SETUSER', 'default', '-scan');

@@ -115,22 +115,24 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
   if (hasBlocks) return 'nothing could be compared, because no block has both a recorded and a new digest or result';
   return snapshot === undefined
     ? 'the child was sent no block, because its own state already includes all of them'
-    : `no block follows the snapshot, so what the child loaded is unchecked: --to ${snapshot} takes an older one`;
+    : `no block follows the snapshot, so the state that the child loaded is unchecked; --to ${snapshot} uses an ` +
+        'older snapshot';
 }
 
 const NEW_LOGIC = 'do not deploy this build; activate new logic with an item in the chain (docs/APPLICATIONS.md)';
 const IF_DEPLOYED =
   'if this build is already deployed, it may have started from a snapshot of ' +
   'older logic; check it with --from-snapshot';
-const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved wrong';
+const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved incorrectly';
 const OTHER_HISTORY =
-  'this build loads the state that was saved, but history has another: --trust-state may have replaced it since';
+  'this build loads the saved state, but the recorded history has a different one; --trust-state may have ' +
+  'replaced it since';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 export const NO_ITEM_AFTER_SNAPSHOT = 'no item follows the snapshot, so how this build applies items is unchecked';
 const NO_SNAPSHOT = {
   'no-feature': 'the child was offered no snapshot, because its hello does not list the feature "snapshot"',
   'none-fits': 'the child got no snapshot: the store or backup has no usable one',
-  declined: 'the child began without a snapshot: it declined each one that it was offered',
+  declined: 'the child started without a snapshot, because it declined every one that was offered',
 };
 
 /** `keys` has null for an item without one. */

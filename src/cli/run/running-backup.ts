@@ -192,7 +192,7 @@ export class RunningBackup {
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;
     } else if (this.lacks === undefined) delete facts.backupBehind;
-    else facts.backupBehind = `that is whole: ${this.lacks}`;
+    else facts.backupBehind = `that is complete: ${this.lacks}`;
   }
 }
 

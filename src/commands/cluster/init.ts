@@ -29,7 +29,7 @@ export default class ClusterInit extends SeqCommand {
   ];
   static override flags = {
     'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'check everything, write nothing' }),
-    'dedup-window': durationFlag({ description: 'how long a key is remembered (24h)' }),
+    'dedup-window': durationFlag({ description: 'how long an idempotency key is remembered (24h)' }),
     'dedup-items': positiveFlag({ description: 'maximum number of remembered keys (1000000)' }),
     'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1MiB; at most 16MiB)' }),
     'auto-recover': Flags.boolean({
@@ -49,7 +49,7 @@ export default class ClusterInit extends SeqCommand {
     const agreed = agreedGiven(around.sources);
     const found = await this.cluster({ members: 'as-listed' });
     if (flags['auto-recover'] && found.identity.lane !== DEFAULT_LANE)
-      throw usageError('--auto-recover is a setting of a whole cluster, and --lane names one lane', [
+      throw usageError('--auto-recover applies to the whole cluster, so it cannot be combined with --lane', [
         advice('initialise the cluster without --lane, and then add the lane with seq lane add'),
       ]);
     const cluster = found.identity.cluster || `${systemRandom.hex(8)}.1`;

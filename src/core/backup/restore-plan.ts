@@ -256,7 +256,7 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
   const unfinished = catalog.chains
     .filter((chain) => isUnfinished(chain) && isWanted(chain.lane))
     .map((chain) => `${laneName(chain.lane)} (up to block ${headOf(chain)} of ${chain.firstHead})`);
-  if (unfinished.length > 0) doubts.push(`the first backup is not finished for ${someOf(unfinished)}`);
+  if (unfinished.length > 0) doubts.push(`the first backup has not finished for ${someOf(unfinished)}`);
   const empty = catalog.chains
     .filter((chain) => headOf(chain) === 0 && !isUnfinished(chain) && isWanted(chain.lane) && !lost.has(chain.lane))
     .map(({ lane }) => laneName(lane));

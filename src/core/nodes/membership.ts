@@ -160,6 +160,6 @@ function namedBy({ id, reply }: NodeProbe): string {
 }
 
 function notAsked({ id, url }: Member): NodeProbe {
-  const reply = { outcome: 'unknown', step: 'connect', cause: 'nobody asked it' } as const;
+  const reply = { outcome: 'unknown', step: 'connect', cause: 'it was not queried' } as const;
   return { id, url, reply, rttMs: null };
 }

@@ -265,8 +265,8 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
 const KIND: Record<string, string> = {
   lacks: 'lacks it',
   other: 'bytes differ',
-  duplicate: 'holds it and more',
-  unknown: 'cannot be told',
+  duplicate: 'holds it and additional entries',
+  unknown: 'could not be determined',
 };
 
 export function fuelDiffResult(

@@ -66,6 +66,6 @@ async function readChain(node: NodePort, view: NodeView): Promise<Chain | string
   }
   if (view.cluster === '') return 'it holds no key of ours';
   if (view.length !== 0 || view.head !== view.floor || !/^[0-9a-f]{64}$/.test(view.floorHash))
-    return `its stream is gone, its record names head ${view.head}`;
+    return `its stream is missing, although its record has head ${view.head}`;
   return { floor: view.floor, floorHash: view.floorHash, links: [] };
 }

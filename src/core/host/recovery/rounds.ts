@@ -243,7 +243,7 @@ export class Rounds {
       lanes.get(lane) === undefined ? wasLost.has(lane) : lanes.get(lane)!.generation < generationOf(shown);
     lanes.restart(
       whole.filter(isOutdated).map(({ lane }) => lane),
-      'it goes on in a new generation',
+      'the lane continues in a new generation',
     );
     await inTurns(whole, LANES_AT_ONCE, (one) => takeBack(one, leftBehind(one), home.access, ports.random));
     const { surveyMs, surveyLaneMs, calmMs } = HOST_TIMES.recovery;
