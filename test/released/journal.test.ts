@@ -1,13 +1,19 @@
-// A sequencer of today is killed, and leaves a journal. Earlier releases refuse its store by name, until it is
+// A sequencer of today is killed, and leaves a journal. Releases before 0.3.0 refuse its store by name, until it is
 // downgraded. Then they have every item.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, SECOND, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, FOURTH, SECOND, THIRD } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { answerOf, onStage, PATIENT, routesOf, type Receipt } from './stage.js';
 
 const TIMING = ['--eager', '--ttl', '4s', '--block-time', '500ms', '--node-timeout', '1s'];
+
+async function positionOf(routes: string, key: string) {
+  const request = { method: 'POST', headers: { 'idempotency-key': key }, body: key };
+  const { height, index } = JSON.parse(await answerOf(`${routes}/submit`, request)) as Receipt;
+  return { height, index };
+}
 
 test.each([
   { commit: THIRD, to: '0.2.0', lane: null },
@@ -20,11 +26,7 @@ test.each([
     await stage.succeed(old, ['cluster', 'init', ...nodes]);
     if (lane !== null) await stage.succeed(old, ['lane', 'add', lane, ...nodes]);
     const flags = [...stage.nodeFlags, ...TIMING, '--store', store, ...(lane === null ? [] : ['--lanes', '*'])];
-    const submit = async (address: string, key: string) => {
-      const request = { method: 'POST', headers: { 'idempotency-key': key }, body: key };
-      const { height, index } = JSON.parse(await answerOf(`${routesOf(address, lane)}/submit`, request)) as Receipt;
-      return { height, index };
-    };
+    const submit = (address: string, key: string) => positionOf(routesOf(address, lane), key);
     const today = await stage.start(root, 'a', flags);
     await submit(today.address, 'first');
     const last = await submit(today.address, 'last');
@@ -51,3 +53,19 @@ test.each([
     expect(await submit((await stage.start(old, 'a', flags)).address, 'last')).toEqual(last);
   }),
 );
+
+test('the cluster and the store of a killed sequencer → 0.3.0 leads them without a downgrade', () =>
+  onStage(async (stage) => {
+    const nodes = [...stage.nodeFlags, ...PATIENT];
+    await stage.succeed(root, ['cluster', 'init', '--auto-recover', ...nodes]);
+    const flags = [...stage.nodeFlags, ...TIMING, '--store', join(stage.home, 'store')];
+    const receipts = [];
+    for (const [at, program] of [root, builtRelease(FOURTH), root].entries()) {
+      const sequencer = await stage.start(program, 'a', flags);
+      const routes = routesOf(sequencer.address, null);
+      receipts.push(await positionOf(routes, `key-${at}`));
+      for (const [key, receipt] of receipts.entries()) expect(await positionOf(routes, `key-${key}`)).toEqual(receipt);
+      sequencer.child.kill('SIGKILL');
+      await sequencer.ended;
+    }
+  }));
