@@ -79,8 +79,8 @@ const MENDED = [
   ['several lanes are filled under one maxmemory, and no sequencer names a retention', 4568],
   ['the store of the default lane is away, and those at hand are of two clusters', 10615],
   ['the default lane begins anew after the other lanes were recovered, and keeps their format level', 17924],
-  ['forgotten stores start first, and the operator chooses a side of the fork', 31],
-  ['the same in another deployment', 81],
+  ['all stores are replaced, and the forgotten ones return to a running cluster', 31],
+  ['they start first after a power cut, and the operator chooses a side of the fork', 81],
 ] as const;
 
 describe('rehearsal', () => {

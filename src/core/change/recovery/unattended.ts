@@ -9,7 +9,6 @@ import { httpCall } from '../../base/http-call.js';
 import type { Random } from '../../base/ports.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
-import { seatText } from '../../nodes/roster-posts.js';
 import type { Answer, Call, Head, Membership } from '../../protocol/roster.js';
 import { MAX_NUMBER, recoveryExpectation } from '../../protocol/types.js';
 import { openFound, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
@@ -134,7 +133,7 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
       const seat = own.roster.stores.get(id);
       const chain = folder.chainOf(lane);
       const isLinked = chain !== undefined && blockAt(chain, head.height)?.hash === head.hash;
-      return { ...headEvidence(seat ? seatText({ id, ...seat }) : id, head), isLinked };
+      return { ...headEvidence(seat ? `${seat.name} (${id})` : id, head), isLinked };
     });
   return {
     access,
