@@ -78,7 +78,7 @@ export class Poller {
   private strangers: ReadonlySet<string> | null = null;
   private triedAt = -Infinity;
   /** The last reading of the extra facts. */
-  private extra = { at: -Infinity, reasonCode: '', done: Promise.resolve(), isRunning: false };
+  private factsRead = { at: -Infinity, reasonCode: '', done: Promise.resolve(), isRunning: false };
 
   constructor(private readonly options: PollOptions) {
     this.nodes = options.nodes;
@@ -102,17 +102,17 @@ export class Poller {
   /** No probe waits for this. The next one uses the result. */
   private refreshExtraFacts(): void {
     const { clock, limitMs, state, dispatch, onError } = this.options;
-    const { nodes, extra } = this;
+    const { nodes, factsRead } = this;
     const reasonCode = state().data.view?.reasonCode;
-    const isDue = reasonCode !== extra.reasonCode || clock.now() - extra.at >= EXTRA_FACTS_MS;
-    if (reasonCode === undefined || extra.isRunning || !isDue) return;
+    const isDue = reasonCode !== factsRead.reasonCode || clock.now() - factsRead.at >= EXTRA_FACTS_MS;
+    if (reasonCode === undefined || factsRead.isRunning || !isDue) return;
     const done = readExtraFacts(state(), { nodes, limitMs, clock })
       .then((facts) => {
         if (!this.stopped && nodes === this.nodes) dispatch({ type: 'extra-facts', facts });
       })
       .catch((error: unknown) => onError?.(error))
-      .finally(() => (this.extra.isRunning = false));
-    this.extra = { at: clock.now(), reasonCode, done, isRunning: true };
+      .finally(() => (this.factsRead.isRunning = false));
+    this.factsRead = { at: clock.now(), reasonCode, done, isRunning: true };
   }
 
   private async settle(calls: readonly Promise<void>[], limitMs: number): Promise<void> {
@@ -145,7 +145,7 @@ export class Poller {
     if (state().data.polls === 0 && !this.stopped)
       this.options.dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
     await this.poll();
-    await this.extra.done;
+    await this.factsRead.done;
     if (Object.keys(state().extraFacts).length > 0 && !this.stopped)
       this.options.dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
   }

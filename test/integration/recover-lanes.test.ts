@@ -136,7 +136,7 @@ test(
 
     const holders = async (...args: string[]): Promise<string[]> => {
       const { data } = await done(nodes, 'cluster', 'recover', ...args, '--store', second.store, ...GONE, '-n');
-      return dataLossIn(data).holders.map(({ lane, holder }) => `${lane}: ${holder}`);
+      return dataLossIn(data).holders.map(({ lane, source }) => `${lane}: ${source}`);
     };
     const missed = `late: the store of ${first.id}`;
     expect(await holders('--lane', 'late')).toContain(missed);

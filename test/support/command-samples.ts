@@ -33,6 +33,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['stream:diff', { args: [...LAB, '--on', 'r1'], probe: true }],
   ['stream:orphans', { args: LAB, probe: true }],
   ['stream:tail', { args: [...LAB, '--limit', '2'], probe: true }],
+  ['check', { args: LAB, ...CHECKED }],
   ...(['all', 'epoch', 'lag', 'leader', 'nodes', 'quorum', 'stream'].map((what) => [
     `check:${what}`,
     { args: LAB, ...CHECKED },

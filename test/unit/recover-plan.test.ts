@@ -218,7 +218,7 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   const missedStores = (evidence: Omit<Evidence, 'oldGone'>, named = 'c.1') => {
     const decision = decideRecovery({ ...evidence, oldGone: ['r1', 'r2', 'r3'] }, named);
     if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
-    return dataLossOf([{ lane: '', ...decision.plan }], []).holders.map(({ holder }) => holder.split(' ').at(-1));
+    return dataLossOf([{ lane: '', ...decision.plan }], []).holders.map(({ source }) => source.split(' ').at(-1));
   };
 
   test.each([
@@ -612,7 +612,7 @@ describe('recover: the risk of data loss', () => {
     ['nodes that sync each write are empty', ['w', undefined], URLS, 'unknown', []],
   ])('%s', (_, evidence, durableUrls, risk, holders) => {
     const loss = dataLossOf([planned(...evidence)], durableUrls);
-    expect([loss.risk, loss.holders.map(({ holder, aboveHeight }) => [holder, aboveHeight])]).toEqual([risk, holders]);
+    expect([loss.risk, loss.holders.map(({ source, aboveHeight }) => [source, aboveHeight])]).toEqual([risk, holders]);
   });
 
   test('several lanes → the worst of them, and the stores that were read', () => {
@@ -635,6 +635,6 @@ describe('recover: the risk of data loss', () => {
     const other = { store: { id: 'b', ...AWAY[0]!.seat }, head: { height: 9, hash: hash(9) } };
     const plan = planned('w', { fork: { generation: 2, timeUs: '2', height: 4, isExact: true, ...other } }, stores);
     expect(plan.top.height).toBe(head);
-    expect(dataLossOf([plan], []).holders).toContainEqual({ lane: '', holder, aboveHeight: 3 });
+    expect(dataLossOf([plan], []).holders).toContainEqual({ lane: '', source: holder, aboveHeight: 3 });
   });
 });

@@ -102,6 +102,7 @@ describe('doctor: the memory that will be needed', () => {
       value: {
         admission: 'admitted',
         admissionWhy: '',
+        config: '',
         head: 200,
         floor: 100,
         timeMs: 0,

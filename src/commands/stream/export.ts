@@ -16,7 +16,7 @@ import { makeFolder } from '../../core/base/home.js';
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
 
 export default class StreamExport extends SeqCommand {
-  static override summary = 'Save the state of all nodes to a file, for offline analysis with --from-bundle FILE';
+  static override summary = 'Save the state of all nodes to a file, for offline analysis with --from-bundle';
   static override description = [
     "The bundle holds each node's state, stream and orphans, the operators' changes, the sequencers' presence " +
       'records, and what `seq doctor` reads. Passwords are removed.',

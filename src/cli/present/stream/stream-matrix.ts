@@ -15,11 +15,11 @@ import { seconds } from '../cluster/cluster-view.js';
 const LEGEND: [mark: RegExp, meaning: string][] = [
   [/^[A-Z]/, 'A, B = blocks (within a row, the same letter is the same block)'],
   [/^[a-z]/, 'a, b = blocks on a node that is not admitted'],
-  [/^\.$/, '. = not there (the node has not reached this height)'],
+  [/^\.$/, '. = no block (the node has not reached this height)'],
   [/^-$/, '- = trimmed'],
   [/^_$/, '_ = hole in the stream'],
   [/^!/, '! = damaged'],
-  [/^\?$/, '? = no answer (the node is unreachable or empty)'],
+  [/^\?$/, '? = unknown (the node is unreachable or empty)'],
 ];
 
 function legendOf(rows: readonly MatrixRow[]): string[] {

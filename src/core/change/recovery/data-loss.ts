@@ -14,8 +14,8 @@ type Risk = (typeof RISKS)[number];
 export interface DataLoss {
   risk: Risk;
   statement: string;
-  /** Acknowledged items of `lane` above `aboveHeight` may exist only in `holder`. */
-  holders: { lane: string; holder: string; aboveHeight: Height }[];
+  /** Acknowledged items of `lane` above `aboveHeight` may exist only in `source`. */
+  holders: { lane: string; source: string; aboveHeight: Height }[];
   storesRead: string[];
 }
 
@@ -59,7 +59,7 @@ function holdersOf({ lane, doubts, unproven, top }: LanePlan): DataLoss['holders
     const { name } = all.find(({ owner }) => one.name === `the store of ${owner}`) ?? one;
     lowest.set(name, Math.min(one.aboveHeight ?? top.height, lowest.get(name) ?? Infinity));
   }
-  return [...lowest].map(([holder, aboveHeight]) => ({ lane, holder, aboveHeight }));
+  return [...lowest].map(([source, aboveHeight]) => ({ lane, source, aboveHeight }));
 }
 
 function proofText(plans: readonly LanePlan[]): string {
@@ -71,12 +71,12 @@ function proofText(plans: readonly LanePlan[]): string {
 
 /** One sentence for all holders that have the same heights at risk. */
 function holdersText(holders: DataLoss['holders']): string {
-  const names = [...new Set(holders.map(({ holder }) => holder))];
+  const names = [...new Set(holders.map(({ source }) => source))];
   const isOneLane = holders.every(({ lane }) => lane === DEFAULT_LANE);
   const byHeights = new Map<string, string[]>();
   for (const name of names.slice(0, MAX_NAMED)) {
     const heights = holders
-      .filter(({ holder }) => holder === name)
+      .filter(({ source }) => source === name)
       .map(({ lane, aboveHeight }) => `height ${aboveHeight}${isOneLane ? '' : ` of lane ${lane || 'default'}`}`);
     byHeights.set(namesText(heights), [...(byHeights.get(namesText(heights)) ?? []), name]);
   }
