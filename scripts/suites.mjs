@@ -118,6 +118,7 @@ export const LONG = {
   'test/integration/resize.test.ts': LEASES,
   'test/integration/rotation.test.ts': LEASES,
   'test/integration/rotation-table.test.ts': LEASES,
+  'test/terminal/transcripts.test.ts': COMMANDS,
   'test/integration/late-start.test.ts': COMMANDS,
   'test/integration/http-browser.test.ts': 'installs nginx from conda-forge, which needs the network',
   'test/integration/run-nodes.test.ts': LEASES,
