@@ -105,7 +105,7 @@ test('slow link: it carries less than is written → the follower says so, with 
     },
     50,
   );
-  expect(told['reason']).toMatch(/it reads [\d.]+ .B\/s, and the cluster writes [\d.]+ .B\/s: it cannot keep up/);
+  expect(told['reason']).toMatch(/it reads [\d.]+ .B\/s, and the cluster writes [\d.]+ .B\/s, so it cannot keep up/);
 });
 
 test('client-output-buffer-limit of every node cuts reads off → they shrink until they pass, retries pause, the cause is told', async () => {

@@ -69,7 +69,7 @@ test('store damaged: below the nodes’ range → refused by name and told, unti
   expect(lines.map((line) => (JSON.parse(line) as { height?: number }).height)).toEqual([trimmed - 1, undefined]);
   expect(lines[1]).toContain('STORE_DAMAGED');
   const told = await lab.waitFor('status to say it', 10_000, async () => (await findings())[0]);
-  expect(told.reason).toContain(`seq-a: its store is damaged at height ${trimmed}`);
+  expect(told.reason).toContain(`the store of seq-a is damaged at height ${trimmed}`);
   expect(stored('seq-a', 'damaged', trimmed)).not.toEqual([]);
   expect((await block('seq-a', trimmed + 1)).status).toBe(200);
 
