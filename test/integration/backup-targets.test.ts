@@ -97,7 +97,8 @@ test.each([
   ['a cut answer, twice', '', [cut, cut], 'content', 3],
   ['more errors than the SDK retries', '', Array(4).fill(refuse(500, 'InternalError')), 'content', 5],
   ['an error, with one attempt', 'max_attempts = 1', [refuse(503, 'SlowDown')], 'BACKUP_UNREACHABLE', 1],
-  ['a refusal', '', [refuse(403, 'AccessDenied')], 'BACKUP_UNREACHABLE', 1],
+  ['a refusal that reloaded keys end', '', [refuse(403, 'AccessDenied')], 'content', 2],
+  ['a refusal that stays', '', Array(3).fill(refuse(403, 'AccessDenied')), 'BACKUP_UNREACHABLE', 2],
 ])('bucket: %s → asked again only where that can help', async (_name, profile, answers, outcome, requests) => {
   configure(`${OWN}\n${profile}`);
   faults = [...answers];

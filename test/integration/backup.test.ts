@@ -347,7 +347,7 @@ test.each([
   const facts = {} as HostFacts;
   const backup = await new Promise<RunningBackup>((logged) => {
     const running: RunningBackup = new RunningBackup(
-      { target: at('backup'), everyMs: 60_000, keepMs: 1 },
+      { target: at('backup'), everyMs: 60_000, keepMs: 86_400_000 },
       { dir: at('a'), facts, log: { line: () => logged(running) }, openTarget },
     );
     onTestFinished(() => running.stop());

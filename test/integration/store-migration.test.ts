@@ -119,7 +119,7 @@ test('store downgrade: a lane, again, and one that is not there → moved, nothi
     expect(schemaProblems(JSON.parse(stdout))).toEqual([]);
     return { code, ...JSON.parse(stdout) };
   };
-  expect(await ask('--lane', 't-1')).toMatchObject({ code: 66, error: { why: 'it holds the default lane' } });
+  expect(await ask('--lane', 't-1')).toMatchObject({ code: 66, error: { why: 'the store contains the default lane' } });
   expect(await ask()).toMatchObject({ code: 0, data: { height: '4', moved: true } });
   expect(existsSync(join(dir, 'lanes.mdb'))).toBe(false);
   expect(await ask()).toMatchObject({ code: 0, data: { height: '4', moved: false } });

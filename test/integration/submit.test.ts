@@ -395,7 +395,7 @@ describe('submitting', () => {
       ).rejects.toMatchObject({ code: 'WRONG_CLUSTER', exit: 76, changed: 'nothing' });
       await expect(
         submit([], chunks('a\n'), { urls: async () => urls.slice(0, 1), wanted, giveUpMs: 100 }),
-      ).rejects.toMatchObject({ code: 'NO_SEQUENCER', exit: 69, why: expect.stringContaining('seq-x is of') });
+      ).rejects.toMatchObject({ code: 'NO_SEQUENCER', exit: 69, why: expect.stringMatching(/seq-x .*other/) });
       expect(stranger.calls.length).toBe(0);
     },
   );

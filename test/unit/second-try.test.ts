@@ -59,8 +59,8 @@ test.each([
 });
 
 test.each([
-  [50, 'responded at the second attempt (no response within 100 ms)'],
-  [500, 'no response within 100 ms, twice'],
+  [50, 'responded at the second attempt (connected, but no response within 100 ms)'],
+  [500, 'connected, but no response within 100 ms, twice'],
 ])('second try: the connection is open %i ms after the first limit → %s', async (openAt, note) => {
   const { nodes: real, close } = await threeNodes([]);
   const clock = new ManualClock();

@@ -32,9 +32,15 @@ const FAILED_STEP: Record<Step, string> = {
   reply: 'invalid reply',
 };
 
+const LATE_STEP: Partial<Record<Step, string>> = {
+  resolve: 'no DNS response',
+  connect: 'no connection',
+  handshake: 'connected, but no response',
+};
+
 /** For example "no response within 100 ms" or "connection failed: ECONNREFUSED". */
 export function describeUnknown({ step, cause, limitMs, late }: Unknown): string {
   if (late === undefined) return `${FAILED_STEP[step]}: ${cause}`;
-  const missing = step === 'resolve' ? 'no DNS response' : step === 'connect' ? 'no connection' : 'no response';
+  const missing = LATE_STEP[step] ?? 'no response';
   return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${late === 'twice' ? ', twice' : ''}`;
 }
