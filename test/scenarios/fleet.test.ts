@@ -389,3 +389,15 @@ it('a server of many lanes restarts empty → re-admissions go before presence r
       sequencers: [{ id: 'a' }, { id: 'b' }],
     });
 });
+
+it('a server is silent → the term logs, which wait for it, do not hold up the presence records', async () => {
+  const lanes = Array.from({ length: 96 }, (_, i) => `tile-${i}`);
+  const fleet = new VirtualFleet(lanes);
+  const [a, b] = ['a', 'b'].map((id) => fleet.start(id));
+  await fleet.clock.advance(2 * LEASE_MS);
+  a!.unreached = b!.unreached = ['r3'];
+  drain(a!, true);
+  await fleet.clock.advance(4000);
+  for (const lane of lanes)
+    expect((await viewOf(fleet, lane)).sequencers.find(({ id }) => id === 'b')).toMatchObject({ role: 'leader' });
+});

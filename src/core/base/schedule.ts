@@ -32,6 +32,8 @@ export interface Schedule {
   probe(run: () => Promise<void>, urgency: Urgency): Cancel;
   /** The same for a presence record. The `first` one carries the lane's address, so it is never put off. */
   announce(run: () => Promise<void>, first?: boolean): Cancel;
+  /** The same for an exchange of the term log. It waits for every node, so it does not queue with presence records. */
+  termLog(run: () => Promise<void>): Cancel;
   /** The same for a leader's probe of a node that it has lost. This paces re-admissions. */
   regain(run: () => void, urgent: boolean): Cancel;
   /** The same for a promotion. `run` calls `done` when it leads or has failed. */

@@ -45,6 +45,7 @@ export function loneSchedule({ id, priority, clock, timing }: LoneScheduleOption
     tick: beat,
     probe: atOnce,
     announce: atOnce,
+    termLog: atOnce,
     regain: atOnce,
     promotion: (run) => atOnce(() => run(() => {})),
     largeBlock: (items, run) => atOnce(() => run(items)),

@@ -18,6 +18,7 @@ export class Pace {
   private readonly polls = new Slots(16);
   private readonly records = new Slots(16);
   private readonly neededRecords = new Slots(16);
+  private readonly termLogs = new Slots(16);
   private readonly regains = new Slots(8);
   private readonly promotions: Slots;
   /** When the last lanes were taken over, were handed over, or began a re-admission here. */
@@ -33,9 +34,10 @@ export class Pace {
     this.promotions = new Slots(16, { most: 4, ms: HOST_TIMES.burstMs, clock });
   }
 
-  readonly gates: Pick<Schedule, 'probe' | 'announce' | 'regain' | 'promotion' | 'readmits' | 'isBusy'> = {
+  readonly gates: Pick<Schedule, 'probe' | 'announce' | 'termLog' | 'regain' | 'promotion' | 'readmits' | 'isBusy'> = {
     probe: (ask, urgency) => (urgency === 'routine' ? this.routine(this.polls, ask) : this.promptly(ask, urgency)),
     announce: (tell, needed) => this.routine(needed ? this.neededRecords : this.records, tell),
+    termLog: (exchange) => this.routine(this.termLogs, exchange),
     promotion: (run, urgent) =>
       this.promotions.take((done) => {
         this.laneChanges();

@@ -107,7 +107,7 @@ export class TermRecorder {
     const { clock, schedule } = this.options;
     this.cancel();
     if (!this.isStopped)
-      this.cancel = clock.after(ms, () => void schedule.announce(() => this.exchange().catch(ignoreStoreError)));
+      this.cancel = clock.after(ms, () => void schedule.termLog(() => this.exchange().catch(ignoreStoreError)));
   }
 
   private async exchange(): Promise<void> {
