@@ -140,7 +140,7 @@ describe('doctor: what was read → findings', () => {
     [
       'automatic recovery is off',
       { view: { config: `${AGREED} producer=batch:seq/items/1 | r1=n@u` } },
-      ['INFO persistence'],
+      ['INFO recovery'],
     ],
   ])('doctor: %s → %j', (_, over, expected) => {
     const found = diagnose([checked('r1', over), checked('r2'), checked('r3')], OPTIONS);

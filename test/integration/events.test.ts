@@ -27,7 +27,7 @@ test.each([
     await expect.poll(() => events).toContainEqual(expect.objectContaining(event));
     events.length = 0;
   };
-  await next({ kind: 'leader', lane, leader: null, text: 'nobody leads' });
+  await next({ kind: 'leader', lane, leader: null, text: 'there is no leader' });
 
   const sequencer = startSequencer(home, ['--id', 'seq-a', '--ttl', '5s', ...lanes, ...nodes]);
   onTestFinished(() => void sequencer.child.kill('SIGKILL'));

@@ -11,7 +11,7 @@ export interface DoctorFinding {
   severity: Severity;
   /**
    * One of: cluster, version, eviction, memory, persistence, fsync, disk, notify, clock, rights, latency, uptime,
-   * admission, epoch, replica, reach, sequencers, lanes.
+   * admission, epoch, replica, reach, sequencers, lanes, recovery.
    */
   check: string;
   /** '' when it concerns the whole cluster. */

@@ -11,5 +11,5 @@ export function recoveryRecommendation(nodes: readonly CheckedNode[], { lane }: 
     return [];
   const what = 'automatic recovery is off, so a power cut would stop the cluster until an operator recovers it';
   const fix = advice('recommended while the sequencers are running', seq('cluster set', { 'auto-recover': 'on' }));
-  return [{ severity: 'INFO', check: 'persistence', node: '', what, fix }];
+  return [{ severity: 'INFO', check: 'recovery', node: '', what, fix }];
 }
