@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { recoveryExpectation } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { clusterOf, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
+import { clusterOf, meddle, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
 import { readStreams, withLab, type Lab } from '../support/lab.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
 import { schemaProblems } from '../support/schemas.js';
@@ -155,16 +155,18 @@ describe('recover', () => {
   );
 
   it.each([
-    ['always', 'next'],
-    ['everysec', 'advice'],
+    ['always', 'no', 'next'],
+    ['always', 'yes', 'advice'],
+    ['everysec', 'no', 'advice'],
   ] as const)(
-    'recover: appendfsync %s, and no store was read → the confirmation is %s, and needs no other flag',
-    async (persist, label) => {
+    'recover: appendfsync %s, no-appendfsync-on-rewrite %s, no store read → the confirmation is %s, with no other flag',
+    async (persist, skipsSyncs, label) => {
       await withLab({ sequencers: 1, persist }, async (lab) => {
         const leader = await lab.waitForLeader();
         await lab.waitForHeight(leader, 3);
         await lab.kill(leader);
         await powerCut(lab);
+        await meddle(lab, 'r2', (redis) => redis.config('SET', 'no-appendfsync-on-rewrite', skipsSyncs));
         const { data } = await lab.waitFor('the record of the sequencer to expire', 120_000, async () => {
           const plan = await recover(lab, '--dry-run');
           return plan.data.stores.length === 0 ? plan : undefined;

@@ -109,9 +109,13 @@ export function atHand(
 async function durableUrls({ nodes }: Cluster): Promise<string[]> {
   const replies = await Promise.all(nodes.map((node) => checkNode(node, CHECKUP_MS)));
   const settings = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.config : null));
-  return nodes
-    .filter((_, at) => settings[at]?.['appendonly'] === 'yes' && settings[at]['appendfsync'] === 'always')
-    .map(({ url }) => url);
+  return nodes.filter((_, at) => syncsEachWrite(settings[at] ?? {})).map(({ url }) => url);
+}
+
+/** With `no-appendfsync-on-rewrite`, Redis syncs nothing while it saves a dump or rewrites its append-only file. */
+function syncsEachWrite(config: Record<string, string>): boolean {
+  const skipsSyncs = config['no-appendfsync-on-rewrite'] === 'yes';
+  return config['appendonly'] === 'yes' && config['appendfsync'] === 'always' && !skipsSyncs;
 }
 
 /** Shows the plan and waits for its confirmation. `yes` confirms only a plan that needs no acceptance of a loss. */

@@ -11,6 +11,7 @@ import { lacksCommand } from './error-replies.js';
 const SETTINGS = [
   'appendonly',
   'appendfsync',
+  'no-appendfsync-on-rewrite',
   'save',
   'notify-keyspace-events',
   'min-replicas-to-write',

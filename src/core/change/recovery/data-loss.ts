@@ -66,7 +66,8 @@ function proofText(plans: readonly LanePlan[]): string {
   if (plans.length === 0) return 'No lane needs a recovery.';
   return plans.every((plan) => riskOf(plan, []) === 'none')
     ? 'Every store on the roster was read, so the plan keeps every acknowledged item.'
-    : 'Every node syncs each write (appendfsync always), so the plan keeps every acknowledged item.';
+    : 'Every node syncs each write (appendfsync always), so the plan keeps every acknowledged item. ' +
+        'This assumes that the nodes had that setting before the outage, and were not restored from older files.';
 }
 
 /** One sentence for all holders that have the same heights at risk. */
