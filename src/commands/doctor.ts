@@ -14,6 +14,7 @@ import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
 import type { NodePort } from '../core/base/ports.js';
 import { readLane } from '../core/inspect/survey/survey.js';
+import { remediesFirst } from '../core/inspect/view/verdict.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 
@@ -56,9 +57,10 @@ export default class Doctor extends SeqCommand {
     if (scope === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? DEFAULT_LANE));
     const { cluster, listed } = scope;
     this.step('checking every node');
-    // A node gets two tries and a checkup, one after the other. One that hangs must leave time for the report.
-    const limitMs = Math.min(Math.max(2000, 10 * cluster.nodeTimeoutMs), 0.25 * (await this.setting('timeout')).value);
-    const reading = { limitMs, twice: true, expectedCluster: cluster.settings.cluster };
+    // A node that hangs had its first try when the cluster was opened. It now costs at most two more limits (a pause
+    // for its connection, and the second try), which leaves time for the other lanes and for the report.
+    const limitMs = Math.min(Math.max(2000, 10 * cluster.nodeTimeoutMs), 0.2 * (await this.setting('timeout')).value);
+    const reading = { limitMs, known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
     const { view: judged, probes } = await readLane(scope.options(reading));
     // A bundle describes another time and perhaps another machine.
     const here = flags['from-bundle'] === undefined;
@@ -86,6 +88,7 @@ export default class Doctor extends SeqCommand {
     const verdict: DoctorData['verdict'] = worst === undefined || worst.severity === 'INFO' ? 'OK' : worst.severity;
     const asJudged = verdict === said.verdict;
     const nodesChecked = checked.filter(({ checkup }) => checkup.outcome === 'accepted').length;
+    const causes = [...(others?.finding ? [said] : []), ...judged.findings.filter(({ code }) => code !== 'EVICTION')];
     const data = { verdict, findings, nodes: factsOf(checked), nodesChecked, aclRules };
     return {
       ...doctorResult(data, cluster.asked.length),
@@ -101,8 +104,9 @@ export default class Doctor extends SeqCommand {
       },
       warnings: verdict === 'OK' ? onlyDefaultLane(others) : [],
       next: nextOf(
-        [...(others?.finding ? [said] : []), ...judged.findings.filter(({ code }) => code !== 'EVICTION')].flatMap(
-          ({ next }) => next,
+        remediesFirst(
+          said.reasonCode,
+          causes.flatMap(({ next }) => next),
         ),
         found,
       ),

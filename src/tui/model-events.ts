@@ -3,6 +3,7 @@
 // a connection, so that they survive every reconnect.
 import { describeNodeProblem } from '../core/format/node-problems.js';
 import { activeLeader, connectionProblem } from '../core/inspect/view/leader-view.js';
+import { pendingText } from '../core/inspect/view/pending-text.js';
 import { serverOf } from '../core/protocol/types.js';
 import type { ClusterView, NodeRow } from '../core/inspect/view/cluster-view.js';
 import { age } from './text.js';
@@ -189,7 +190,7 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
       level: 'warn',
       kind: 'chain',
       subject: String(pending.height),
-      text: `block ${pending.height} is uncommitted and only on ${pending.nodes.join(', ')}`,
+      text: pendingText(pending, after),
     });
   }
   if (before.pending !== null && pending === null) {
@@ -202,7 +203,7 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
         subject: String(before.pending.height),
         text: made
           ? `height ${before.pending.height} is now committed`
-          : `the uncommitted block ${before.pending.height} is gone`,
+          : `block ${before.pending.height} is no longer on any reachable, admitted node`,
       });
   }
   const were = divergenceFindings(before).flatMap(({ nodes }) => nodes);

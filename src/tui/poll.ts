@@ -3,12 +3,14 @@
 import { familyOf, generationOf } from '../core/format/generation.js';
 import { bounded } from '../core/nodes/ask-all.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
+import type { ClusterView } from '../core/inspect/view/cluster-view.js';
+import { findForks, hasDivergence } from '../core/inspect/view/forks.js';
 import { bothTries, headsBehind } from '../core/inspect/view/inspect.js';
 import type { Clock, NodePort } from '../core/base/ports.js';
 import type { NodeView } from '../core/protocol/types.js';
 import { readExtraFacts } from './extra-facts.js';
 import { wantedEntries, wantedPinned } from './model-entries.js';
-import type { WatchInput } from './model.js';
+import { reduce, type WatchInput } from './model.js';
 import { wantsEntries } from './layout.js';
 import type { WatchState } from './model-state.js';
 import { pause } from '../core/nodes/pause.js';
@@ -94,9 +96,33 @@ export class Poller {
     await this.settle(calls, SETTLE_MS);
     // The second try decides whether a node is down. That is known soon, and not only with the next probe.
     if (this.retrying.size > 0) await this.settle(calls, limitMs);
+    if (this.headsDiffer()) await this.settle([this.compareStreams()], Math.max(SETTLE_MS, limitMs));
     if (this.stopped) return;
     dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
     this.refreshExtraFacts();
+  }
+
+  private headsDiffer(): boolean {
+    const replies = this.options.state().data.nodes.map(({ probe }) => probe?.reply);
+    return new Set(replies.flatMap((reply) => (reply?.outcome === 'accepted' ? reply.value.headHash : []))).size > 1;
+  }
+
+  /**
+   * The heads alone do not tell a diverged node from a lagging one, nor where a fork starts. Both are read before the
+   * probe is shown, so that the screen does not give a wrong diagnosis first.
+   */
+  private async compareStreams(): Promise<void> {
+    const { clock, limitMs, state, dispatch } = this.options;
+    const { nodes } = this;
+    const preview = () => reduce(state(), { type: 'settled', at: clock.now(), wall: clock.wall() }).data.view;
+    const atHeads = preview();
+    if (atHeads === null) return;
+    await Promise.all(nodes.map((node) => this.readChainAtHeads(node, atHeads)));
+    const view = headsBehind(atHeads).length === 0 ? atHeads : preview();
+    if (view === null || !hasDivergence(view) || state().extraFacts.forks !== undefined) return;
+    const forks = await findForks(view, { nodes, limitMs, clock });
+    if (!this.stopped && nodes === this.nodes)
+      dispatch({ type: 'extra-facts', facts: { ...state().extraFacts, forks } });
   }
 
   /** No probe waits for this. The next one uses the result. */
@@ -185,8 +211,8 @@ export class Poller {
       if (reply.outcome !== 'accepted') return;
       const track = state().data.nodes.find((one) => one.id === node.id);
       await this.readPinned(node, reply.value);
-      await this.readChainAtHeads(node);
       const { view } = state().data;
+      if (view !== null) await this.readChainAtHeads(node, view);
       const diverged = view?.nodes.some((row) => row.firstDivergentHeight !== null) === true;
       const unclear = diverged || view?.committed?.hash === null || (view?.pending ?? null) !== null;
       const wanted = (this.options.shown?.() ?? true) && wantsEntries(state());
@@ -258,10 +284,9 @@ export class Poller {
   }
 
   /** As `seq status` does: where another node is behind, and this one is not, what does the chain have at its head? */
-  private async readChainAtHeads(node: NodePort): Promise<void> {
+  private async readChainAtHeads(node: NodePort, view: ClusterView): Promise<void> {
     const { clock, limitMs, dispatch, state } = this.options;
-    const { view, nodes } = state().data;
-    if (view === null) return;
+    const { nodes } = state().data;
     for (const { id, head, source } of headsBehind(view)) {
       const known = nodes.find((one) => one.id === id)?.chainAtHead?.height === head;
       if (known || source !== node.id || !this.spend(node)) continue;

@@ -6,6 +6,7 @@ import { planResult } from '../../src/cli/present/stream/repair.js';
 import { diffResult } from '../../src/cli/present/stream/stream-diff.js';
 import { matrixResult } from '../../src/cli/present/stream/stream-matrix.js';
 import { verifyResult } from '../../src/cli/present/stream/stream-verify.js';
+import { renderText } from '../../src/cli/present/text.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import { stepTexts } from '../../src/core/base/step-lines.js';
 import { given } from '../../src/core/base/steps.js';
@@ -130,12 +131,14 @@ async function everyCommand(staged: Staged) {
   );
   const screen = { title: 't', summarize: {}, still: true, size: { columns: 80, rows: 24 }, theme: themeOf({}, false) };
   const { plan } = await plannedRepair(planning);
+  const { state: watched, text } = await watchOnce({ ...asked, ...screen });
   return {
     status,
     answers,
     doctor,
     plan,
-    watch: (await watchOnce({ ...asked, ...screen })).state.data.view!,
+    watch: watched.data.view!,
+    screen: text,
     check: checkResult('all', status, answers),
     streams: {
       inspect: await inspect(staged),
@@ -159,9 +162,9 @@ const CONFLICT = `seq stream inspect --from ${LOW} --to ${LOW}`;
 const TABLE: [State, Leader, finding: string | null, checks: string, streams: string, step: string | null, divergesAt: number | 'head' | null][] = [
   ['healthy',               'leads',   null,                '......', '....', null,     null],
   ['healthy',               'none',    null,                'C.....', 'CCCC', null,     null],
-  ['lagging',               'leads',   'NODE_LAGGING',      '.W..WW', 'WW.W', WAIT,     LOW],
+  ['lagging',               'leads',   'NODE_LAGGING',      '.W..WW', 'WWWW', WAIT,     LOW],
   ['lagging',               'none',    'NODE_LAGGING',      'CW..WW', 'CCCC', REPAIR,   LOW],
-  ['lagging',               'cut off', 'NODE_LAGGING',      '.W..WW', 'WW.W', FIREWALL, LOW],
+  ['lagging',               'cut off', 'NODE_LAGGING',      '.W..WW', 'WWWW', FIREWALL, LOW],
   ['orphan at the head',    'leads',   'NODE_ORPHAN',       '...W.W', 'WWWW', WAIT,     'head'],
   ['orphan at the head',    'none',    'NODE_ORPHAN',       'C..W.W', 'CCCC', REPAIR,   'head'],
   ['diverged far below',    'leads',   'DIVERGED',          '.W.WWW', 'WWWW', WAIT,     LOW],
@@ -171,7 +174,7 @@ const TABLE: [State, Leader, finding: string | null, checks: string, streams: st
   ['forked far below',      'none',    'CONFLICT',          'CW.CWW', 'CCCC', CONFLICT, LOW],
   ['forked up to the head', 'leads',   'CONFLICT',          '...C.W', 'CCCC', CONFLICT, LOW],
   ['forked up to the head', 'none',    'CONFLICT',          'C..C.W', 'CCCC', CONFLICT, LOW],
-  ['partial write',         'leads',   'PENDING_BLOCK',     '...W..', 'W...', null,     null],
+  ['partial write',         'leads',   'PENDING_BLOCK',     '...W..', 'W.W.', null,     null],
   ['partial write',         'none',    'PENDING_BLOCK',     'C..W..', 'CCCC', REPAIR,   null],
   ['empty',                 'leads',   'NODE_NOT_ADMITTED', '.W...W', 'WUWW', ADMIT,    null],
   ['empty',                 'none',    'NODE_NOT_ADMITTED', 'CW...W', 'CCCC', REPAIR,   null],
@@ -182,7 +185,7 @@ const TABLE: [State, Leader, finding: string | null, checks: string, streams: st
   ['with a hole',           'none',    'NODE_NOT_ADMITTED', 'CW...W', 'CCCC', REPAIR,   LOW],
   ['epoch ahead',           'leads',   'NODE_FENCED',       '..W..W', '....', null,     null],
   ['epoch ahead',           'none',    'EPOCH_BEHIND',      'C.W...', 'CCCC', null,     null],
-  ['down',                  'leads',   'NODE_DOWN',         '.W...W', 'WU.U', PING,     null],
+  ['down',                  'leads',   'NODE_DOWN',         '.W...W', 'WUWU', PING,     null],
   ['down',                  'none',    'NODE_DOWN',         'CW...W', 'CCCC', PING,     null],
 ];
 
@@ -197,7 +200,11 @@ describe.each(TABLE)('r3 is %s, leader: %s', (state, leader, code, checks, strea
     const codes = [...(leader === 'none' ? ['NO_LEADER'] : []), ...(code === null ? [] : [code])];
     expect(status.findings.map((one) => one.code).sort()).toEqual(codes.sort());
     expect(said.watch.findings.map((one) => one.code)).toEqual(status.findings.map((one) => one.code));
-    if (code !== 'CONFLICT') expect(said.watch.next).toEqual(status.next);
+    expect(said.watch.next).toEqual(status.next);
+    const divergence = ({ nodes }: typeof status) => nodes.map((node) => node.firstDivergentHeight);
+    expect(divergence(said.watch)).toEqual(divergence(status));
+    const voters = /^(\d) of 3 nodes can vote/.exec(said.answers[1]!.reason)?.[1];
+    expect([voters, /(\d)\/3 can vote/.exec(said.screen)?.[1]]).toEqual(Array(2).fill(`${status.margin + 2}`));
     expect(said.doctor.filter(({ check }) => check === 'cluster').map(({ what }) => what)).toEqual(
       status.findings.map(({ reason }) => reason),
     );
@@ -219,7 +226,9 @@ describe.each(TABLE)('r3 is %s, leader: %s', (state, leader, code, checks, strea
       state === 'down' ? { inspected, diff } : { status, inspected, verify, ...(holdsEveryBlock ? {} : { diff }) };
     for (const [command, { next }] of Object.entries({ ...withStep, check: said.check }))
       expect(stepTexts(next!), command).toContain(step);
-    if (step === REPAIR) expect(said.plan.steps.map(({ node }) => node)).toContain('r3');
+    if (step !== REPAIR) return;
+    expect(said.plan.steps.map(({ node }) => node)).toContain('r3');
+    for (const { next } of [status, said.check, inspected, verify]) expect(stepTexts(next!)[0]).toBe(REPAIR);
   });
 
   if (step === WAIT || step === ADMIT)
@@ -256,6 +265,40 @@ describe.each(TABLE)('r3 is %s, leader: %s', (state, leader, code, checks, strea
       });
       expect(staged.cluster.clock.now() - startedAt).toBeLessThan(3000);
     });
+});
+
+const FATES = {
+  'lacks it': (server) => rewrite(server, headOf(server) - 1),
+  'is wiped': (server) => server.wipe(),
+  'has restarted': (server) => server.restart('all'),
+  'has it from a later epoch': ({ state }) => {
+    state.record!.headEpoch = ++state.epoch!;
+    state.entries.push({ ...state.entries.pop()!, epoch: state.epoch! });
+  },
+} satisfies Record<string, (server: MemoryServer) => void>;
+
+test.each<[keyof typeof FATES, keyof typeof FATES, boolean]>([
+  ['lacks it', 'lacks it', false],
+  ['is wiped', 'is wiped', true],
+  ['is wiped', 'lacks it', true],
+  ['has restarted', 'lacks it', true],
+  ['has it from a later epoch', 'lacks it', true],
+])('r3 has the newest block, r1 %s, r2 %s → it may be committed: %s', async (r1, r2, mayBeCommitted) => {
+  const staged = await stage('healthy', 'none');
+  const { servers } = staged.cluster;
+  FATES[r1](servers[0]!);
+  FATES[r2](servers[1]!);
+  const { status, watch, doctor, plan, check, streams } = await everyCommand(staged);
+  expect(status.pending).toMatchObject({ height: headOf(servers[2]!), mayBeCommitted });
+  const all = { status, watch, doctor, plan, check, inspect: streams.inspect };
+  for (const [command, said] of Object.entries(all))
+    expect(JSON.stringify(said).includes('uncommitted'), command).toBe(!mayBeCommitted);
+});
+
+test('a plan without steps names nobody who will do the repair, and has no table', async () => {
+  const { plan } = (await everyCommand(await stage('healthy', 'leads'))).streams;
+  const text = renderText(plan, { format: 'table', width: 80, colour: false, quiet: false, fields: [] });
+  expect(text.match(/^\w+/gm)).toEqual(['OK', 'head', 'next']);
 });
 
 test('the first divergent height is found with a logarithmic number of reads, and a healthy cluster needs none', async () => {

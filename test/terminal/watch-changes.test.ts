@@ -39,15 +39,15 @@ async function open(lab: Lab): Promise<Terminal> {
   return terminal;
 }
 
-/** `OK`, '3/3 voting', and the state of each node. */
+/** `OK`, '3/3 can vote', and the state of each node. */
 function picture(screen: string[]): string {
   const [first = ''] = screen;
   const nodes = screen.flatMap((row) => /^│ [ ›] (r\d) +([A-Z]+) /.exec(row)?.slice(1, 3).join(' ') ?? []);
-  return [/ (OK|WARN|CRIT|UNKNOWN) /.exec(first)?.[1], /\S+ voting/.exec(first)?.[0], ...nodes.sort()].join(', ');
+  return [/ (OK|WARN|CRIT|UNKNOWN) /.exec(first)?.[1], /\S+ can vote/.exec(first)?.[0], ...nodes.sort()].join(', ');
 }
 
 function pictureOf({ verdict, configured, quorum, margin, nodes }: Status): string {
-  const votes = `${Math.max(0, margin + quorum)}/${configured} voting`;
+  const votes = `${Math.max(0, margin + quorum)}/${configured} can vote`;
   return [verdict, votes, ...nodes.map(({ id, state }) => `${id} ${state}`).sort()].join(', ');
 }
 
@@ -88,16 +88,16 @@ test('a resize under them → the new members are asked and counted, a removed o
         });
         expect(pictureOf((await seq(lab, 'status')).data as unknown as Status)).toBe(expected);
       };
-      await agree('OK, 3/3 voting, r1 OK, r2 OK, r3 OK');
+      await agree('OK, 3/3 can vote, r1 OK, r2 OK, r3 OK');
       const added = await seq(lab, 'cluster', 'resize', '--add', `r4=${r4.url}`, '--yes', '--timeout', '2m');
       expect(added.code, JSON.stringify(added.data)).toBe(0);
-      await agree('OK, 4/4 voting, r1 OK, r2 OK, r3 OK, r4 OK');
+      await agree('OK, 4/4 can vote, r1 OK, r2 OK, r3 OK, r4 OK');
       await screen.until('the event', (rows) =>
         rows.some((row) => row.includes('the membership has changed, new: r4')),
       );
       const removed = await seq(lab, 'cluster', 'resize', '--remove', 'r4', '--yes', '--timeout', '2m');
       expect(removed.code, JSON.stringify(removed.data)).toBe(0);
-      await agree('OK, 3/3 voting, r1 OK, r2 OK, r3 OK');
+      await agree('OK, 3/3 can vote, r1 OK, r2 OK, r3 OK');
       await screen.until('the event', (rows) => rows.some((row) => row.includes('removed: r4')));
       expect(await beside.stop()).toBe(130);
     });
@@ -111,7 +111,7 @@ test('a power cut and `seq cluster recover` under it → the later generation is
     await lab.waitForHeight(await lab.waitForLeader(), 4);
     const before = (await seq(lab, 'status')).data as unknown as Status;
     const screen = await open(lab);
-    const healthy = 'OK, 3/3 voting, r1 OK, r2 OK, r3 OK';
+    const healthy = 'OK, 3/3 can vote, r1 OK, r2 OK, r3 OK';
     await screen.until(healthy, (rows) => picture(rows) === healthy);
     await Promise.all(lab.nodes.map(({ name }) => lab.kill(name)));
     await screen.until('no node answers', (rows) => /^CRIT/.test(picture(rows)));

@@ -192,7 +192,7 @@ const rows: Row[] = [
     code: 'NO_QUORUM',
     shows: [
       /CRIT {3}there is no quorum \(1 of 3 nodes can vote, 2 needed\)/,
-      /1\/3 voting, no quorum/,
+      /1\/3 can vote, no quorum/,
       /committed 3\?/,
       /pending \?/,
     ],
@@ -224,7 +224,7 @@ const rows: Row[] = [
       for (const server of servers) await server.kill();
     },
     code: 'NO_QUORUM',
-    shows: [/CRIT {3}there is no quorum \(0 of 3 nodes can vote/, /0\/3 voting, no quorum/, /r1 +DOWN/],
+    shows: [/CRIT {3}there is no quorum \(0 of 3 nodes can vote/, /0\/3 can vote, no quorum/, /r1 +DOWN/],
   },
 ];
 

@@ -261,7 +261,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
       shown('x9@3 ! !', said([leads]))
         .findings.map(({ reason }) => reason)
         .join(),
-    ).toContain('block 9 may be uncommitted');
+    ).toContain('it is unknown whether block 9 is committed');
   });
 
   test('inspect: nobody ever ran the default lane → its lanes are named too, and no lane names them', () => {

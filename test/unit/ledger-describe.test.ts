@@ -66,7 +66,7 @@ describe('describe: one height', () => {
     [
       'two epochs',
       [with_('r1', A, 1), with_('r2', A, 2), bare('r3')],
-      'height 10: aaaaaaaa is uncommitted (on 1 of 3 nodes in epoch 2, quorum is 2); copies from different epochs ' +
+      'height 10: aaaaaaaa is not known to be committed (on 1 of 3 nodes in epoch 2, quorum is 2); copies from different epochs ' +
         '(1, 2) do not count together; r3 lacks it',
     ],
     [

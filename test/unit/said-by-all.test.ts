@@ -103,7 +103,7 @@ test.each<[NodeState, string]>([
 ])('stream verify: a node that is %s and was not read → %s', (state, words) => {
   const view = { ...calm, nodes: calm.nodes.map((node) => (node.id === 'r3' ? { ...node, state } : node)) };
   const { verdict, warnings } = verified(view, ['r1', 'r2']);
-  expect(verdict?.reason).toBe(`no violation on 2 of 3 nodes, heights 1 to 9; ${words}`);
+  expect(verdict).toMatchObject({ verdict: 'WARN', reason: `${words}; no violation on 2 of 3 nodes, heights 1 to 9` });
   expect(warnings).toEqual([`${words}, so it was not verified`]);
 });
 

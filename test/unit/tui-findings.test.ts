@@ -35,7 +35,7 @@ test('watch: the leader cannot reach r3 → the banner and an event say so, with
     textOf(
       rowsOf(state)
         .slice(0, 3)
-        .map((row) => row.replace(/ \d\/3 voting.*/, '')),
+        .map((row) => row.replace(/ \d\/3 can vote.*/, '')),
     ),
   ).toContain(sentence);
   const eventsOf = ({ data }: WatchState) => data.events.filter(({ kind }) => kind === 'node').map(({ text }) => text);

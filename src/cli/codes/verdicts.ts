@@ -352,10 +352,19 @@ export const VERDICTS = {
   },
   PENDING_BLOCK: {
     meaning:
-      'The newest block is on fewer than a quorum of nodes, so it is not committed. It may still be committed ' +
-      'or replaced.',
-    causes: ['the leader failed in the middle of a write', 'a write is in progress'],
-    todo: ['start a sequencer; the next leader commits or replaces the block', 'or run `seq repair`, which commits it'],
+      'The newest block was found on fewer than a quorum of admitted nodes. If nodes that are unreachable or have ' +
+      'lost data could have completed a quorum, the block may already be committed and acknowledged. Otherwise it ' +
+      'is uncommitted, and may still be committed or replaced.',
+    causes: [
+      'the leader failed in the middle of a write',
+      'a write is in progress',
+      'nodes are unreachable or have lost data',
+    ],
+    todo: [
+      'if there is no quorum, follow the steps of `seq status` first',
+      'run `seq repair`, which commits the block',
+      'or start a sequencer; the next leader settles it',
+    ],
   },
   SAME_ADDRESS: {
     meaning: 'Several sequencers advertise the same address, so forwarded requests may reach the wrong one.',
@@ -488,14 +497,16 @@ export const VERDICTS = {
     todo: ['nothing'],
   },
   PENDING: {
-    meaning: 'The newest block is on fewer than a quorum of nodes. It is not committed, but may still be.',
+    meaning:
+      'The newest block was found on fewer than a quorum of admitted nodes. It may still be committed, or may ' +
+      'already be, if a node that accepted it is unreachable or has lost data.',
     causes: ['a write is in progress, or the leader failed during one'],
     todo: ['wait for a leader to commit or replace it; if there is no leader, run `seq repair`'],
   },
   UNDETERMINED: {
-    meaning: 'Too few nodes responded to tell whether the block is committed.',
-    causes: ['nodes are unreachable'],
-    todo: ['restore the connection to the nodes, and run the command again'],
+    meaning: 'Too few admitted nodes responded to tell whether the block is committed.',
+    causes: ['nodes are unreachable, or have lost data'],
+    todo: ['follow the steps of `seq status`, and run the command again'],
   },
   ORPHAN: {
     meaning:

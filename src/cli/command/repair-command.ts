@@ -160,14 +160,13 @@ export abstract class RepairCommand extends SeqCommand {
         const rule = against ?? chosen;
         // A digest pins a decision about data. A plan that only copies committed blocks makes no such decision.
         const needsDigest = !plan.copiesOnly || rule !== null || flags.confirm !== undefined;
-        if (needsDigest && flags.yes && flags.confirm === undefined)
-          this.note('--yes is not enough, because this plan does more than copy committed blocks');
         await confirmChange(
           {
             level: needsDigest ? 'decides-data' : 'disruptive',
             what: `repair ${[...new Set(plan.steps.map((step) => step.node))].join(', ')}`,
             effect: [],
             digest: plan.digest,
+            whyDigest: 'this plan does more than copy committed blocks',
             ...(rule === null ? {} : { against: rule }),
           },
           {

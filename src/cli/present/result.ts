@@ -25,6 +25,8 @@ export interface Table {
   rows: Record<string, Cell>[];
   /** Rows in a sequence that differ in this column alone are one row for people: the newest comes first. */
   runs?: string;
+  /** A terminal does not show its heading when it has no rows, although it is the main table. */
+  hideIfEmpty?: boolean;
 }
 
 export interface Result {
@@ -37,6 +39,8 @@ export interface Result {
   verdict?: Omit<Judgement, 'next'>;
   /** `name: value` lines below the verdict. */
   facts?: [name: string, value: Cell][];
+  /** What a terminal shows in the place of a fact; null leaves it out. `plain` and csv keep the released name. */
+  terminalFacts?: Record<string, [name: string, value: Cell] | null>;
   /** The first table is the main one: csv prints only that one, and --fields picks its columns. */
   tables?: Table[];
   /** Free text after the tables (help-like output, explanations). */

@@ -227,15 +227,18 @@ function people(result: Result, style: TextStyle): string[] {
     lines.push(...verdictLines(result.verdict, style));
   }
   const main = result.tables?.[0];
-  const facts = (result.facts ?? []).filter(
-    ([name]) => style.fields.length === 0 || (!main && style.fields.includes(name)),
-  );
+  const facts = (result.facts ?? [])
+    .filter(([name]) => style.fields.length === 0 || (!main && style.fields.includes(name)))
+    .flatMap((fact) => {
+      const shown = result.terminalFacts?.[fact[0]];
+      return shown === null ? [] : [shown ?? fact];
+    });
   if (facts.length > 0 && !(only && main)) {
     const widest = Math.max(...facts.map(([name]) => name.length));
     lines.push(...facts.flatMap(([name, value]) => wrap(`${`${flat(name)}:`.padEnd(widest + 1)} `, show(value))));
   }
   for (const table of only ? (result.tables ?? []).slice(0, 1) : (result.tables ?? [])) {
-    if (table.rows.length === 0 && table !== main) continue;
+    if (table.rows.length === 0 && (table !== main || table.hideIfEmpty)) continue;
     if (lines.length > 0) lines.push('');
     lines.push(...drawn(table, style));
   }

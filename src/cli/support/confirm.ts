@@ -23,6 +23,8 @@ export interface Change {
   effect: readonly string[];
   /** Of the plan; for 'decides-data'. */
   digest?: string;
+  /** For 'decides-data': why --yes does not confirm it. */
+  whyDigest?: string;
   /** The safety rule that the change breaks, and the flag that says "I know". */
   against?: { rule: string; flag: string; given: boolean };
 }
@@ -65,6 +67,7 @@ export async function confirmChange(change: Change, asking: Asking): Promise<voi
       next: [asDryRun(unconfirmed(asking.command))],
     });
   }
+  if (asking.yes) asking.say(`--yes is not enough, because ${change.whyDigest ?? 'this change cannot be undone'}`);
   const flag = level === 'disruptive' ? '--yes' : `--confirm ${digest.slice(0, TYPED)}`;
   const confirmed = withFlags(
     asking.command,

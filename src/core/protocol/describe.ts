@@ -72,7 +72,7 @@ function headline(v: HeightVerdict): string {
       if (v.hash === null) return `${at}: unknown, because too few nodes responded`;
       const epochs =
         v.epochs.length > 1 ? `; copies from different epochs (${v.epochs.join(', ')}) do not count together` : '';
-      const state = v.mayBeCommitted ? 'not known to be committed' : 'uncommitted';
+      const state = v.mayBeCommitted || v.epochs.length > 1 ? 'not known to be committed' : 'uncommitted';
       const copies = `on ${v.copies} of ${v.n} nodes in epoch ${v.epoch}, quorum is ${quorumOf(v.n)}`;
       return `${at}: ${block} is ${state} (${copies})${epochs}`;
     }

@@ -1,6 +1,7 @@
 // The line that can be read from across the room: verdict, reason, and how many nodes may still be lost. Below it is
 // the line with the next command.
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { voterCount } from '../../core/inspect/view/write-refusal.js';
 import { age, clean, clockOf, cut, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { ends, line, type Span } from './box.js';
@@ -42,10 +43,10 @@ export function marginText(margin: number): string {
   return margin < 0 ? 'no quorum' : `${margin} can fail`;
 }
 
-/** For example `3/3 voting` and `1 can fail`. */
+/** For example `3/3` and `1 can fail`. */
 function marginOf({ view, nodes }: Data): { votes: string; margin: string; tone: Tone } {
   if (view === null) return { votes: `?/${nodes.length}`, margin: '? can fail', tone: 'dim' };
-  const votes = `${Math.max(0, view.margin + view.quorum)}/${view.configured}`;
+  const votes = `${voterCount(view)}/${view.configured}`;
   const tone = view.margin < 0 ? 'crit' : view.margin === 0 ? 'warn' : 'plain';
   return { votes, margin: marginText(view.margin), tone };
 }
@@ -67,7 +68,7 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
   const clock: Span = { text: `  ${clockOf(state.wall)} `, tone: 'dim' };
   const right: Span[] =
     width >= 76
-      ? [{ text: ` ${votes} voting, ` }, { text: margin, tone }, ...state_, clock]
+      ? [{ text: ` ${votes} can vote, ` }, { text: margin, tone }, ...state_, clock]
       : width >= 56
         ? [{ text: ` ${votes} ` }, { text: margin, tone }, ...state_, clock]
         : width >= 36

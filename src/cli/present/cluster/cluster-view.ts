@@ -65,6 +65,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
         ? []
         : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
     ],
+    terminalFacts: recoveryFact(view.powerCut),
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
     warnings: [
@@ -77,6 +78,12 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
   };
 }
 
+/** On a terminal, a line named `power cut` would read as if one had happened. */
+export function recoveryFact({ recovers, why }: PowerCut): NonNullable<Result['terminalFacts']> {
+  const state = recovers === null ? 'unknown' : recovers ? 'ready' : 'unavailable';
+  return { 'power cut': ['automatic recovery', `${state} (${why})`] };
+}
+
 /**
  * For a terminal: leaves out the facts and the column that need no attention. `-o wide` and `-o plain` have them all.
  */
@@ -86,11 +93,9 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   const isQuiet: Record<string, boolean> = {
     // A critical verdict and a margin of zero already say that no node may be stopped.
     restart: restart.safe || view.verdict === 'CRIT' || view.margin < 1,
-    // During an outage the outage comes first, and an absent store has a finding of its own.
+    // During an outage the outage comes first. If an absent store is the headline, that says the same.
     'power cut':
-      !view.autoRecover ||
-      powerCut.recovers === true ||
-      view.findings.some(({ verdict, code }) => verdict === 'CRIT' || code === 'STORE_ABSENT'),
+      !view.autoRecover || powerCut.recovers === true || view.verdict === 'CRIT' || view.reasonCode === 'STORE_ABSENT',
     format:
       view.format?.level === FORMAT_LEVEL &&
       releases.every(({ level, version }) => level === FORMAT_LEVEL && version === releases[0]!.version),
@@ -106,8 +111,13 @@ export function briefStatus(result: Result, view: ClusterView): Result {
     // The state EMPTY already says why such a node is not admitted.
     rows: rows.map((row) => (row['state'] === 'EMPTY' ? { ...row, admitted: 'no' } : row)),
   });
+  // Stopped sequencers already have a finding and a row, so their stores do not get a warning each.
+  const isStopped = view.findings.some(({ code }) => code === 'NO_LEADER' || code === 'NO_STANDBY');
+  const absent = view.findings.filter(({ code }) => code === 'STORE_ABSENT').map(({ reason }) => reason);
+  const isRepeated = (warning: string): boolean => absent.includes(warning) && (isStopped || !isQuiet['power cut']);
   return {
     ...result,
+    warnings: result.warnings?.filter((warning) => !isRepeated(warning)),
     facts: result.facts?.filter(([name]) => !isQuiet[name]),
     tables: result.tables?.map(shorten),
   };

@@ -88,7 +88,7 @@ export function healEffect(plan: HealPlan): string[] {
     ...plan.skipped.map((one) => `  ${one.node}: skipped (${one.why})`),
     plan.deposes
       ? `these nodes will fence ${plan.leader?.id ?? 'the lock holder'}, whose epoch is lower`
-      : 'no leader is fenced; an epoch cannot be lowered afterwards',
+      : `${plan.leader ? `${plan.leader.id} remains the leader; ` : ''}an epoch cannot be lowered afterwards`,
     `digest ${plan.digest.slice(0, 16)}`,
   ];
 }

@@ -15,6 +15,7 @@ import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspec
 import { unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
 import { count } from '../../../core/inspect/view/words.js';
 import type { Result, Table } from '../result.js';
+import { recoveryFact } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
@@ -65,6 +66,7 @@ export function fleetStatusResult(
       ['margin', margin === null ? null : marginText(margin)],
       ...(brief && (powerCut.recovers === true || !home.autoRecover) ? [] : [powerCutFact]),
     ],
+    terminalFacts: recoveryFact(powerCut),
     tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
   };
 }
@@ -93,25 +95,25 @@ export function besideLanes(
     (name === 'restart' && unsafe && restart.why) || (name === 'power cut' && powerCutText(powerCut)) || value,
   ]);
   facts.push(['lanes', reason]);
-  if (verdict === 'OK') return { ...status, data, facts };
+  const shown = { ...status, data, facts, terminalFacts: recoveryFact(powerCut) };
+  if (verdict === 'OK') return shown;
   if (finding !== null) {
     const { next, ...judged } = finding;
     const worst = { verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next };
     const findings = [worst, ...(status.data as { findings: unknown[] }).findings];
     return {
-      ...status,
+      ...shown,
       data: { ...data, ...finding, findings },
-      facts,
       next,
       verdict: { ...status.verdict!, ...judged },
     };
   }
   // A warning keeps its reason and its steps.
-  if (status.verdict?.verdict !== 'OK') return { ...status, data, facts };
+  if (status.verdict?.verdict !== 'OK') return shown;
   const how = counts === null || survey?.whole.troubles.length === 0 ? reason : countsText(counts);
   const but = `only the default lane is healthy; the other lanes are ${verdict} (${how})`;
   const next = [seq('status', { lanes: '*' })];
-  return { ...status, data: { ...data, reason: but, next }, facts, next, verdict: { ...status.verdict!, reason: but } };
+  return { ...shown, data: { ...data, reason: but, next }, next, verdict: { ...status.verdict!, reason: but } };
 }
 
 function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, lanes: LaneRow[]): Result {

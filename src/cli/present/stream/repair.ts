@@ -55,7 +55,8 @@ export function planLines(plan: RepairPlan): string[] {
   ];
 }
 
-function handText({ hand }: RepairPlan): string {
+function handText({ hand, steps }: RepairPlan): string {
+  if (steps.length === 0 && hand.by !== 'nobody') return 'nobody, because the plan has no steps';
   if (hand.by === 'leader') return `the leader ${hand.leader.id} (epoch ${hand.leader.epoch}) will do the repair`;
   if (hand.by === 'nobody') return `a repair cannot start now; ${hand.why}`;
   return 'there is no leader, so this command will take the lease for the repair';
@@ -104,6 +105,7 @@ export function planResult(plan: RepairPlan, apply: GivenStep): Result {
       ]),
       ['digest', plan.digest],
     ],
+    ...(plan.steps.length === 0 && { terminalFacts: { by: null, digest: null } }),
     tables: [stepTable(plan), ...openTables(plan.undecidable)],
     items: plan.steps,
     next: verdict.verdict === 'OK' ? [seq('stream verify')] : next,
@@ -113,6 +115,7 @@ export function planResult(plan: RepairPlan, apply: GivenStep): Result {
 function stepTable(plan: RepairPlan) {
   return {
     title: 'steps',
+    hideIfEmpty: true,
     columns: [
       { key: 'node' },
       { key: 'step' },

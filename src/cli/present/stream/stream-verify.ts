@@ -47,11 +47,11 @@ function judgeVerified(verified: Verified, unread: readonly string[]): Judgement
   const heights = range === null ? ', which hold no blocks' : `, ${span('height', range.from, range.to)}`;
   const valid = `no violation on ${read} of ${nodes.length} nodes${heights}`;
   // A valid stream may still differ from the committed chain. That is no violation, so the exit code stays 0.
-  const diverged = findings.find(({ code }) => code === 'DIVERGED' || code === 'NODE_ORPHAN');
-  if (diverged !== undefined) return { ...judgementOf(diverged), reason: `${diverged.reason}; ${valid}` };
-  const incomplete = findings.filter(({ code }) => code === 'NODE_LAGGING' || code === 'PENDING_BLOCK');
-  const reason = [valid, ...unread, ...incomplete.map((finding) => finding.reason)].join('; ');
-  return { ...ok(reason), next: distinct(incomplete.flatMap(({ next }) => next)) };
+  const [fault] = findings.filter(({ code }) => code !== 'NODE_FENCED');
+  if (fault !== undefined)
+    return { ...judgementOf(fault), reason: `${fault.reason}; ${valid}`, next: distinct(remedies) };
+  if (unread.length === 0) return ok(valid);
+  return { verdict: 'WARN', reason: [...unread, valid].join('; '), reasonCode: 'NODE_DOWN', next: [seq('status')] };
 }
 
 export function verifyResult(verified: Verified): Result {

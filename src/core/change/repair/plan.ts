@@ -146,6 +146,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
     else {
       const step = stepFor(node, {
         quorum: view.quorum,
+        isUncommitted: view.pending?.hash === goal.hash && !view.pending.mayBeCommitted,
         goal,
         floor,
         leads,
@@ -210,6 +211,8 @@ function stepFor(
     replaced: { height: Height; why: string } | undefined;
     contests: readonly Contest[];
     quorum: number;
+    /** No quorum can have accepted the goal. */
+    isUncommitted: boolean;
     /** It is admitted, with the incarnation that the configuration names. */
     counts: boolean;
   },
@@ -285,6 +288,7 @@ function stepFor(
     };
   }
   if (copy !== undefined) {
+    const state = plan.isUncommitted ? 'it is uncommitted' : 'it is unknown whether it is committed';
     return {
       ...base,
       kind: 'settle',
@@ -295,7 +299,7 @@ function stepFor(
       removes: '',
       why:
         copy.nodes.length < plan.quorum
-          ? `it is uncommitted (on ${count(copy.nodes.length, 'node')}, quorum is ${plan.quorum})`
+          ? `${state} (on ${count(copy.nodes.length, 'node')}, quorum is ${plan.quorum})`
           : `it was written in epoch ${copy.epoch}, before the last recovery, re-admission or resize`,
     };
   }
@@ -453,7 +457,7 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
     return {
       by: 'nobody',
       code: 'NO_QUORUM',
-      why: noQuorumText(admitted, view),
+      why: noQuorumText(view),
       // A node that may come back comes back first: a recovery without it may lose what only it holds.
       next: standstill(view)?.next ?? status,
       retryable: false,

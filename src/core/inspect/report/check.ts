@@ -26,7 +26,7 @@ import { count, verb } from '../view/words.js';
 import type { Stray } from '../stream/strays.js';
 import { streamFindings } from '../stream/stream-findings.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
-import { canVote } from '../view/write-refusal.js';
+import { canVote, voterCount } from '../view/write-refusal.js';
 
 export interface Seen {
   view: ClusterView;
@@ -110,7 +110,7 @@ function votersOf(view: ClusterView): number {
 function noQuorum(view: ClusterView): Judgement | undefined {
   if (votersOf(view) >= view.quorum) return undefined;
   const codes = ['LANE_REMOVED', 'WRONG_CLUSTER', 'CLUSTER_MIXED', 'NOT_INITIALISED', 'NO_QUORUM', 'NODE_DENIED'];
-  const reason = noQuorumText(votersOf(view), view);
+  const reason = noQuorumText(view);
   return findingOf(view, ...codes) ?? { verdict: 'CRIT', reason, reasonCode: 'NO_QUORUM', next: view.next };
 }
 
@@ -131,9 +131,10 @@ function leader({ view }: Seen): Answer {
 function quorum({ view }: Seen, limits: Thresholds): Answer {
   // A node with a stuck lock votes for nobody.
   const stuck = view.nodes.filter((n) => canVote(n) && n.lockStuck !== '').map((n) => n.id);
-  const missing = stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'too few of them are up to date';
+  const missing =
+    stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'the others are behind or unavailable';
   const reason =
-    `${votersOf(view) - stuck.length} of ${view.configured} nodes can vote; ` +
+    `${voterCount(view)} of ${view.configured} nodes can vote; ` +
     (view.margin < 0 ? missing : marginText(view.margin, view.quorum));
   const ofNodes = view.findings.filter(({ nodes }) => nodes.length > 0).flatMap(({ next }) => next);
   const answer = marginAnswer({ ...view, next: ofNodes.length > 0 ? distinct(ofNodes) : view.next }, limits, reason);

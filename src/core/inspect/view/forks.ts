@@ -52,7 +52,9 @@ async function findFork(row: NodeRow, reference: NodeRow, options: ForkOptions):
 
 async function readEntry({ id }: NodeRow, height: Height, options: ForkOptions): Promise<Entry | undefined> {
   const { nodes, limitMs, clock } = options;
-  const node = nodes.find((one) => one.id === id)!;
+  const node = nodes.find((one) => one.id === id);
+  // `seq watch` may still list a member that it has not opened yet.
+  if (node === undefined) return undefined;
   const read = await bounded(node.read({ from: height, to: height, limit: 1, data: false }, limitMs), limitMs, clock);
   return read.outcome === 'accepted' ? read.value.entries.find((entry) => entry.height === height) : undefined;
 }

@@ -176,7 +176,7 @@ async function addHeadEntries(
       shown: configuration && shownBy(view),
       headEntry: null,
     })),
-    { configured: members.length, silent: 0 },
+    members.length,
   );
   if (!proof.wantsHeadEntries) return probes;
   return Promise.all(

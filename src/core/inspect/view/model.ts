@@ -33,7 +33,6 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   );
   const own = answers.filter((a) => !isForeign(a.view, options.expectedCluster));
   const admitted = own.filter((a) => a.view.admission === 'admitted');
-  const silent = probes.filter((o) => o.reply.outcome !== 'accepted').length;
 
   const proof = proveCommitted(
     own
@@ -46,7 +45,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
         headEntry: headEntryOf(a.probe.headEntry, a.view),
         chainEntry: otherAtHead(a.probe, a.view),
       })),
-    { configured, silent },
+    configured,
   );
   const sequencers = mergePresence(
     own.map((a) => a.view),

@@ -31,7 +31,7 @@ export interface Pending {
   epoch: Epoch;
   /** Ids of the admitted nodes that hold exactly this entry. */
   nodes: string[];
-  /** Whether the nodes without an answer could still make it committed. */
+  /** Whether a quorum may have accepted it. A node that is unreachable or not admitted may have been one of them. */
   mayBeCommitted: boolean;
 }
 
@@ -62,9 +62,9 @@ export interface Proof {
   wantsHeadEntries: boolean;
 }
 
-export function proveCommitted(nodes: readonly ProofNode[], cluster: { configured: number; silent: number }): Proof {
-  const quorum = quorumOf(cluster.configured);
-  const enough = enoughCopies(new Map(nodes.map(({ id, shown }) => [id, shown])), cluster.configured);
+export function proveCommitted(nodes: readonly ProofNode[], configured: number): Proof {
+  const quorum = quorumOf(configured);
+  const enough = enoughCopies(new Map(nodes.map(({ id, shown }) => [id, shown])), configured);
   const claims: { height: Height; hash: Hash | null; nodes: string[] }[] = [];
   const groups = groupHeads(nodes.filter((n) => n.admitted && n.facts.head > n.facts.floor));
 
@@ -96,7 +96,7 @@ export function proveCommitted(nodes: readonly ProofNode[], cluster: { configure
           hash: above.hash,
           epoch: above.epoch,
           nodes: above.nodes,
-          mayBeCommitted: above.nodes.length + cluster.silent >= quorum,
+          mayBeCommitted: configured - nodes.filter((node) => isKnownToLack(node, above)).length >= quorum,
         };
   return {
     committed,
@@ -106,6 +106,11 @@ export function proveCommitted(nodes: readonly ProofNode[], cluster: { configure
       committed !== null &&
       (hash === null || nodes.some(({ facts, headEntry }) => facts.head > committed.height && headEntry === null)),
   };
+}
+
+/** Only an admitted node remembers all that it accepted. A copy from another epoch may have replaced an earlier one. */
+function isKnownToLack({ admitted, facts }: ProofNode, block: HeadGroup): boolean {
+  return admitted && facts.headHash !== block.hash;
 }
 
 /** What the longer chain proves at the head of a node that is behind, and just below it. */

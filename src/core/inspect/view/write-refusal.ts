@@ -2,7 +2,7 @@
 // shows all its data but cannot vote. The script `inspect` detects this (docs/PROTOCOL.md section 9). Pure.
 import { advice, redis, redisAdmin, type NextStep } from '../../base/steps.js';
 import { isNearEnd } from '../../protocol/types.js';
-import type { NodeRow } from './cluster-view.js';
+import type { ClusterView, NodeRow } from './cluster-view.js';
 
 type Shown = Pick<NodeRow, 'info'>;
 
@@ -18,6 +18,15 @@ export function whyNoWrites({ info: { write_refusal: word } }: Shown): string {
 
 export function canVote(row: NodeRow): boolean {
   return row.admitted && whyNoWrites(row) === '' && !isNearEnd(row);
+}
+
+/**
+ * The count that every command prints as "N nodes can vote". Within a quorum it agrees with the margin, so it leaves
+ * out a node that cannot accept the next block because it is behind, is cut off from the leader, or has a stuck lock.
+ */
+export function voterCount({ nodes, margin, quorum }: Pick<ClusterView, 'nodes' | 'margin' | 'quorum'>): number {
+  const able = nodes.filter(canVote).length;
+  return able < quorum ? able : margin + quorum;
 }
 
 /** The steps after which it takes writes again. */

@@ -12,7 +12,7 @@ import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import { verb } from '../words.js';
-import { canVote, letWrite } from '../write-refusal.js';
+import { canVote, letWrite, voterCount } from '../write-refusal.js';
 import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
 import { leaderFindings } from './leader.js';
 
@@ -262,14 +262,14 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   if (!enoughWithSilent && admitted.length + undone.length >= quorum)
     return crit(
       'NO_QUORUM',
-      `${noQuorumText(admitted.length, facts)}; ${parts.join('; ')}; ` +
+      `${noQuorumText(facts)}; ${parts.join('; ')}; ` +
         'their admission records were edited by hand, and the next steps undo that',
       idsOf(out),
       undone,
     );
   return crit(
     'NO_QUORUM',
-    `${noQuorumText(admitted.length, facts)}; ${parts.join('; ')}`,
+    `${noQuorumText(facts)}; ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
     enoughWithSilent
       ? [...bringBack, ...byLaterMembers(facts)]
@@ -277,8 +277,8 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   );
 }
 
-export function noQuorumText(voters: number, { configured, quorum }: Pick<Facts, 'configured' | 'quorum'>): string {
-  return `there is no quorum (${voters} of ${configured} nodes can vote, ${quorum} needed)`;
+export function noQuorumText(view: Pick<Facts, 'nodes' | 'margin' | 'configured' | 'quorum'>): string {
+  return `there is no quorum (${voterCount(view)} of ${view.configured} nodes can vote, ${view.quorum} needed)`;
 }
 
 /** The operator lists a node that the dumps do not know. */
@@ -298,7 +298,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
   if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
-  return crit('NO_QUORUM', `${noQuorumText(voters, facts)}; ${notes}`, idsOf(others), [
+  return crit('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...others.filter(isSilent).map((n) => letIn(n, options)),
   ]);

@@ -154,10 +154,10 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
         ...seq('store forget', ...new Set([seat.id, ...replaced]), { 'dry-run': true }),
         lane: DEFAULT_LANE,
       };
-      const waits = 'so automatic recovery would wait for it';
+      const effect = 'automatic recovery is unavailable until that store is';
       if (isReplaced(seat, seen))
-        return warning('STORE_ABSENT', `${seatText(seat)} was replaced, ${waits}`, [], forget);
-      const reason = `${seatText(seat)} is not running, ${waits}`;
+        return warning('STORE_ABSENT', `${seatText(seat)} was replaced; ${effect} forgotten`, [], forget);
+      const reason = `${seatText(seat)} is not running; ${effect} back`;
       return warning('STORE_ABSENT', reason, [], ...bringBack(seat, seen, options), forget);
     });
 }

@@ -3,6 +3,7 @@ import { advice, redisAdmin, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import { pendingText } from '../pending-text.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { certificateFindings } from './certificates.js';
@@ -31,21 +32,12 @@ export function softFindings(facts: Facts, blocker: Finding | undefined, options
 }
 
 function pendingFindings(facts: Facts, blocker: Finding | undefined): Finding[] {
-  const { pending, configured, quorum } = facts;
+  const { pending, quorum } = facts;
   if (pending === null) return [];
-  const { height, nodes, epoch, mayBeCommitted } = pending;
-  const inspect = seq('stream inspect', { from: height, to: height });
-  if (nodes.length >= quorum) {
-    const reason =
-      `block ${height} is not confirmed yet; it was written in epoch ${epoch}, before the last recovery, ` +
-      're-admission or resize, so the next leader writes it again';
-    return [warning('PENDING_BLOCK', reason, nodes, inspect)];
-  }
-  const copies = `only on ${list(nodes)} (quorum is ${quorum} of ${configured})`;
-  const reason = mayBeCommitted
-    ? `block ${height} may be uncommitted; it was seen ${copies}, but an unreachable node may hold it too`
-    : `block ${height} is uncommitted; it is ${copies}`;
-  return [warning('PENDING_BLOCK', reason, nodes, needsManualRepair(facts, blocker) ? seq('repair') : inspect)];
+  const { height, nodes } = pending;
+  const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
+  const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
+  return [warning('PENDING_BLOCK', pendingText(pending, facts), nodes, next)];
 }
 
 function holdFindings({ hold, heldOn, leader }: Facts): Finding[] {
