@@ -129,6 +129,29 @@ describe('log', () => {
     expect(sameness('r1')).not.toBe(sameness('r2'));
   });
 
+  test.each([
+    ['one lane', ['a'], ['up', 'down', 'up', 'down', 'up']],
+    ['many lanes', ['a', 'b', 'c'], ['up', 'up ×2', 'down', 'down ×2', 'up', 'up ×2', 'down', 'down ×2', 'up', 'up ×2']],
+  ])('log: a node returns to an earlier state, in %s → each change at once and in order', async (_, lanes, expected) => {
+    const { log, lines } = await memoryLog();
+    for (const state of ['admitted', 'unknown', 'admitted', 'unknown', 'admitted'] as const) {
+      const event: SeqEvent = { type: 'node', node: 'r1', state, why: state === 'unknown' ? 'timeout' : '' };
+      if (lanes.length === 1) log.event(event);
+      else for (const lane of lanes) log.laneEvent(lane, event);
+      expect(lines.at(-1)).toMatchObject({ state });
+    }
+    void log.close({ code: 'SIGTERM', reason: 'asked to stop' });
+    const shown = lines.map(({ why, repeated }) => `${why ? 'down' : 'up'}${repeated ? ` ×${repeated}` : ''}`);
+    expect(shown.slice(0, -1)).toEqual(expected);
+  });
+
+  test('log: a node recovers after repeated backfills → their summary comes before the change', async () => {
+    const { log, lines } = await memoryLog();
+    for (const to of [1, 2, 3]) log.event({ type: 'backfill', node: 'r1', from: to, to, head: 3 });
+    log.event({ type: 'node', node: 'r1', state: 'claimed', why: '' });
+    expect(lines).toMatchObject([{ to: 1 }, { to: 3, repeated: 2 }, { state: 'claimed' }]);
+  });
+
   test('log: a flood of different lines → memory bounded, every repeat counted', () => {
     let counted = 0;
     let written = 0;

@@ -26,10 +26,11 @@ export interface LeaderChange {
   to: string;
   epoch: Epoch;
   /**
-   * Why the previous term ended. `lost`: its leader crashed or was cut off. `first`: there was no previous term. A
-   * release before 0.4.0 records no cause, which gives `released` if its lease cannot have expired, or else `unknown`.
+   * Why the previous term ended. `lost`: its leader crashed or was cut off. `recovery`: a recovery followed it.
+   * `first`: there was no previous term. A release before 0.4.0 records no cause, which gives `released` if its lease
+   * cannot have expired, or else `unknown`.
    */
-  cause: 'handover' | 'shutdown' | 'failure' | 'lost' | 'first' | 'released' | 'unknown';
+  cause: 'handover' | 'shutdown' | 'failure' | 'lost' | 'recovery' | 'first' | 'released' | 'unknown';
   reason: string;
   unplanned: boolean;
   /** The first block of the new leader. */
@@ -62,7 +63,7 @@ export type SeqEvent =
   /** A block of the local store is damaged, or it is right again. */
   | { type: 'store'; state: 'damaged' | 'repaired'; height: Height; why: string }
   /** `routine`: what a node says to a sequencer that loses an election, or wins it before this node has answered. */
-  | { type: 'node'; node: string; state: SeenNodeState | 'moved' | 'member'; why: string; routine?: boolean }
+  | { type: 'node'; node: string; state: SeenNodeState | 'moved' | 'member'; why: string; routine?: boolean; respondsAgain?: boolean }
   /** The local store has begun anew, at this block. */
   | { type: 'store-begun'; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }

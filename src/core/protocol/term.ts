@@ -156,6 +156,9 @@ function onReply(context: StepContext, event: Extract<TermEvent, { type: 'reply'
     (busy.kind === 'claim' || busy.kind === 'regain' || busy.kind === 'prove')
   )
     configurationNoted(progress);
+  // A claimed node has a `why` only after a call without a response. It is cleared, so that the next one is reported.
+  if (event.reply.outcome === 'accepted' && progress.standing === 'claimed' && progress.why !== '')
+    setStanding(context, event.node, 'claimed', '');
   switch (busy.kind) {
     case 'promote':
       return onPromoted(context, event.node, event.reply as NodeReply<{ epoch: number }>);

@@ -1,7 +1,8 @@
 // Collapses repeated log lines, so that a node that is down for an hour does not hide the important line. Two lines are
 // the same when kind, names and words are the same; numbers may differ. The first line is written at once. Repeats
 // within a time window are counted. One summary is written when the window ends, when the memory bound is reached, or
-// at the end. Every line that is left out is counted.
+// at the end. Every line that is left out is counted. A change of state is never a repeat. It is written at once, after
+// the summaries of the earlier lines about the same subject.
 
 export interface Repeats<T> {
   /** The last of the repeated lines. */
@@ -9,8 +10,27 @@ export interface Repeats<T> {
   times: number;
 }
 
+/** What a line is about. */
+export interface Topic {
+  /** For example, one node. */
+  subject: string;
+  /** The state that the subject has now. Undefined for a line that reports no state, such as an alarm. */
+  state?: string;
+  /** The lane that reports it. When many lanes report the same change, only the first one is written. */
+  reporter?: string;
+}
+
+interface Seen<T> {
+  until: number;
+  last: T | undefined;
+  times: number;
+  topic: Topic | undefined;
+  /** Who has reported this line, and whether that reporter has reported another state since. */
+  reporters: Map<string, { hasLeft: boolean }>;
+}
+
 export class Collapser<T> {
-  readonly #seen = new Map<string, { until: number; last: T | undefined; times: number }>();
+  readonly #seen = new Map<string, Seen<T>>();
 
   constructor(
     private readonly options: {
@@ -22,17 +42,21 @@ export class Collapser<T> {
   ) {}
 
   /** True: write it now. False: it was counted. */
-  admit(key: string, line: T): boolean {
+  admit(key: string, line: T, topic?: Topic): boolean {
     const now = this.options.now();
+    const reporter = topic?.reporter ?? '';
+    if (now >= (this.#seen.get(key)?.until ?? Infinity)) this.#tell(key);
+    if (topic?.state !== undefined) this.#noteState(key, topic, reporter);
     const known = this.#seen.get(key);
-    if (known && now < known.until) {
+    if (known) {
       known.times += 1;
       known.last = line;
+      known.reporters.set(reporter, { hasLeft: false });
       return false;
     }
-    if (known) this.#tell(key);
-    else if (this.#seen.size >= this.options.maxKinds) this.#tell(this.#seen.keys().next().value as string);
-    this.#seen.set(key, { until: now + this.options.windowMs, last: undefined, times: 0 });
+    if (this.#seen.size >= this.options.maxKinds) this.#tell(this.#seen.keys().next().value as string);
+    const reporters = new Map([[reporter, { hasLeft: false }]]);
+    this.#seen.set(key, { until: now + this.options.windowMs, last: undefined, times: 0, topic, reporters });
     return true;
   }
 
@@ -46,10 +70,30 @@ export class Collapser<T> {
     return this.#seen.size;
   }
 
+  #noteState(key: string, { subject, state }: Topic, reporter: string): void {
+    const known = this.#seen.get(key);
+    const hasReturned = known?.reporters.get(reporter)?.hasLeft === true;
+    for (const [otherKey, other] of [...this.#seen]) {
+      if (other.topic?.subject !== subject) continue;
+      if (hasReturned) this.#tell(otherKey);
+      else if (other.topic.state !== state) {
+        if (known === undefined) this.#summarize(other);
+        if (other.topic.state !== undefined && other.reporters.has(reporter))
+          other.reporters.set(reporter, { hasLeft: true });
+      }
+    }
+  }
+
   #tell(key: string): void {
     const known = this.#seen.get(key);
     this.#seen.delete(key);
-    if (known?.last !== undefined) this.options.summary({ line: known.last, times: known.times });
+    if (known) this.#summarize(known);
+  }
+
+  #summarize(seen: Seen<T>): void {
+    if (seen.last !== undefined) this.options.summary({ line: seen.last, times: seen.times });
+    seen.last = undefined;
+    seen.times = 0;
   }
 }
 

@@ -1,7 +1,7 @@
 // Turns one SeqEvent into one log line: level, sentence, fields. State changes are info. What needs a person is warn or
 // error. What happens for every block is debug.
 import type { LeaderChange, SeqEvent } from '../../base/events.js';
-import { sameness } from './collapse.js';
+import { sameness, type Topic } from './collapse.js';
 import { shortHash } from '../../protocol/describe.js';
 import { describeAnswer } from '../../format/describe-answer.js';
 import { readAnswer } from '../../format/leader-answer.js';
@@ -13,6 +13,7 @@ export interface LogLine {
   fields: Record<string, unknown>;
   /** Set when repeats of this line may be collapsed. */
   same?: string;
+  topic?: Topic;
 }
 
 /** End codes of a process that was asked to stop. */
@@ -100,6 +101,7 @@ export function lineOf(event: SeqEvent): LogLine {
         message: `block ${event.height} in the store is ${event.state}: ${event.why}`,
         fields,
         same: sameness(type, String(event.height), event.state, event.why),
+        topic: { subject: `block ${event.height}`, state: event.state },
       };
     case 'node':
       return {
@@ -107,6 +109,7 @@ export function lineOf(event: SeqEvent): LogLine {
         message: describeNode(event),
         fields: { event: type, node: event.node, state: event.state, why: event.why },
         same: sameness(type, event.node, event.state, event.why.replace(NONCE, '')),
+        topic: { subject: `node ${event.node}`, state: event.why === '' ? event.state : `${event.state} with a problem` },
       };
     case 'backfill':
       return {
@@ -114,6 +117,7 @@ export function lineOf(event: SeqEvent): LogLine {
         message: `backfilled heights ${event.from} to ${event.to} on node ${event.node} (the head is ${event.head})`,
         fields,
         same: sameness(type, event.node),
+        topic: { subject: `node ${event.node}` },
       };
     case 'alarm':
       return {
@@ -121,6 +125,7 @@ export function lineOf(event: SeqEvent): LogLine {
         message: `ALARM ${event.code}${event.node ? ` on ${event.node}` : ''}: ${event.reason}`,
         fields,
         same: sameness(type, event.code, event.node ?? '', event.reason),
+        ...(event.node !== undefined && { topic: { subject: `node ${event.node}` } }),
       };
     case 'store-begun':
       return { level: 'info', message: `the store now starts at block ${event.height}: ${event.why}`, fields };
@@ -132,6 +137,7 @@ export function lineOf(event: SeqEvent): LogLine {
           `(${event.of} configured): ${event.why}`,
         fields,
         same: sameness(type, event.to < event.from ? 'less' : 'more'),
+        topic: { subject: type, state: event.to < event.from ? 'less' : 'more' },
       };
     case 'producer':
       return {
@@ -141,6 +147,7 @@ export function lineOf(event: SeqEvent): LogLine {
           (event.replay ? `; to reproduce it: ${event.replay}` : ''),
         fields,
         same: sameness(type, event.state, event.why),
+        topic: { subject: type, state: event.state },
       };
     case 'snapshot':
       return { level: 'info', message: `snapshot at height ${event.height} ${event.state}: ${event.why}`, fields };
@@ -164,10 +171,10 @@ export function lineOf(event: SeqEvent): LogLine {
   }
 }
 
-function describeNode({ node, state, why }: NodeEvent): string {
+function describeNode({ node, state, why, respondsAgain }: NodeEvent): string {
   // A node stays claimed while the leader retries a call that failed.
   if (state === 'claimed' && why !== '') return `a request to node ${node} failed: ${why}`;
-  return `node ${node} ${NODE_STATES[state] ?? `is ${state}`}${why && `: ${why}`}`;
+  return `node ${node} ${respondsAgain ? 'responds again and ' : ''}${NODE_STATES[state] ?? `is ${state}`}${why && `: ${why}`}`;
 }
 
 function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {

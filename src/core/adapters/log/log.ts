@@ -4,7 +4,7 @@
 // left out are counted, and the number is logged when lines are taken again.
 import pino, { type DestinationStream, type Logger } from 'pino';
 import { printable, printableDocument } from '../../base/printable.js';
-import type { StopCode } from '../../base/events.js';
+import type { SeqEvent, StopCode } from '../../base/events.js';
 import { Collapser } from './collapse.js';
 import { openDestination, type LogDestination } from './destination.js';
 import { FOR_EVERY_BLOCK, lineOf, type LogLine } from './lines.js';
@@ -107,15 +107,14 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
       if (FOR_EVERY_BLOCK.has(event.type) && !logger.isLevelEnabled('debug')) return;
       const line = lineOf(event);
       if (!logger.isLevelEnabled(line.level)) return;
-      if (line.same !== undefined && !collapser.admit(line.same, line)) return;
-      // Write the summaries of counted lines before the line that reports the end.
-      if (event.type === 'stopped' || event.type === 'fatal-error') collapser.flush(true);
+      if (line.same !== undefined && !collapser.admit(line.same, line, line.topic)) return;
+      if (endsRepeats(event)) collapser.flush(true);
       write(line);
       stopped = event.type === 'stopped';
     },
     laneEvent(lane, event) {
       if (FOR_EVERY_BLOCK.has(event.type) && !logger.isLevelEnabled('debug')) return;
-      const { level, message, fields, same } = lineOf(event);
+      const { level, message, fields, same, topic } = lineOf(event);
       if (!logger.isLevelEnabled(level)) return;
       const line: LogLine = {
         level: level === 'fatal' ? 'error' : level,
@@ -124,7 +123,8 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
       };
       // What happens to a server happens to all its lanes. The first one says it, and the others are counted.
       const whose = event.type === 'node' || event.type === 'backfill' ? '*' : lane;
-      if (same === undefined || collapser.admit(`${whose} ${same}`, line)) write(line);
+      const laneTopic = topic && { ...topic, subject: `${whose} ${topic.subject}`, reporter: lane };
+      if (same === undefined || collapser.admit(`${whose} ${same}`, line, laneTopic)) write(line);
     },
     line(level, message, fields = {}, same?: string) {
       stopped = false;
@@ -142,6 +142,12 @@ export async function openLog(options: LogOptions): Promise<SeqLog> {
       return out?.drained(LAST_LINES_MS) ?? Promise.resolve(true);
     },
   };
+}
+
+/** After these events, a summary of earlier lines would read as news. So the summaries are written first. */
+function endsRepeats(event: SeqEvent): boolean {
+  if (event.type === 'role') return event.to === 'leader';
+  return ['leadership-ended', 'leader-changed', 'fatal-error', 'stopped'].includes(event.type);
 }
 
 /** Readable lines for a terminal, JSON lines for everything else. */

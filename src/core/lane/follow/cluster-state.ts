@@ -15,6 +15,7 @@ export class ClusterState {
   private seenHeight: Height = 0;
   /** Grows whenever the state of a node changes. */
   changes = 0;
+  private readonly unreachable = new Set<string>();
   private readonly said = new Map<string, string>();
 
   constructor(
@@ -85,10 +86,16 @@ export class ClusterState {
 
   private say(node: string, state: SeenNodeState, why: string, routine?: boolean): void {
     const text = `${state} ${why}`;
-    if (why === NOT_ASKED || this.said.get(node) === text) return;
+    const before = this.said.get(node);
+    if (why === NOT_ASKED || before === text) return;
     this.said.set(node, text);
     this.changes += 1;
-    this.emit({ type: 'node', node, state, why, routine });
+    // The term has ended, and the node is as it was.
+    if (before === 'claimed ' && text === 'admitted ') return;
+    // A claimed node has a reason only while its requests get no response.
+    if (state === 'unknown' || (state === 'claimed' && why !== '')) this.unreachable.add(node);
+    const respondsAgain = (text === 'claimed ' || text === 'admitted ') && this.unreachable.delete(node);
+    this.emit({ type: 'node', node, state, why, routine, ...(respondsAgain && { respondsAgain }) });
   }
 }
 
