@@ -99,6 +99,17 @@ describe('in the default lab', () => {
     }
   });
 
+  it('history keeps the scripted term through a repair and a new leader', async () => {
+    const staged = await data(['lab', 'scenario', 'diverged']);
+    const [term] = (await json(['history', ...LAB])).data.terms;
+    expect(term).toMatchObject({ leader: 'scenario', blocks: 3, recorded: true });
+    for (const line of staged.next) await follow(line);
+    await expectHealthy();
+    await expect
+      .poll(async () => (await data(['history', ...LAB])).terms.slice(0, 2), { timeout: 20_000 })
+      .toMatchObject([{ current: true }, { ...term, ended: 'crashed or lost contact', endCause: 'lost' }]);
+  });
+
   it('each scenario is staged on top of the previous one, and the items survive', async () => {
     const names = Object.keys(STAGED);
     for (let round = 0; round < ROUNDS; round++)

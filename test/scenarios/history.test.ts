@@ -1,6 +1,7 @@
 // `seq history` and the log line of a leader change, compared with who really produced each block. In virtual time.
 import { expect, test } from 'vitest';
 import { lineOf } from '../../src/core/adapters/log/lines.js';
+import { applyRepair } from '../../src/core/change/repair/repair.js';
 import { readHistory, type Term } from '../../src/core/inspect/report/history.js';
 import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
@@ -56,12 +57,30 @@ class World {
     for (const server of this.cluster.servers) await this.restartEmpty(server);
   }
 
+  async repair(): Promise<void> {
+    const { servers, clock } = this.cluster;
+    const ignore = () => {};
+    const nodes = servers.map((server) => new MemoryNode(server, IDENTITY, clock));
+    const repairing = applyRepair({
+      nodes, clock, lane: IDENTITY.lane, expectedCluster: IDENTITY.cluster, limitMs: 100, timeoutMs: 10_000,
+      random: seededRandom(1), host: 'test', operator: { by: 'test', command: 'repair', host: 'test' }, reason: '', expect: {},
+      choose: [], dryRun: false, confirm: async () => {}, progress: ignore, changing: ignore, unchanged: ignore, step: ignore,
+    }); // prettier-ignore
+    expect((await this.done(repairing)).done).not.toBeNull();
+  }
+
+  /** Newest first. */
+  async read(identity = IDENTITY): Promise<Term[]> {
+    const { servers, clock } = this.cluster;
+    const nodes = servers.map((server) => new MemoryNode(server, identity, clock));
+    const options = { nodes, clock, limitMs: 100, strangers: [], limit: 1000, progress: () => {} };
+    return (await this.done(readHistory({ ...options, clean: (value) => value }))).terms;
+  }
+
   /** Oldest first. Fails if a row credits a block to the wrong leader or epoch, or has a wrong time. */
   async terms(): Promise<Term[]> {
-    const { servers, clock, sequencers } = this.cluster;
-    const nodes = servers.map((server) => new MemoryNode(server, IDENTITY, clock));
-    const options = { nodes, clock, limitMs: 100, strangers: [], limit: 1000, progress: () => {} };
-    const { terms } = await this.done(readHistory({ ...options, clean: (value) => value }));
+    const { sequencers } = this.cluster;
+    const terms = await this.read();
     const producers = new Map<string, string>();
     for (const { id, events } of sequencers)
       for (const event of events) if (event.type === 'proposed') producers.set(event.hash, `${id} ${event.epoch}`);
@@ -153,6 +172,73 @@ test.each([
   const world = new World(retained);
   await threeLeaders(world, 'b');
   expect(await world.summary()).toEqual(expected);
+});
+
+test.each([
+  ['a node lags', [0], 'a lost'],
+  // Its lease expires while it still reaches r3, where it records its end.
+  ['the last block is uncommitted', [0, 1], 'a failure'],
+])('history: the leader crashes, %s, and a repair follows → the repair has no row', async (_what, missing, row) => {
+  const world = new World();
+  const a = await world.lead('a');
+  for (const node of missing) a.nodes[node]!.setCut(true);
+  await world.cluster.clock.advance(600);
+  cut(a);
+  await world.cluster.clock.advance(3000);
+  await world.repair();
+  const [repaired, ...others] = await world.read();
+  expect([repaired!.leader, others]).toEqual(['a', []]);
+  await world.lead('b');
+  await world.rollingRestart();
+  expect(await world.summary()).toEqual([row, 'b current']);
+  expect((await world.terms())[0]).toMatchObject({ heightTo: repaired!.heightTo, truncated: false });
+});
+
+test('history: a leader crashes before its start record → one row, whose leader becomes unknown', async () => {
+  const world = new World();
+  await world.stop(await world.lead('a'));
+  // Its records never reach the nodes.
+  cut(await world.lead('b', true));
+  await world.lead('c');
+  const rows = async () => (await world.terms()).map((term) => [term.epoch, term.heightFrom, term.heightTo]);
+  const before = await rows();
+  expect(await world.summary()).toEqual(['a shutdown', 'b null', 'c current']);
+  await world.rollingRestart();
+  expect((await rows()).slice(0, -1)).toEqual(before.slice(0, -1));
+  expect(await world.summary()).toEqual(['a shutdown', '? null', 'c current']);
+});
+
+test.each([
+  [false, 'recovery', 'recovery to generation 2'],
+  [true, 'shutdown', 'shutdown (SIGTERM), then recovery to generation 2'],
+])('history: a recovery follows a term (end recorded: %s) → %s', async (hasEnd, endCause, ended) => {
+  const world = new World();
+  const a = await world.lead('a');
+  if (hasEnd) await world.stop(a);
+  else cut(a);
+  await world.cluster.clock.advance(3000);
+  const cluster = IDENTITY.cluster.replace(/1$/, '2');
+  for (const { state } of world.cluster.servers) state.record!.cluster = cluster;
+  expect(await world.read({ ...IDENTITY, cluster })).toMatchObject([{ leader: 'a', endCause, ended }]);
+});
+
+test('log: a node is unreachable twice → the leader logs both failures and both returns, and nothing at its stop', async () => {
+  const world = new World();
+  const a = await world.lead('a');
+  const from = a.events.length;
+  const lines = () => a.events.slice(from).flatMap((event) => (event.type === 'node' ? lineOf(event).message : []));
+  for (const isCut of [true, false, true, false]) {
+    const before = lines().length;
+    a.nodes[0]!.setCut(isCut);
+    await world.cluster.until(() => lines().length > before, 2000);
+    await world.cluster.clock.advance(isCut ? 0 : 200);
+  }
+  await world.stop(a);
+  const outage = [
+    expect.stringMatching(/^a request to node r1 failed/),
+    'node r1 responds again and is part of the lease',
+  ];
+  expect(lines()).toEqual([...outage, ...outage]);
 });
 
 test.each([1, 2, 3, 4])('history: random faults with seed %i → no wrong row', async (seed) => {

@@ -131,19 +131,26 @@ describe('log', () => {
 
   test.each([
     ['one lane', ['a'], ['up', 'down', 'up', 'down', 'up']],
-    ['many lanes', ['a', 'b', 'c'], ['up', 'up ×2', 'down', 'down ×2', 'up', 'up ×2', 'down', 'down ×2', 'up', 'up ×2']],
-  ])('log: a node returns to an earlier state, in %s → each change at once and in order', async (_, lanes, expected) => {
-    const { log, lines } = await memoryLog();
-    for (const state of ['admitted', 'unknown', 'admitted', 'unknown', 'admitted'] as const) {
-      const event: SeqEvent = { type: 'node', node: 'r1', state, why: state === 'unknown' ? 'timeout' : '' };
-      if (lanes.length === 1) log.event(event);
-      else for (const lane of lanes) log.laneEvent(lane, event);
-      expect(lines.at(-1)).toMatchObject({ state });
-    }
-    void log.close({ code: 'SIGTERM', reason: 'asked to stop' });
-    const shown = lines.map(({ why, repeated }) => `${why ? 'down' : 'up'}${repeated ? ` ×${repeated}` : ''}`);
-    expect(shown.slice(0, -1)).toEqual(expected);
-  });
+    [
+      'many lanes',
+      ['a', 'b', 'c'],
+      ['up', 'up ×2', 'down', 'down ×2', 'up', 'up ×2', 'down', 'down ×2', 'up', 'up ×2'],
+    ],
+  ])(
+    'log: a node returns to an earlier state, in %s → each change at once and in order',
+    async (_, lanes, expected) => {
+      const { log, lines } = await memoryLog();
+      for (const state of ['admitted', 'unknown', 'admitted', 'unknown', 'admitted'] as const) {
+        const event: SeqEvent = { type: 'node', node: 'r1', state, why: state === 'unknown' ? 'timeout' : '' };
+        if (lanes.length === 1) log.event(event);
+        else for (const lane of lanes) log.laneEvent(lane, event);
+        expect(lines.at(-1)).toMatchObject({ state });
+      }
+      void log.close({ code: 'SIGTERM', reason: 'asked to stop' });
+      const shown = lines.map(({ why, repeated }) => `${why ? 'down' : 'up'}${repeated ? ` ×${repeated}` : ''}`);
+      expect(shown.slice(0, -1)).toEqual(expected);
+    },
+  );
 
   test('log: a node recovers after repeated backfills → their summary comes before the change', async () => {
     const { log, lines } = await memoryLog();

@@ -63,7 +63,14 @@ export type SeqEvent =
   /** A block of the local store is damaged, or it is right again. */
   | { type: 'store'; state: 'damaged' | 'repaired'; height: Height; why: string }
   /** `routine`: what a node says to a sequencer that loses an election, or wins it before this node has answered. */
-  | { type: 'node'; node: string; state: SeenNodeState | 'moved' | 'member'; why: string; routine?: boolean; respondsAgain?: boolean }
+  | {
+      type: 'node';
+      node: string;
+      state: SeenNodeState | 'moved' | 'member';
+      why: string;
+      routine?: boolean;
+      respondsAgain?: boolean;
+    }
   /** The local store has begun anew, at this block. */
   | { type: 'store-begun'; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }

@@ -4,7 +4,8 @@
 // term that produced it. So if a block above a term's first block is stored under that term's epoch, the term produced
 // both and every block between them. Pure.
 import type { Epoch, Height } from '../protocol/types.js';
-import type { TermEndRecord, TermRecord, TermStartRecord } from './term-record.js';
+import { generationOf } from './generation.js';
+import type { Stamp, TermEndRecord, TermRecord, TermStartRecord } from './term-record.js';
 
 export interface RecordedTerm {
   cluster: string;
@@ -16,6 +17,8 @@ export interface RecordedTerm {
   lastAt: number;
   /** The time between the previous block and its first block. Null at the start of the chain. */
   gapBeforeMs: number | null;
+  /** The `stamps` of its start record, without the epochs of repairs. */
+  stampsBelow: Stamp[];
   /** Undefined while the term runs, and if its leader crashed. */
   end: TermEndRecord | undefined;
 }
@@ -23,19 +26,36 @@ export interface RecordedTerm {
 /** `records` and the result are in chronological order. */
 export function recordedTerms(records: readonly TermRecord[]): RecordedTerm[] {
   const terms: RecordedTerm[] = [];
+  const maxProducerEpoch = producerEpochBound(records);
   for (const record of records) {
     const last = terms.at(-1);
     if (record.kind === 'start') {
       // A recovery may have discarded blocks, and with them whole terms.
       while (terms.length > 0 && terms.at(-1)!.heightFrom >= record.height) terms.pop();
-      if (terms.length > 0) closeBefore(terms.at(-1)!, record);
-      terms.push(termOf(record));
+      const term = termOf(record, maxProducerEpoch);
+      const previous = terms.at(-1);
+      if (previous) closeBefore(previous, record, term.stampsBelow, maxProducerEpoch(record.cluster, record.epoch - 1));
+      terms.push(term);
     } else if (last?.cluster === record.cluster && last.epoch === record.epoch) {
       last.end = record;
       extendTerm(last, record.height, record.timestamp);
     }
   }
   return terms;
+}
+
+/** The highest epoch whose term can have produced a block that is stored under `epoch`. */
+export type EpochBound = (cluster: string, epoch: Epoch) => Epoch;
+
+/** A repair produces no block, but it writes blocks again under its own epoch. */
+export function producerEpochBound(records: readonly TermRecord[]): EpochBound {
+  const repairs = new Set(
+    records.flatMap((record) => (record.kind === 'end' && record.isRepair ? `${record.cluster} ${record.epoch}` : [])),
+  );
+  return (cluster, epoch) => {
+    while (repairs.has(`${cluster} ${epoch}`)) epoch--;
+    return epoch;
+  };
 }
 
 /** Adds a block that the term is known to have produced. */
@@ -45,7 +65,8 @@ export function extendTerm(term: Pick<RecordedTerm, 'heightTo' | 'lastAt'>, heig
   term.lastAt = timestamp;
 }
 
-function termOf({ cluster, epoch, leader, height, timestamp, parentTimestamp }: TermStartRecord): RecordedTerm {
+function termOf(start: TermStartRecord, maxProducerEpoch: EpochBound): RecordedTerm {
+  const { cluster, epoch, leader, height, timestamp, parentTimestamp, stamps } = start;
   return {
     cluster,
     epoch,
@@ -55,29 +76,47 @@ function termOf({ cluster, epoch, leader, height, timestamp, parentTimestamp }: 
     firstAt: timestamp,
     lastAt: timestamp,
     gapBeforeMs: parentTimestamp === null ? null : Math.max(0, timestamp - parentTimestamp),
+    stampsBelow: stamps.map(([stamped, ...block]) => [maxProducerEpoch(cluster, stamped), ...block]),
     end: undefined,
   };
 }
 
-function closeBefore(term: RecordedTerm, next: TermStartRecord): void {
-  for (const [epoch, height, timestamp] of next.stamps) if (epoch === term.epoch) extendTerm(term, height, timestamp);
-  const isConsecutive = next.cluster === term.cluster && next.epoch === term.epoch + 1;
+/** `epochBefore`: the highest epoch below that of `next` whose term can have produced a block. */
+function closeBefore(term: RecordedTerm, next: TermStartRecord, stamps: readonly Stamp[], epochBefore: Epoch): void {
+  for (const [epoch, height, timestamp] of stamps) if (epoch === term.epoch) extendTerm(term, height, timestamp);
+  const isConsecutive = next.cluster === term.cluster && epochBefore === term.epoch;
   if (!isConsecutive && term.heightTo < next.height) return;
   term.heightTo = next.height - 1;
   term.lastAt = next.parentTimestamp ?? term.lastAt;
 }
 
-/** Why a term ended. `lost`: its leader crashed or was cut off, and so recorded no end. */
-export type TermEndCause = 'handover' | 'shutdown' | 'renewal' | 'failure' | 'lost';
+/**
+ * Why a term ended. With `lost` and `recovery`, its leader recorded no end. `lost`: the leader crashed or was cut off.
+ * `recovery`: a recovery followed, so the nodes may have failed while the leader kept running.
+ */
+export type TermEndCause = 'handover' | 'shutdown' | 'renewal' | 'failure' | 'lost' | 'recovery';
 
 const PLANNED_ENDS: ReadonlyMap<string, TermEndCause> = new Map([
   ['REQUESTED', 'handover'],
   ['RENEW', 'renewal'],
-  ...['STOPPED', 'SIGTERM', 'SIGINT', 'SIGHUP', 'INTERRUPTED'].map((code) => [code, 'shutdown'] as const),
+  ...['STOPPED', 'SIGTERM', 'SIGINT', 'SIGHUP', 'INTERRUPTED', 'REPAIRED'].map((code) => [code, 'shutdown'] as const),
 ]);
 
-/** For a term that is known to be over. The text is short enough for a table cell. */
-export function describeTermEnd(end: TermEndRecord | undefined): { cause: TermEndCause; text: string } {
+interface TermEndDescription {
+  cause: TermEndCause;
+  /** Short enough for a table cell. */
+  text: string;
+}
+
+/** For a term that is known to be over. `recoveredTo`: the cluster name after the recovery that followed the term. */
+export function describeTermEnd(end: TermEndRecord | undefined, recoveredTo?: string): TermEndDescription {
+  const own = describeEndRecord(end);
+  if (recoveredTo === undefined) return own;
+  const recovery = `recovery to generation ${generationOf(recoveredTo)}`;
+  return end ? { cause: own.cause, text: `${own.text}, then ${recovery}` } : { cause: 'recovery', text: recovery };
+}
+
+function describeEndRecord(end: TermEndRecord | undefined): TermEndDescription {
   if (end === undefined) return { cause: 'lost', text: 'crashed or lost contact' };
   const { code, reason } = end;
   const cause = PLANNED_ENDS.get(code) ?? 'failure';
@@ -87,6 +126,7 @@ export function describeTermEnd(end: TermEndRecord | undefined): { cause: TermEn
     case 'renewal':
       return { cause, text: 'renewed its epoch' };
     case 'shutdown':
+      if (code === 'REPAIRED') return { cause, text: 'the repair finished' };
       return { cause, text: code === 'STOPPED' ? `stopped: ${reason}` : `shutdown (${code})` };
     default:
       // BUG also stands for every error that has no code of its own as the end of a term.

@@ -3,7 +3,7 @@
 // a record starts with a fixed-width key, which makes the lexicographic order chronological. Pure.
 import { createHash } from 'node:crypto';
 import { parseObject } from '../base/http-answer.js';
-import type { Epoch, Height } from '../protocol/types.js';
+import type { Epoch, Height, NodeCall } from '../protocol/types.js';
 import { familyOf, generationOf } from './generation.js';
 
 interface TermIdentity {
@@ -35,12 +35,19 @@ export interface TermEndRecord extends TermIdentity {
   /** A `TermEndCode`, possibly of a later release. */
   code: string;
   reason: string;
+  /** A term of `seq repair`. It wrote only blocks that earlier terms had produced. */
+  isRepair?: true;
 }
 
 export type TermRecord = TermStartRecord | TermEndRecord;
 
 /** Reads a node's whole log, and writes nothing. */
 export const READ_TERM_LOG = { script: 'term_log', add: [], maxRecords: 1024, read: 1024 } as const;
+
+/** Adds one record to a node's log, for a writer without a store. The next sequencer trims the log to its size. */
+export function addTermRecordCall(record: TermRecord): Extract<NodeCall, { script: 'term_log' }> {
+  return { ...READ_TERM_LOG, add: [writeTermRecord(record)], read: 0 };
+}
 
 const KEY = /^\d{10}\.\d{15}\.\d /;
 const MAX_REASON_LENGTH = 160;

@@ -44,14 +44,15 @@ export const SCENARIOS = {
     stage: withSequencersStopped(async (nodes) => {
       const [cutOff, ...others] = nodes as [NodePort, ...NodePort[]];
       const head = await headOf(cutOff);
-      const orphan = await withTerm(nodes, (term) => term.append(head, 1, [cutOff]));
+      const orphan = await withTerm(nodes, nodes, (term) => term.append(head, 1, [cutOff]));
       const after = { ...head, timestamp: orphan.timestamp };
-      const last = await withTerm(others, (term) => term.append(after, 3, others));
+      const last = await withTerm(nodes, others, (term) => term.append(after, 3, others));
       return {
         headline: `${cutOff.id} has diverged from the other nodes at height ${orphan.height}.`,
         story: [
           `A leader wrote block ${orphan.height} to ${cutOff.id} only and crashed. The next leader could not reach ` +
-            `${cutOff.id}, and committed different blocks ${orphan.height} to ${last.height} on ${idsOf(others)}.`,
+            `${cutOff.id}, and committed different blocks ${orphan.height} to ${last.height} on ${idsOf(others)} ` +
+            'before it crashed too.',
         ],
         affected: [cutOff.id],
         next: REPAIR_STEPS,
@@ -65,7 +66,7 @@ export const SCENARIOS = {
       const others = nodes.slice(0, -1);
       const behind = nodes.at(-1)!;
       const head = await headOf(behind);
-      const last = await withTerm(nodes, (term) => term.append(head, MISSED_BLOCKS, others));
+      const last = await withTerm(nodes, nodes, (term) => term.append(head, MISSED_BLOCKS, others));
       return {
         headline: `${behind.id} is ${MISSED_BLOCKS} blocks behind the other nodes.`,
         story: [
@@ -83,7 +84,7 @@ export const SCENARIOS = {
     stage: withSequencersStopped(async (nodes) => {
       const reached = nodes[0]!;
       const head = await headOf(reached);
-      const { height } = await withTerm(nodes, (term) => term.append(head, 1, [reached]));
+      const { height } = await withTerm(nodes, nodes, (term) => term.append(head, 1, [reached]));
       return {
         headline: `Block ${height} is on ${reached.id} only, so it is not committed.`,
         story: [
@@ -119,7 +120,7 @@ export const SCENARIOS = {
       const ahead = nodes.at(-1)!;
       let epoch = 0;
       for (let round = 0; round < FAILED_ELECTIONS; round++)
-        epoch = await withTerm([ahead], async (term) => term.epoch);
+        epoch = await withTerm(nodes, [ahead], async (term) => term.epoch);
       return {
         headline: `${ahead.id} is at epoch ${epoch}, and the other nodes are at epoch ${epoch - FAILED_ELECTIONS}.`,
         story: [

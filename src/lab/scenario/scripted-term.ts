@@ -1,10 +1,12 @@
 // A leader whose writes reach only the nodes that a scenario chooses. It calls the same scripts as a sequencer, so the
 // nodes end in a state that a real partition or crash produces. Pausing real processes would leave the outcome to
 // socket buffers and timing.
+import { quorumOf } from '../../core/base/config.js';
 import { seq } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
 import { makeBlock } from '../../core/format/block.js';
+import { addTermRecordCall } from '../../core/format/term-record.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import { systemRandom } from '../../core/nodes/system-clock.js';
 import type { Block, Epoch, Header, NodeCall, NodeReply, NodeView, Owner } from '../../core/protocol/types.js';
@@ -22,10 +24,19 @@ export interface ScriptedTerm {
   append(parent: Parent, count: number, to: readonly NodePort[]): Promise<Block>;
 }
 
-/** Wins the election on `voters`, runs `work`, and frees the locks, as the expiry of a dead leader's lease would. */
-export async function withTerm<T>(voters: readonly NodePort[], work: (term: ScriptedTerm) => Promise<T>): Promise<T> {
+/**
+ * Wins the election on `voters`, runs `work`, and frees the locks, as the expiry of a dead leader's lease would. Like a
+ * leader that crashes, it records the start of its term once its first block is committed, and records no end.
+ */
+export async function withTerm<T>(
+  nodes: readonly NodePort[],
+  voters: readonly NodePort[],
+  work: (term: ScriptedTerm) => Promise<T>,
+): Promise<T> {
   const owner = `${LEADER_ID}/${systemRandom.hex(8)}`;
-  const { epoch: expectedEpoch, config } = await readNode(voters[0]!);
+  const { epoch: expectedEpoch, config, cluster } = await readNode(voters[0]!);
+  const parentTimestamp = (await headOf(voters[0]!)).timestamp;
+  const term = { cluster, leader: LEADER_ID, parentTimestamp, stamps: [] };
   const epoch = expectedEpoch + 1;
   try {
     await callAll(voters, { script: 'promote_leader', owner, expectedEpoch, ttlMs: LEASE_MS });
@@ -35,6 +46,10 @@ export async function withTerm<T>(voters: readonly NodePort[], work: (term: Scri
       append: async (parent, count, to) => {
         for (let block = blockAbove(parent), written = 1; ; block = blockAbove(block), written++) {
           await callAll(to, appendCall(owner, epoch, block));
+          if (written === 1 && to.length >= quorumOf(nodes.length)) {
+            const { height, timestamp } = block;
+            await callAll(to, addTermRecordCall({ kind: 'start', ...term, epoch, height, timestamp }));
+          }
           if (written === count) return block;
         }
       },

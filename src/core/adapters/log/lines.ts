@@ -109,7 +109,10 @@ export function lineOf(event: SeqEvent): LogLine {
         message: describeNode(event),
         fields: { event: type, node: event.node, state: event.state, why: event.why },
         same: sameness(type, event.node, event.state, event.why.replace(NONCE, '')),
-        topic: { subject: `node ${event.node}`, state: event.why === '' ? event.state : `${event.state} with a problem` },
+        topic: {
+          subject: `node ${event.node}`,
+          state: event.why === '' ? event.state : `${event.state} with a problem`,
+        },
       };
     case 'backfill':
       return {

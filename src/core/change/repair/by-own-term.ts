@@ -1,16 +1,18 @@
 // A repair by the command itself, when nobody leads (docs/PROTOCOL.md sections 5, 6, 8). It runs a real term of the
 // shipped reducer: promote, claim, settle the head, fill every node of the plan, release. It proposes no block of its
-// own, and writes nothing outside that term. After an interruption the nodes are as after any term: whole entries, a
-// lock that expires, and nodes that the next run can continue with.
+// own, and writes only its term log records outside that term. After an interruption the nodes are as after any term:
+// whole entries, a lock that expires, and nodes that the next run can continue with.
 import { seq } from '../../base/steps.js';
 import { usableLeaseMs } from '../../base/config.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
+import { addTermRecordCall } from '../../format/term-record.js';
+import { tellAll } from '../../nodes/ask-all.js';
 import { newest } from '../../protocol/configuration.js';
 import type { NodeProgress } from '../../protocol/node-progress.js';
 import type { TermEnd } from '../../protocol/term-codes.js';
 import type { TermSettings, TermState } from '../../protocol/term-state.js';
-import type { Epoch } from '../../protocol/types.js';
+import { sequencerOf, type Epoch } from '../../protocol/types.js';
 import type { RepairEvidence } from './evidence.js';
 import type { RepairPlan } from './plan.js';
 import {
@@ -42,6 +44,13 @@ export interface TermOutcome {
   hash: string;
 }
 
+/** A term that came to lead, so that no other term has its epoch. */
+interface LedTerm {
+  epoch: Epoch;
+  owner: string;
+  end: TermEnd;
+}
+
 /** At most this many terms. A node's epoch may turn out to be above the term's. Then a new term claims that node. */
 const TERMS = 3;
 const CHECK_MS = 5;
@@ -55,9 +64,10 @@ export async function repairByTerm(
   const work = await prepare(plan, evidence, options);
   followMovedNodes(first.configuration, evidence, options.nodes);
   options.changing('unknown', []);
-  const { driver, end, owner } = await runTerms(work, first);
+  const led: LedTerm[] = [];
+  const { driver, end, owner } = await runTerms(work, first, led);
   options.step('releasing the locks');
-  await driver.release();
+  await Promise.all([driver.release(), recordTerms(led, evidence.view.cluster, options)]);
   options.signal?.throwIfAborted();
   refuseLost(end);
   refuseUnsettled(driver.state, end, work);
@@ -67,12 +77,18 @@ export async function repairByTerm(
 // --- the terms
 
 /** Runs terms until one ends for another reason than a node with a higher epoch. */
-async function runTerms(work: Work, first: Candidacy): Promise<{ driver: TermDriver; end: TermEnd; owner: string }> {
+async function runTerms(
+  work: Work,
+  first: Candidacy,
+  led: LedTerm[],
+): Promise<{ driver: TermDriver; end: TermEnd; owner: string }> {
   let candidacy = first;
   for (let term = 1; ; term++) {
     work.options.step(`taking the lease for the repair (term ${term})`);
-    const driver = driverFor(candidacy, work);
+    let hasLed = false;
+    const driver = driverFor(candidacy, work, () => (hasLed = true));
     const end = await runOne(driver, candidacy.votes, work);
+    if (hasLed) led.push({ epoch: driver.state.epoch, owner: candidacy.owner, end });
     const last = { driver, end, owner: candidacy.owner };
     if (end.code !== 'RENEW' || term === TERMS) return last;
     const next = await nextCandidacy(candidacy, work.options);
@@ -81,7 +97,20 @@ async function runTerms(work: Work, first: Candidacy): Promise<{ driver: TermDri
   }
 }
 
-function driverFor(candidacy: Candidacy, work: Work): TermDriver {
+/** Without these records, `seq history` would credit a settled block to the repair. A failed write costs only that. */
+async function recordTerms(led: readonly LedTerm[], cluster: string, options: RepairTermOptions): Promise<void> {
+  for (const {
+    epoch,
+    owner,
+    end: { code, reason },
+  } of led) {
+    const term = { cluster, epoch, leader: sequencerOf(owner), isRepair: true } as const;
+    const call = addTermRecordCall({ kind: 'end', ...term, height: 0, timestamp: 0, code, reason });
+    await tellAll(options.nodes, (node) => node.call(call, options.limitMs));
+  }
+}
+
+function driverFor(candidacy: Candidacy, work: Work, leading: () => void): TermDriver {
   const { nodes, clock } = work.options;
   const driver: TermDriver = new TermDriver({
     nodes,
@@ -89,7 +118,7 @@ function driverFor(candidacy: Candidacy, work: Work): TermDriver {
     store: work.store,
     chain: work.store.localChain(),
     settings: settingsFor(candidacy, work),
-    hooks: hooksFor(work, (index, incarnation, why) => driver.damaged(index, incarnation, why)),
+    hooks: { ...hooksFor(work, (index, incarnation, why) => driver.damaged(index, incarnation, why)), leading },
   });
   return driver;
 }
@@ -120,10 +149,9 @@ function settingsFor({ owner, previousOwner, quorum, configuration }: Candidacy,
 function hooksFor(
   { options, store, steps, doubtful, progress }: Work,
   damaged: (index: number, incarnation: string, why: string) => void,
-): TermHooks {
+): Omit<TermHooks, 'leading'> {
   const total = [...steps.values()].reduce((sum, step) => sum + step.blocks, 0);
   return {
-    leading: () => undefined,
     ready: () => undefined,
     committed: (block, epoch) => {
       if (block.height > store.head().height) void store.append({ ...block, epoch });

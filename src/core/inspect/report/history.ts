@@ -11,7 +11,8 @@ import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { olderTerms } from './older-terms.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
 import { addStoredTerms, highestHole, TermTimeline, type Span } from './term-timeline.js';
-import { describeTermEnd, recordedTerms, type TermEndCause } from '../../format/recorded-terms.js';
+import { describeTermEnd, producerEpochBound, recordedTerms, type TermEndCause } from '../../format/recorded-terms.js';
+import { generationOf } from '../../format/generation.js';
 import { READ_TERM_LOG, readTermRecords } from '../../format/term-record.js';
 import { rowsOf } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
@@ -86,7 +87,12 @@ async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<Histo
   const { limit } = options;
   const range = heldRange(probes);
   const records = options.clean(readTermRecords(await readTermLogs(lane, options), view.cluster));
-  const timeline = new TermTimeline(recordedTerms(records), view.cluster, range?.to ?? Infinity);
+  const timeline = new TermTimeline(
+    recordedTerms(records),
+    view.cluster,
+    range?.to ?? Infinity,
+    producerEpochBound(records),
+  );
   const owners = new TermOwners(probes, view.configured);
   if (range !== null) {
     for await (const chunk of readChunks({ ...options, nodes, probes, ...range, newestFirst: false })) {
@@ -137,7 +143,11 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
   // together with the start of the next one.
   const successor = next?.leader ?? (current ? undefined : leader?.id);
   const isOver = record?.end !== undefined || next?.record !== undefined || (successor ?? span.leader) !== span.leader;
-  const end = record && isOver && !current ? describeTermEnd(record.end) : undefined;
+  // An unrecorded term may belong to either generation, so it does not show where the recovery took place.
+  const nextCluster = next ? next.record?.cluster : view.cluster;
+  const isRecovered = record && nextCluster && generationOf(nextCluster) > generationOf(record.cluster);
+  const recoveredTo = isRecovered ? nextCluster : undefined;
+  const end = record && (isOver || isRecovered) && !current ? describeTermEnd(record.end, recoveredTo) : undefined;
   const endsAtNext = next === undefined || (next.heightFrom === span.heightTo + 1 && !next.copied);
   const audited = current || span.copied || !isOfThisGeneration ? '' : auditedEnd(span.epoch, changes);
   return {

@@ -2,7 +2,7 @@
 // cover, because a release before 0.4.0 led there, are described by what the nodes and the stores still hold. Pure.
 import type { StoredTerm } from '../../base/ports.js';
 import { generationOf } from '../../format/generation.js';
-import { extendTerm, type RecordedTerm } from '../../format/recorded-terms.js';
+import { extendTerm, type EpochBound, type RecordedTerm } from '../../format/recorded-terms.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { UNKNOWN_LEADER } from './terms.js';
 
@@ -44,6 +44,7 @@ export class TermTimeline {
     records: readonly RecordedTerm[],
     private readonly cluster: string,
     head: Height,
+    private readonly maxProducerEpoch: EpochBound = (_, epoch) => epoch,
   ) {
     // A recovery may have discarded the newest blocks of an earlier generation.
     const limit = (record: RecordedTerm): Height => (this.isOfEarlierGeneration(record) ? head : Infinity);
@@ -61,7 +62,7 @@ export class TermTimeline {
     const { height, timestamp, epoch } = block;
     while (height >= (this.recorded[this.next]?.heightFrom ?? Infinity)) this.next++;
     const term = this.recorded[this.next - 1];
-    if (term && (height <= term.heightTo || epoch === term.epoch)) {
+    if (term && (height <= term.heightTo || this.maxProducerEpoch(this.cluster, epoch) === term.epoch)) {
       extendTerm(term, height, timestamp);
       // This block proves that the same term produced all blocks below it, whatever epoch their copies have.
       while ((this.inferred.at(-1)?.heightFrom ?? 0) > term.heightFrom) this.inferred.pop();
@@ -86,9 +87,9 @@ export class TermTimeline {
     const { height, timestamp } = block;
     const following = this.recorded[this.next]?.record;
     // A recorded term that has not begun at this height has only copied the block, or has proposed it again.
-    const isRestamped = following?.cluster === this.cluster && block.epoch >= following.epoch;
-    const epoch = isRestamped ? following.epoch - 1 : block.epoch;
-    const copied = block.copied || isRestamped;
+    const bounds = following?.cluster === this.cluster ? epochBoundsBelow(following, height) : [];
+    const epoch = this.maxProducerEpoch(this.cluster, Math.min(block.epoch, ...bounds));
+    const copied = block.copied || epoch < block.epoch;
     const last = this.inferred.at(-1);
     const open = last && last.heightFrom > recordedTo ? last : undefined;
     // Epochs never decrease, so this block's epoch also bounds the copies below it.
@@ -115,6 +116,11 @@ export class TermTimeline {
       ...(parent && !continues && !copied && { openMs: Math.max(0, timestamp - parent.timestamp) }),
     });
   }
+}
+
+/** Upper bounds for the epoch that produced a block below this term, from what its leader saw before it wrote. */
+function epochBoundsBelow({ epoch, stampsBelow }: RecordedTerm, height: Height): Epoch[] {
+  return [epoch - 1, ...stampsBelow.flatMap(([stamped, stampedHeight]) => (stampedHeight >= height ? stamped : []))];
 }
 
 /** The index of the highest span that has unlisted heights directly below it. -1 when all heights are listed. */

@@ -44,7 +44,7 @@ export function leaderChanges(context: ChangeContext): { changes: LeaderChange[]
     const { cause, reason } = causeOf(context, from, term);
     if (cause !== 'renewal') {
       const { leader: to, epoch, heightFrom: height, gapBeforeMs: gapMs } = term;
-      const unplanned = cause === 'failure' || cause === 'lost' || (cause === 'unknown' && from !== null);
+      const unplanned = ['failure', 'lost', 'recovery'].includes(cause) || (cause === 'unknown' && from !== null);
       changes.push({ from: from?.leader ?? '', to, epoch, cause, reason, unplanned, height, gapMs });
     }
     last = { leader: term.leader, epoch: term.epoch };
@@ -61,7 +61,8 @@ function causeOf(
   const cluster = from.cluster ?? context.cluster;
   const own = context.records.filter((record) => record.cluster === cluster && record.epoch === from.epoch);
   if (own.length > 0) {
-    const { cause, text } = describeTermEnd(own.find((record): record is TermEndRecord => record.kind === 'end'));
+    const end = own.find((record): record is TermEndRecord => record.kind === 'end');
+    const { cause, text } = describeTermEnd(end, cluster === context.cluster ? undefined : context.cluster);
     // A leader that crashed during a renewal has a successor.
     if (cause !== 'renewal' || from.leader === to.leader) return { cause, reason: text };
     return { cause: 'unknown', reason: '' };
