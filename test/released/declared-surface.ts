@@ -47,10 +47,13 @@ export async function declaredSurface(program: string): Promise<Surface> {
     if (!found) throw new Error(`no file of ${program}/src says "${start}"`);
     return found.path;
   };
+  const accepted = await settingsAndCodes(program);
+  const inSource = sources.flatMap(({ text }) => text.match(/\bSEQ_[A-Z_]*[A-Z]\b/g) ?? []);
   return {
     ...commands(program),
-    ...(await settingsAndCodes(program)),
-    variables: sources.flatMap(({ text }) => text.match(/\bSEQ_[A-Z_]*[A-Z]\b/g) ?? []),
+    ...accepted,
+    // The name of a setting's variable is derived from its flag, so the source need not spell it out.
+    variables: [...inSource, ...accepted['variables of flags']!],
     'exit codes': exitCodes(readFileSync(declaring('export const EXIT ='), 'utf8')),
     ...schemas(program),
     ...logEvents(declaring('export type SeqEvent =')),

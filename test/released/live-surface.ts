@@ -2,6 +2,7 @@
 // commands, the status and fields of routes, the metrics, and the fields of its log lines.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Redis } from 'ioredis';
 import { expect } from 'vitest';
 import type { SequencerProcess } from '../support/sequencer-process.js';
 import { commandsOf } from './declared-surface.js';
@@ -194,8 +195,23 @@ async function observe(stage: Stage, program: string, lane: string | null): Prom
   for (const line of CHANGES[mode]) await ask(line);
   for (let at = 0; at < QUESTIONS[mode].length; at += AT_A_TIME)
     await Promise.all(QUESTIONS[mode].slice(at, at + AT_A_TIME).map(ask));
+  if (lane !== null) {
+    // The handover of `lane move` expires within seconds, so a slow run may have missed its fields.
+    const line = `status --lane ${lane}`;
+    const before = surface[`seq ${line}`]!;
+    await stageHandover(stage, lane, 'seq-a');
+    await ask(line);
+    surface[`seq ${line}`]!.push(...before);
+  }
   expect(await Promise.all([first.stop(), second.stop()])).toEqual([0, 0]);
   return { ...surface, ...logOf(first) };
+}
+
+async function stageHandover(stage: Stage, lane: string, to: string): Promise<void> {
+  for (const { url } of stage.servers) {
+    const client = new Redis(url);
+    await client.set(`seq:${lane}:leader:handover`, to, 'PX', 60_000).finally(() => client.disconnect());
+  }
 }
 
 const isOurs = (header: string): boolean => /^(x-|seq-|retry-after|location)/.test(header);
