@@ -106,9 +106,7 @@ export default class Submit extends SeqCommand {
         signal: this.signal,
         plan: (chain) => job.plan(chain),
         onCheckpoint: (checkpoint) => job.checkpoint(checkpoint),
-        onProgress: (progress) => {
-          void meter.show(progress);
-        },
+        onProgress: (progress) => meter.show(progress),
         wantsResults: flags.results,
         onSettled: (items, settled) => outcomes.add(items, settled),
         between: () => outcomes.flushed(),

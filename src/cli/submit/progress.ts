@@ -3,19 +3,15 @@
 import { performance } from 'node:perf_hooks';
 import { printable } from '../../core/base/printable.js';
 import type { SubmitProgress } from '../../core/submit/submit.js';
+import { ProgressBar } from '../support/progress-bar.js';
 
 const QUIET_MS = 300;
 const LINE_EVERY_MS = 10_000;
 
-interface Bar {
-  update(value: number, payload: Record<string, string>): void;
-  stop(): void;
-}
-
 export class SubmitMeter {
   readonly #startedAt = performance.now();
   #lastLineAt = this.#startedAt;
-  #bar: Bar | undefined;
+  readonly #bar = new ProgressBar('{bar} {percentage} % · {items} items · {rate}/s · {left} left{waiting}', 24);
   #waiting = '';
 
   /** `totalBytes` null: a pipe of unknown length. */
@@ -28,19 +24,18 @@ export class SubmitMeter {
     },
   ) {}
 
-  async show(progress: SubmitProgress): Promise<void> {
+  show(progress: SubmitProgress): void {
     const now = performance.now();
     if (this.options.quiet || now - this.#startedAt < QUIET_MS) return;
     const total = this.options.totalBytes();
     const seconds = (now - this.#startedAt) / 1000;
     const rate = progress.sent / seconds;
     if (this.options.terminal && total !== null && total > 0) {
-      const bar = (this.#bar ??= await openBar(total, progress.bytes));
       const left =
         progress.sent > 0
           ? Math.ceil((total - progress.bytes) / ((progress.bytes / Math.max(1, progress.items)) * rate))
           : null;
-      bar.update(Math.min(progress.bytes, total), {
+      this.#bar.update(Math.min(progress.bytes, total), total, {
         items: String(progress.items),
         rate: rate.toFixed(0),
         left: left === null ? '-' : `${left} s`,
@@ -61,25 +56,6 @@ export class SubmitMeter {
   }
 
   stop(): void {
-    this.#bar?.stop();
-    this.#bar = undefined;
+    this.#bar.end();
   }
-}
-
-async function openBar(total: number, value: number): Promise<Bar> {
-  const { default: progress } = await import('cli-progress');
-  const bar = new progress.SingleBar(
-    {
-      stream: process.stderr,
-      format: '{bar} {percentage} % · {items} items · {rate}/s · {left} left{waiting}',
-      barsize: 24,
-      hideCursor: true,
-      clearOnComplete: true,
-      fps: 5,
-      linewrap: false,
-    },
-    progress.Presets.shades_classic,
-  );
-  bar.start(total, value, { items: '0', rate: '0', left: '-', waiting: '' });
-  return bar;
 }

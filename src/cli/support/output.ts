@@ -19,6 +19,7 @@ let isLog = false;
 /** stdout belongs to a command that this process runs. */
 let isLent = false;
 const waiters = new Set<(error: Error) => void>();
+const terminalListeners = new Set<() => void>();
 
 function fail(error: NodeJS.ErrnoException): void {
   if (failure || isLog) return;
@@ -70,6 +71,16 @@ export function onOutputFailure(listener: (error: Error) => void): () => void {
   return () => waiters.delete(listener);
 }
 
+/** Calls back before each write to a terminal. Returns a function that stops listening. */
+export function beforeOutput(listener: () => void): () => void {
+  terminalListeners.add(listener);
+  return () => terminalListeners.delete(listener);
+}
+
+function announceOutput(stream: NodeJS.WriteStream): void {
+  if (stream.isTTY) for (const listener of terminalListeners) listener();
+}
+
 /** Writes to stdout and waits while the reader is slow. Throws ReaderGone or SeqError 74. */
 export async function writeOut(text: string | Uint8Array): Promise<void> {
   if (isLent) return writeErr(Buffer.from(text).toString());
@@ -88,6 +99,7 @@ export async function writeOut(text: string | Uint8Array): Promise<void> {
       } else resolve();
     };
     try {
+      announceOutput(process.stdout);
       process.stdout.write(text, done);
     } catch (error) {
       done(error as Error);
@@ -97,6 +109,7 @@ export async function writeOut(text: string | Uint8Array): Promise<void> {
 
 export function writeErr(text: string): void {
   try {
+    announceOutput(process.stderr);
     process.stderr.write(text);
   } catch {
     // stderr is gone: the error cannot be shown anywhere
