@@ -209,12 +209,13 @@ test('history: a leader crashes before its start record → one row, whose leade
 });
 
 test.each([
-  [false, 'recovery', 'recovery to generation 2'],
-  [true, 'shutdown', 'shutdown (SIGTERM), then recovery to generation 2'],
-])('history: a recovery follows a term (end recorded: %s) → %s', async (hasEnd, endCause, ended) => {
+  [null, 'recovery', 'recovery to generation 2'],
+  ['STOPPED', 'recovery', 'recovery to generation 2'],
+  ['SIGTERM', 'shutdown', 'shutdown (SIGTERM), then recovery to generation 2'],
+] as const)('history: a recovery follows a term (recorded end: %s) → %s', async (code, endCause, ended) => {
   const world = new World();
   const a = await world.lead('a');
-  if (hasEnd) await world.stop(a);
+  if (code) await world.done(a.sequencer.stop(code, 'test'));
   else cut(a);
   await world.cluster.clock.advance(3000);
   const cluster = IDENTITY.cluster.replace(/1$/, '2');

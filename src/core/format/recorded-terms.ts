@@ -91,8 +91,8 @@ function closeBefore(term: RecordedTerm, next: TermStartRecord, stamps: readonly
 }
 
 /**
- * Why a term ended. With `lost` and `recovery`, its leader recorded no end. `lost`: the leader crashed or was cut off.
- * `recovery`: a recovery followed, so the nodes may have failed while the leader kept running.
+ * Why a term ended. `lost`: its leader crashed or was cut off, and so recorded no end. `recovery`: a recovery followed,
+ * and the leader recorded no other cause.
  */
 export type TermEndCause = 'handover' | 'shutdown' | 'renewal' | 'failure' | 'lost' | 'recovery';
 
@@ -113,7 +113,9 @@ export function describeTermEnd(end: TermEndRecord | undefined, recoveredTo?: st
   const own = describeEndRecord(end);
   if (recoveredTo === undefined) return own;
   const recovery = `recovery to generation ${generationOf(recoveredTo)}`;
-  return end ? { cause: own.cause, text: `${own.text}, then ${recovery}` } : { cause: 'recovery', text: recovery };
+  // A recovery stops the lane of a running leader, which records STOPPED.
+  if (end === undefined || end.code === 'STOPPED') return { cause: 'recovery', text: recovery };
+  return { cause: own.cause, text: `${own.text}, then ${recovery}` };
 }
 
 function describeEndRecord(end: TermEndRecord | undefined): TermEndDescription {
