@@ -4,7 +4,7 @@ import { SeqError } from '../core/base/errors.js';
 import { masked } from '../core/base/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Result } from '../cli/present/result.js';
-import { allCodes, explain, lookUp, oldCodes, type Explained } from '../cli/codes/codes.js';
+import { allCodes, explain, inReadingOrder, lookUp, oldCodes, type Explained } from '../cli/codes/codes.js';
 import { suggest } from '../cli/support/suggest.js';
 
 export default class Explain extends SeqCommand {
@@ -42,7 +42,7 @@ export default class Explain extends SeqCommand {
         next: [...near.map((code) => seq('explain', code)), seq('explain')],
       });
     }
-    return { data: { codes: found }, items: found, text: found.map(entryText).join('\n\n') };
+    return { data: { codes: found }, items: found, text: inReadingOrder(found).map(entryText).join('\n\n') };
   }
 
   private list(): Result {

@@ -16,6 +16,8 @@ test.each([
   ['health --node=h:1', 'seq check all --node=h:1'],
   ['--endpoints=h:1,h:2 endpoint health', 'seq check all --node=h:1,h:2'],
   ['--endpoints h:1 endpoint status', 'seq status --node h:1'],
+  ['status -w json', 'seq status --output json'],
+  ['--endpoints h:1 -w json status', 'seq status --node h:1 --output json'],
   ['--endpoints h:1 status', 'seq status --node h:1'],
   ['member add r4', 'seq cluster resize --help'],
   ['stauts -c prod', 'seq status -c prod'],

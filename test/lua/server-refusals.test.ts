@@ -244,7 +244,7 @@ test('damaged entries: found by their hash, their fields, their id; the good one
   ];
   expect(await read(true)).toEqual([
     [1, 2],
-    ['3 its hash is not that of its content', ...shapes],
+    ['3 its hash does not match its content', ...shapes],
     '18446744073709551615-1',
   ]);
   expect(await read(false)).toEqual([[1, 2, 3], shapes, '18446744073709551615-1']);

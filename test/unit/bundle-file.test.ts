@@ -203,7 +203,7 @@ describe('bundle file', () => {
     expect(read).toMatchObject({
       value: {
         entries: [{ height: 2 }, { height: 3 }],
-        damaged: [{ height: 1, why: 'its hash is not that of its content' }],
+        damaged: [{ height: 1, why: 'its hash does not match its content' }],
       },
     });
     await opened.close();

@@ -36,11 +36,11 @@ test.each<[string, Fields, string]>([
     'read',
   ],
   ['a field twice, the later one counts', [['epoch', '9'], ...fieldsOf(block)], 'read'],
-  ['a field twice, the later one wrong', [...fieldsOf(block), ['data', 'x']], 'its hash is not that of its content'],
-  ['other data', but('data', 'payloae'), 'its hash is not that of its content'],
-  ['other time', but('timestamp', '6'), 'its hash is not that of its content'],
-  ['the parent of the other block', but('parent', other.parent), 'its hash is not that of its content'],
-  ['the hash of the other block', but('hash', other.hash), 'its hash is not that of its content'],
+  ['a field twice, the later one wrong', [...fieldsOf(block), ['data', 'x']], 'its hash does not match its content'],
+  ['other data', but('data', 'payloae'), 'its hash does not match its content'],
+  ['other time', but('timestamp', '6'), 'its hash does not match its content'],
+  ['the parent of the other block', but('parent', other.parent), 'its hash does not match its content'],
+  ['the hash of the other block', but('hash', other.hash), 'its hash does not match its content'],
   ['a hash in capitals', but('hash', block.hash.toUpperCase()), 'field hash is not 64 hex digits'],
   ['a leading zero', but('epoch', '03'), 'field epoch is not a whole number of at most 2^48'],
   ['a time above 2^48', but('timestamp', '281474976710657'), 'field timestamp is not a whole number of at most 2^48'],
@@ -83,5 +83,5 @@ test('entries: without payloads → the same, and no hash is checked', () => {
 
 test.each([8, 7 + 2 ** 32])('entries: a block that was just checked comes again as height %i → damaged', (height) => {
   const read = parseEntries([raw(fieldsOf(block)), raw(but('height', String(height)), `${height}-3`)], { data: true });
-  expect(read.damaged).toMatchObject([{ height, why: 'its hash is not that of its content' }]);
+  expect(read.damaged).toMatchObject([{ height, why: 'its hash does not match its content' }]);
 });

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { codePages } from '../../scripts/code-reference.mjs';
-import { allCodes, explain, GLOSSARY, GROUPS, lookUp } from '../../src/cli/codes/codes.js';
+import { allCodes, explain, inReadingOrder, GLOSSARY, GROUPS, lookUp } from '../../src/cli/codes/codes.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const terms = Object.values(GLOSSARY).flat();
@@ -21,6 +21,9 @@ test.each([
   ['recoveries', 'RECOVERY'],
   ['hashes', 'HASH'],
   ['class', 'CLASS'],
+  ['voting', 'VOTING'],
+  ['BEFORE', 'BY'],
+  ['≥', 'ENDED'],
   ['HEAD HASH', 'HEAD'],
   ['b@12', 'A@7'],
   ['_', 'A@7'],
@@ -37,6 +40,10 @@ test.each([
   expect(found(text)).toEqual(entries);
 });
 
+test('glossary: GAP is a column and a refusal → a reader gets the column first', () => {
+  expect(inReadingOrder(explain('GAP')).map(({ kind }) => kind)).toEqual(['word', 'refusal']);
+});
+
 test('glossary: every name and alias → its own term, and no other term', () => {
   for (const { name, aliases, meaning } of terms)
     for (const text of [name, ...aliases]) {
@@ -50,7 +57,7 @@ test('glossary: every name and alias → its own term, and no other term', () =>
 
 /** Headings that mean what the English word means. */
 const PLAIN_HEADINGS = new Set(
-  `after also answered at before by bytes checker count current damage event fault file from how injected meaning n name
+  `also answered bytes checker count current damage event fault file from how injected meaning n name
   compared password port replayed result skipped summary tls to username value where`.split(/\s+/),
 );
 

@@ -96,7 +96,7 @@ describe('verify', () => {
     [
       'content that does not fit its hash',
       found([whole[0]!, whole[1]!, whole[3]!], {
-        damaged: [{ id: '3-1', height: 3, why: 'its hash is not that of its content' }],
+        damaged: [{ id: '3-1', height: 3, why: 'its hash does not match its content' }],
       }),
       ['3 DAMAGED'],
     ],

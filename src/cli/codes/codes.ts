@@ -116,6 +116,13 @@ export function lookUp(name: string): Explained[] {
   return [];
 }
 
+/** For a reader, a word of the tables comes before a node's refusal of the same name, which is rarely printed. */
+export function inReadingOrder(entries: readonly Explained[]): Explained[] {
+  const hasWord = (name: string): boolean => entries.some(({ code, kind }) => code === name && kind === 'word');
+  const isLast = ({ code, kind }: Explained): boolean => kind === 'refusal' && hasWord(code);
+  return entries.toSorted((a, b) => Number(isLast(a)) - Number(isLast(b)));
+}
+
 /**
  * Finds the entries for a code, a term or the text of a message: the exact name first, then codes named in the text,
  * then the entries that resemble it.

@@ -172,10 +172,27 @@ export const WORDS: Record<string, Term[]> = {
       'seq stream verify',
     ),
     term(
-      'gap, began, lasted, ended',
-      'In `seq history`, BEGAN, LASTED and ENDED say when a term started, how long it lasted and why it ended. ' +
-        'GAP is the time without commits before it.',
+      'gap',
+      'In `seq history`, the time without commits before a term, from the previous block to its first block.',
       'seq history',
+    ),
+    term(
+      'ended, began, lasted, ≤, ≥',
+      'In `seq history`, BEGAN is the time of the first block of a term, LASTED is the time from there to its last ' +
+        'block, and ENDED says why the term ended. If a term has no complete record, ≤ and ≥ mark bounds.',
+      'seq history',
+    ),
+    term(
+      'by, at, before, after',
+      'In the changes that `seq history` lists, AT is the time of a change, BY is who made it, and OUTCOME is its ' +
+        'result. BEFORE and AFTER show the old and the new state.',
+      'seq history -o wide',
+    ),
+    term(
+      'voting',
+      'In `seq watch`, "2/3 voting" means that 2 of the 3 member nodes are reachable and admitted, so that they ' +
+        'count toward the quorum.',
+      'seq check quorum',
     ),
     term(
       'clock, up, used, limit, retention full, mem, persist',

@@ -91,6 +91,9 @@ const FLAGS = new Map<string, string[]>([
   ['force', ['yes']],
 ]);
 
+/** Foreign one-letter flag → its long name. */
+const SHORT_FLAGS = new Map([['-w', '--write-out']]);
+
 /** Foreign flags whose equivalent is a variable, because seq takes no credentials on the command line. */
 const CREDENTIALS = new Map([
   ['user', 'SEQ_USERNAME'],
@@ -120,6 +123,11 @@ export function equivalentCommand(words: readonly string[]): Equivalent | undefi
 /** Names without dashes. */
 export function equivalentFlags(name: string): string[] {
   return FLAGS.get(name) ?? [];
+}
+
+/** `-w` → `--write-out`. Any other flag is returned as it is. */
+export function longForeignFlag(flag: string): string {
+  return SHORT_FLAGS.get(flag) ?? flag;
 }
 
 export function credentialVariable(flag: string): string | undefined {

@@ -1,7 +1,7 @@
 // What did somebody mean who typed words in the wrong order, a flag that does not exist, or a value without its flag?
 // Pure. Nothing is run on a guess: the line is only shown.
 import { masked } from '../../core/base/redact.js';
-import { equivalentFlags } from './habits.js';
+import { equivalentFlags, longForeignFlag } from './habits.js';
 import { isNodeList } from './node-url.js';
 import { suggest } from './suggest.js';
 import { shellWord } from '../../core/base/step-lines.js';
@@ -69,8 +69,9 @@ export function withFlagsRenamed(argv: readonly string[], names: ReadonlyMap<str
 /** For a command line whose command is not known yet: `--endpoints` → `--node`. */
 export function withGlobalFlagsCorrected(argv: readonly string[], flags: KnownFlags): string[] {
   const names = argv.map(flagName).flatMap((name): [string, string][] => {
-    const [equivalent = ''] = equivalentFlags(name.slice(2));
-    return name.startsWith('--') && Object.hasOwn(flags, equivalent) ? [[name, `--${equivalent}`]] : [];
+    const long = longForeignFlag(name);
+    const [equivalent = ''] = equivalentFlags(long.slice(2));
+    return long.startsWith('--') && Object.hasOwn(flags, equivalent) ? [[name, `--${equivalent}`]] : [];
   });
   // The hint repeats the line, and these two flags of etcdctl hold a password.
   const isSecret = (word = ''): boolean => word === '--password' || word === '--user';
@@ -95,7 +96,7 @@ export function scopeFlags(argv: readonly string[]): string[] {
 
 /** `--contxt` → [`--context`]. A flag of the program that this command does not have is left out. */
 export function nearFlags(word: string, flags: KnownFlags): string[] {
-  const name = flagName(word);
+  const name = longForeignFlag(flagName(word));
   // A corrected line would repeat the value of --password.
   if (!name.startsWith('--') || name === '--password') return [];
   // A flag of another tool is no typing error, so a flag that is merely spelt alike is not offered for it.

@@ -484,7 +484,8 @@ export class ChildMachine implements StateMachine {
   private startUnlessQuarantined(): void {
     const leftMs = this.options.host.quarantine.remainingMs(this.session.lane);
     if (leftMs === 0) return this.start();
-    const pause = `this interrupted all lanes, so this lane stays closed for ${Math.ceil(leftMs / 1000)} s`;
+    const seconds = Math.ceil(leftMs / 1000);
+    const pause = `this lane crashed or hung the child process that all lanes share, so it stays closed for ${seconds} s`;
     this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
     this.restarts.later(() => this.start(), leftMs);
   }

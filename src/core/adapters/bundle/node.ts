@@ -197,6 +197,6 @@ function entryOf(
   const data = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
   const digest = data === undefined ? Buffer.from(dataSha256 ?? '', 'hex') : createHash('sha256').update(data).digest();
   if (blockHashOf({ height, parent, timestamp }, digest) !== hash)
-    return { id: `${height}-${epoch}`, height, why: 'its hash is not that of its content' };
+    return { id: `${height}-${epoch}`, height, why: 'its hash does not match its content' };
   return data === undefined ? entry : { ...entry, data };
 }

@@ -177,7 +177,8 @@ export function lineOf(event: SeqEvent): LogLine {
 function describeNode({ node, state, why, respondsAgain }: NodeEvent): string {
   // A node stays claimed while the leader retries a call that failed.
   if (state === 'claimed' && why !== '') return `a request to node ${node} failed: ${why}`;
-  return `node ${node} ${respondsAgain ? 'responds again and ' : ''}${NODE_STATES[state] ?? `is ${state}`}${why && `: ${why}`}`;
+  const stateText = NODE_STATES[state] ?? `is ${state}`;
+  return `node ${node} ${respondsAgain ? 'responds again and ' : ''}${stateText}${why && `: ${why}`}`;
 }
 
 function describeLeaderChange({ from, to, epoch, cause, reason, height, gapMs }: LeaderChange): string {

@@ -209,7 +209,7 @@ function readEntry(id: string, fields: Map<string, Buffer>, withData: boolean): 
     size: data.length,
   };
   if (!withData) return entry;
-  if (blockHash({ ...entry, data }) !== entry.hash) throw new UnreadableReply('its hash is not that of its content');
+  if (blockHash({ ...entry, data }) !== entry.hash) throw new UnreadableReply('its hash does not match its content');
   return { ...entry, data };
 }
 

@@ -101,6 +101,6 @@ function orphanOf(raw: unknown): OrphanEntry {
     ? 'a field is missing or cannot be read'
     : blockHash({ height, parent: entry.parent, timestamp, data }) === entry.hash
       ? ''
-      : 'its hash is not that of its content';
+      : 'its hash does not match its content';
   return { ...entry, damage };
 }

@@ -128,7 +128,10 @@ async function leastHeight(after: unknown, index: ReadIndex): Promise<Height> {
   if (typeof after === 'string' && /^\d{1,15}$/.test(after)) return Number(after);
   const cursor = parseCursor(typeof after === 'string' ? after : '');
   if (typeof cursor === 'string')
-    throw malformed(`after is not a height, and ${cursor}`, 'pass the height of a receipt');
+    throw malformed(
+      `the parameter "after" must be a height or a cursor, but its value ${cursor}`,
+      'pass the height of a receipt',
+    );
   await index.requireCursor(cursor);
   return cursor.height;
 }

@@ -282,7 +282,7 @@ function stepFor(
       class: contest?.kind === 'conflict' ? 'divergent' : 'orphaned',
       from: goal.height,
       blocks: 1,
-      writes: `block ${goal.height} ${goal.hash.slice(0, 8)} in a new epoch`,
+      writes: `block ${goal.height} (hash ${goal.hash.slice(0, 8)}), to commit it`,
       removes: orphanText({ height: goal.height, ...copy }),
       why: `block ${goal.hash.slice(0, 8)} is kept at that height`,
     };
@@ -295,7 +295,7 @@ function stepFor(
       class: 'pending',
       from: goal.height,
       blocks: 1,
-      writes: `block ${goal.height} ${goal.hash.slice(0, 8)} again, in a new epoch`,
+      writes: `block ${goal.height} (hash ${goal.hash.slice(0, 8)}) again, to commit it`,
       removes: '',
       why:
         copy.nodes.length < plan.quorum

@@ -256,7 +256,7 @@ function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; 
         to: block.height,
         blocks: 1,
         incarnation,
-        writes: `block ${block.height} ${block.hash.slice(0, 8)} in a new epoch`,
+        writes: `block ${block.height} (hash ${block.hash.slice(0, 8)}), to commit it`,
         removes: there ? '' : `block ${block.height} ${headHash.slice(0, 8)} is kept as an orphan`,
         why: there ? 'an earlier undo was interrupted' : 'the repair is undone',
       };
