@@ -2,6 +2,7 @@
 // engine builds the chain. Its clock then stands still while the commands run, so a leader has not healed anything yet.
 import { describe, expect, test } from 'vitest';
 import { checkResult } from '../../src/cli/present/cluster/check.js';
+import { briefStatus, statusResult } from '../../src/cli/present/cluster/cluster-view.js';
 import { planResult } from '../../src/cli/present/stream/repair.js';
 import { diffResult } from '../../src/cli/present/stream/stream-diff.js';
 import { matrixResult } from '../../src/cli/present/stream/stream-matrix.js';
@@ -20,6 +21,7 @@ import { MatrixSummary, openMatrix, type MatrixRow } from '../../src/core/inspec
 import { verifyStreams } from '../../src/core/inspect/stream/verify.js';
 import { oneLane } from '../../src/core/inspect/survey/survey.js';
 import { CHECKS } from '../../src/core/inspect/view/check-answer.js';
+import { warning } from '../../src/core/inspect/view/findings/facts.js';
 import { inspectWithProbes } from '../../src/core/inspect/view/inspect.js';
 import { watchOnce } from '../../src/tui/once.js';
 import { themeOf } from '../../src/tui/theme.js';
@@ -293,6 +295,23 @@ test.each<[keyof typeof FATES, keyof typeof FATES, boolean]>([
   const all = { status, watch, doctor, plan, check, inspect: streams.inspect };
   for (const [command, said] of Object.entries(all))
     expect(JSON.stringify(said).includes('uncommitted'), command).toBe(!mayBeCommitted);
+});
+
+test('a terminal reports stopped sequencers once, and the document keeps a finding for each absent store', async () => {
+  const { status } = await everyCommand(await stage('epoch ahead', 'none'));
+  const absent = ['a', 'b'].map((id) => warning('STORE_ABSENT', `store ${id} is not running`, []));
+  const view = { ...status, autoRecover: true, findings: [...status.findings, ...absent] };
+  const { warnings, data } = briefStatus(statusResult(view), view);
+  expect(warnings).toEqual(status.findings.slice(1).map(({ reason }) => reason));
+  expect(data).toMatchObject({ findings: view.findings });
+});
+
+test('the line about automatic recovery keeps its released key outside a terminal', async () => {
+  const result = statusResult((await everyCommand(await stage('healthy', 'leads'))).status);
+  const style = { width: 200, colour: false, quiet: false, fields: [] };
+  const names = (format: 'wide' | 'plain') =>
+    renderText({ ...result, tables: [] }, { ...style, format }).match(/^(power cut|automatic recovery)/gm);
+  expect([names('wide'), names('plain')]).toEqual([['automatic recovery'], ['power cut']]);
 });
 
 test('a plan without steps names nobody who will do the repair, and has no table', async () => {

@@ -4,7 +4,7 @@ import { remarksOn } from '../../../core/format/child-report.js';
 import { FORMAT_LEVEL } from '../../../core/format/level.js';
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
-import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
+import type { ClusterView, Finding, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { marginText, restartSafety, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
@@ -65,7 +65,10 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
         ? []
         : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
     ],
-    terminalFacts: recoveryFact(view.powerCut),
+    terminalFacts: {
+      ...recoveryFact(view.powerCut),
+      ...(committed && pending?.mayBeCommitted && { committed: ['committed', `at least ${committed.height}`] }),
+    },
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
     warnings: [
@@ -113,11 +116,14 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   });
   // Stopped sequencers already have a finding and a row, so their stores do not get a warning each.
   const isStopped = view.findings.some(({ code }) => code === 'NO_LEADER' || code === 'NO_STANDBY');
-  const absent = view.findings.filter(({ code }) => code === 'STORE_ABSENT').map(({ reason }) => reason);
-  const isRepeated = (warning: string): boolean => absent.includes(warning) && (isStopped || !isQuiet['power cut']);
+  const emptied = view.nodes.filter(({ state }) => state === 'EMPTY').map(({ id }) => id);
+  const isRepeated = ({ code, nodes }: Finding): boolean =>
+    (code === 'STORE_ABSENT' && (isStopped || !isQuiet['power cut'])) ||
+    (code === 'NODE_NOT_ADMITTED' && view.reasonCode === 'NO_QUORUM' && emptied.includes(nodes[0]!));
+  const repeated = view.findings.filter(isRepeated).map(({ reason }) => reason);
   return {
     ...result,
-    warnings: result.warnings?.filter((warning) => !isRepeated(warning)),
+    warnings: result.warnings?.filter((warning) => !repeated.includes(warning)),
     facts: result.facts?.filter(([name]) => !isQuiet[name]),
     tables: result.tables?.map(shorten),
   };

@@ -95,7 +95,7 @@ export function besideLanes(
     (name === 'restart' && unsafe && restart.why) || (name === 'power cut' && powerCutText(powerCut)) || value,
   ]);
   facts.push(['lanes', reason]);
-  const shown = { ...status, data, facts, terminalFacts: recoveryFact(powerCut) };
+  const shown = { ...status, data, facts, terminalFacts: { ...status.terminalFacts, ...recoveryFact(powerCut) } };
   if (verdict === 'OK') return shown;
   if (finding !== null) {
     const { next, ...judged } = finding;

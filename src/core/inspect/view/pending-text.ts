@@ -12,8 +12,9 @@ export function pendingText(pending: Pending, view: Pick<ClusterView, 'nodes' | 
       `block ${height} is not confirmed yet; it was written in epoch ${epoch}, before the last recovery, ` +
       're-admission or resize, so the next leader writes it again'
     );
+  const quorum = `quorum is ${view.quorum} of ${view.configured}`;
   if (!mayBeCommitted)
-    return `block ${height} is uncommitted; it is only on ${list(nodes)} (quorum is ${view.quorum} of ${view.configured})`;
+    return `block ${height} is uncommitted; it is only on ${list(nodes)} (${quorum})`;
   const others = view.nodes.filter(({ id, state }) => state !== 'STRANGER' && !nodes.includes(id));
   const older = others.filter((row) => row.admitted && row.headHash === hash).map(({ id }) => id);
   const unknown = others.filter((row) => !row.admitted).map(({ id }) => id);
