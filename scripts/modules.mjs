@@ -109,7 +109,7 @@ export const PUBLIC_FILES = {
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
     report/history report/trace report/wait stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
-    view/fleet-facts view/leader-view
+    view/fleet-facts view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/cluster view/findings/facts
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/reach-command view/restart-safety view/standstill view/why-unable view/words`,

@@ -14,7 +14,6 @@ import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
 import type { NodePort } from '../core/base/ports.js';
 import { readLane } from '../core/inspect/survey/survey.js';
-import { remediesFirst } from '../core/inspect/view/verdict.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 
@@ -88,7 +87,10 @@ export default class Doctor extends SeqCommand {
     const verdict: DoctorData['verdict'] = worst === undefined || worst.severity === 'INFO' ? 'OK' : worst.severity;
     const asJudged = verdict === said.verdict;
     const nodesChecked = checked.filter(({ checkup }) => checkup.outcome === 'accepted').length;
-    const causes = [...(others?.finding ? [said] : []), ...judged.findings.filter(({ code }) => code !== 'EVICTION')];
+    const causes = [
+      ...(others?.finding || said.reasonCode === 'NO_LEADER' ? [said] : []),
+      ...judged.findings.filter(({ code }) => code !== 'EVICTION'),
+    ];
     const data = { verdict, findings, nodes: factsOf(checked), nodesChecked, aclRules };
     return {
       ...doctorResult(data, cluster.asked.length),
@@ -104,10 +106,7 @@ export default class Doctor extends SeqCommand {
       },
       warnings: verdict === 'OK' ? onlyDefaultLane(others) : [],
       next: nextOf(
-        remediesFirst(
-          said.reasonCode,
-          causes.flatMap(({ next }) => next),
-        ),
+        causes.flatMap(({ next }) => next),
         found,
       ),
       exit: flags['exit-code'] && !flags.acl && verdict !== 'OK' ? EXIT.no : EXIT.ok,

@@ -172,7 +172,7 @@ const rows: Row[] = [
       await release();
     },
     code: 'NO_LEADER',
-    shows: [/CRIT {3}there is no leader; seq-. is ready/, /leader none/, /next: seq status --watch/],
+    shows: [/CRIT {3}there is no leader; seq-a and seq-b are ready/, /leader none/, /next: seq status --watch/],
   },
   { state: 'a leader again', change: () => newTerm(nodes), code: 'OK', shows: [/seq-a leads in epoch 2/] },
   {

@@ -1,10 +1,10 @@
 // Checks → Result, a Nagios line, Prometheus text. Pure. The names in `data` are a contract (schemas/check.json).
 import { blanked, printableLines } from '../../../core/base/printable.js';
+import { distinct, type NextStep } from '../../../core/base/steps.js';
 import type { Verdict } from '../../../core/base/verdicts.js';
 import { worstOf } from '../../../core/inspect/report/check.js';
 import type { CheckAnswer, Metric } from '../../../core/inspect/view/check-answer.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import { remediesFirst } from '../../../core/inspect/view/verdict.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { Result } from '../result.js';
 
@@ -22,7 +22,10 @@ const NO_TEXT = { table: '', wide: '', plain: '', csv: '' };
 
 export function checkResult(
   name: string,
-  view: Pick<ClusterView, 'cluster' | 'configured' | 'answered' | 'quorum'> & { reasonCode?: string },
+  view: Pick<ClusterView, 'cluster' | 'configured' | 'answered' | 'quorum'> & {
+    reasonCode?: string;
+    next?: readonly NextStep[];
+  },
   answers: readonly CheckAnswer[],
   { onlyProblems = false, brief = false }: CheckDisplay = {},
 ): Result {
@@ -31,10 +34,13 @@ export function checkResult(
   const { verdict, reasonCode } = worst;
   // The reason of one passing check would not describe all of them.
   const reason = verdict === 'OK' && answers.length > 1 ? `all ${answers.length} checks pass` : worst.reason;
-  const next = remediesFirst(
-    reasonCode,
-    [worst, ...answers].flatMap((answer) => (answer.verdict === 'OK' ? [] : answer.next)),
-  );
+  // `seq status` knows which repairs should precede the start of a sequencer.
+  const first =
+    answers.length > 1 && reasonCode === 'NO_LEADER' && view.reasonCode === reasonCode ? (view.next ?? []) : [];
+  const next = distinct([
+    ...first,
+    ...[worst, ...answers].flatMap((answer) => (answer.verdict === 'OK' ? [] : answer.next)),
+  ]);
   return {
     data: {
       cluster: view.cluster,

@@ -13,8 +13,7 @@ export function pendingText(pending: Pending, view: Pick<ClusterView, 'nodes' | 
       're-admission or resize, so the next leader writes it again'
     );
   const quorum = `quorum is ${view.quorum} of ${view.configured}`;
-  if (!mayBeCommitted)
-    return `block ${height} is uncommitted; it is only on ${list(nodes)} (${quorum})`;
+  if (!mayBeCommitted) return `block ${height} is uncommitted; it is only on ${list(nodes)} (${quorum})`;
   const others = view.nodes.filter(({ id, state }) => state !== 'STRANGER' && !nodes.includes(id));
   const older = others.filter((row) => row.admitted && row.headHash === hash).map(({ id }) => id);
   const unknown = others.filter((row) => !row.admitted).map(({ id }) => id);

@@ -42,14 +42,10 @@ export function judge(
     next: orExplain(one.code, distinct(one.next)),
   }));
   const judgement = judgeFindings(findings, healthyText(facts));
-  // Without a leader nothing heals the nodes, so their remedies are listed too.
+  // Without a leader nothing heals the nodes, so their remedies are listed too. They come first, because
+  // they would be pointless after the steps that start a sequencer.
   const remedies = judgement.reasonCode === 'NO_LEADER' ? findings.flatMap(({ next }) => next.filter(isRemedy)) : [];
   return { ...judgement, next: distinct([...remedies, ...judgement.next]), untoldFailures };
-}
-
-/** A repair needs no leader, and would be pointless after the steps that start a sequencer. So it comes first. */
-export function remediesFirst(reasonCode: string, steps: readonly NextStep[]): NextStep[] {
-  return distinct([...(reasonCode === 'NO_LEADER' ? steps.filter(isRemedy) : []), ...steps]);
 }
 
 function isRemedy(step: NextStep): boolean {
