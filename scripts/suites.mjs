@@ -27,6 +27,7 @@ const COMMANDS = 'runs every command or runbook in processes of their own: minut
 const LEASES = 'waits for many leases to end, on real servers';
 const COMBINATIONS = 'the same mechanism as a file of npm test, in more combinations';
 const SEARCH = 'a search: how much it finds depends on how long it runs';
+const DETAILS = 'covers one feature in depth, which does not fit the five minutes of npm test';
 export const LONG = {
   'test/sim/broken.test.ts': SEARCH,
   'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
@@ -136,6 +137,27 @@ export const LONG = {
   'test/terminal/watch-cost.test.ts': 'measures what the screen costs',
   'test/terminal/watch-crowd.test.ts': COMBINATIONS,
   'test/terminal/watch-live.test.ts': LEASES,
+  'test/rehearsal/rehearsal.test.ts': SEARCH,
+  'test/sim/lanes/lanes.test.ts': SEARCH,
+  'test/scenarios/fleet.test.ts': DETAILS,
+  'test/scenarios/deploys.test.ts': DETAILS,
+  'test/terminal/ctrl-c.test.ts': COMMANDS,
+  'test/integration/backup.test.ts': DETAILS,
+  'test/integration/backup-trimmed.test.ts': DETAILS,
+  'test/integration/engine-api.test.ts': DETAILS,
+  'test/integration/http-load.test.ts': DETAILS,
+  'test/integration/https.test.ts': DETAILS,
+  'test/integration/kit.test.ts': DETAILS,
+  'test/integration/leader-refuses.test.ts': DETAILS,
+  'test/integration/ledger-lane.test.ts': DETAILS,
+  'test/integration/one-host.test.ts': DETAILS,
+  'test/integration/store.test.ts': DETAILS,
+  'test/integration/store-journal.test.ts': DETAILS,
+  'test/integration/store-migration.test.ts': DETAILS,
+  'test/integration/submit-command.test.ts': DETAILS,
+  'test/integration/tail.test.ts': DETAILS,
+  'test/integration/trace.test.ts': DETAILS,
+  'test/integration/unsupported-servers.test.ts': DETAILS,
 };
 
 /** Files of `npm test` that search further in the long run (SEQ_TEST_LONG), which therefore runs them again. */
