@@ -29,7 +29,7 @@ test.each([
   ['a job under a lock',     'seq lock job -- cat /proc/version -',                   'Linux',   STOPS],
   ['behind a wrapper',       'timeout --foreground 600 "$0" "$1" lock held -- true',  'waiting', STOPS],
   ['a screen in raw mode',   'seq watch',                                             'quit',    STOPS],
-  ['a screen as lines',      'seq watch -o plain',                                    'verdict', /run seq watch again[^]*bash: -2\n$/],
+  ['a screen as lines',      'seq watch -o plain',                                    'verdict', /run the same command again[^]*bash: -2\n$/],
   ['a question in raw mode', 'seq lane add a >/dev/null; seq lane rm a',              'to confirm', STOPS],
   ['a sequencer exits with 0', 'seq run --id a --ttl 20s',                                      'epoch',   /next step after 0/],
   ['a sequencer and a trap', 'trap "exit 130" INT; seq run --id a --ttl 20s',                   'epoch',   /bash: 130\n$/],
