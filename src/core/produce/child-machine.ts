@@ -485,7 +485,7 @@ export class ChildMachine implements StateMachine {
     const leftMs = this.options.host.quarantine.remainingMs(this.session.lane);
     if (leftMs === 0) return this.start();
     const seconds = Math.ceil(leftMs / 1000);
-    const pause = `this lane crashed or hung the child process that all lanes share, so it stays closed for ${seconds} s`;
+    const pause = `this lane crashed or hung the shared child process, so it stays closed for ${seconds} s`;
     this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
     this.restarts.later(() => this.start(), leftMs);
   }
