@@ -260,7 +260,7 @@ async function takeLab() {
   // The watch starts while all nodes are healthy and then sees one fall silent, so that events and ages are in the
   // picture.
   const pauseLater = setTimeout(() => seq('lab', 'pause', 'r3'), 6000);
-  await picture('watch-silent', { ...watch, shows: /r3 +DOWN[\s\S]*r3 gone[\s\S]*next: seq lab unpause r3/ });
+  await picture('watch-silent', { ...watch, shows: /r3 +DOWN[\s\S]*r3 is unreachable[\s\S]*next: seq lab unpause r3/ });
   clearTimeout(pauseLater);
   seq('lab', 'unpause', 'r3');
   healthy();
