@@ -13,7 +13,7 @@ export interface Listed<T> {
 }
 
 /** Heights in the agreement matrix. */
-export const AGREEMENT_ROWS = 24;
+const AGREEMENT_ROWS = 24;
 
 const STATE_ORDER = { FOREIGN: 0, STRANGER: 1, DOWN: 2, REFUSED: 3, EMPTY: 4, OUT: 5, WARN: 6, OK: 7 } as const;
 export const NODE_SORTS = ['as configured', 'worst first', 'lag', 'rtt'] as const;

@@ -41,7 +41,7 @@ export const asList = (text: string): string[] =>
     .map((part) => part.trim())
     .filter(Boolean);
 
-export const asSwitch: Parser<boolean> = (text, what) => {
+const asSwitch: Parser<boolean> = (text, what) => {
   if (/^(1|true|yes|on)$/i.test(text)) return true;
   if (/^(0|false|no|off)$/i.test(text)) return false;
   throw badValue(what, text, 'true or false');

@@ -8,7 +8,7 @@ import type { LabState, ProcessRecord } from '../state.js';
 /** No lease depends on a scenario's calls, so they can wait for a busy machine. */
 export const CALL_TIMEOUT_MS = 2000;
 
-export interface LabNodes {
+interface LabNodes {
   /** r1 … rN, at the lab's own addresses. */
   nodes: readonly NodePort[];
   inspect(): Promise<ClusterView>;

@@ -39,7 +39,7 @@ export function verdictOf(data: Data): { verdict: string; reason: string } {
 }
 
 /** How many more nodes can fail before the quorum is lost. */
-export function marginText(margin: number): string {
+function marginText(margin: number): string {
   return margin < 0 ? 'no quorum' : `${margin} can fail`;
 }
 

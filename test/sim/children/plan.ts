@@ -5,9 +5,9 @@ import { Prng } from '../random.js';
  * `serial` reads one line at a time. `background` does too, but writes snapshots beside its other work. `concurrent`
  * serves each lane by itself, and `blocking` does too, but loads a snapshot on its only thread.
  */
-export type Style = 'serial' | 'background' | 'concurrent' | 'blocking';
+type Style = 'serial' | 'background' | 'concurrent' | 'blocking';
 
-export interface Fault {
+interface Fault {
   /** `hang` stops the whole child, and `lane hang` one lane of a concurrent child. `kill` comes once, from outside. */
   how: 'hang' | 'lane hang' | 'crash' | 'failed' | 'kill';
   /** A fault at a block or an `open` recurs at every attempt. The others happen once. */
