@@ -25,7 +25,7 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 });
 const home = newHome();
 const ids = commands.map(({ id }) => id).sort();
 const words = (id: string) => id.split(':');
-const isCheck = (id: string) => id.startsWith('check:');
+const isCheck = (id: string) => words(id)[0] === 'check';
 /** A check that cannot judge says 3 for whatever kept it from judging, so that a pager never takes it for an answer. */
 const exitOf = (id: string, exit: number) => (isCheck(id) ? 3 : exit);
 const command = (id: string) => commands.find((one) => one.id === id) as ManifestCommand;
@@ -125,7 +125,7 @@ describe('usage', () => {
         ...needed(id),
         ...Object.values(command(id).args)
           .filter((arg) => !arg.required)
-          .map(() => 'x'),
+          .map((arg) => arg.options?.[0] ?? 'x'),
         'surplus',
       ],
       /surplus/,
@@ -153,10 +153,11 @@ describe('usage', () => {
         faults(said, (answer) => {
           const { argv, code, stdout, stderr } = answer;
           const asJson = argv.includes('--json');
+          // A word after `seq check` is an unknown command, so no check has started.
+          const exit =
+            argv.join(' ') === 'check surplus' ? 64 : exitOf(tried(name)[said.indexOf(answer)] as string, 64);
           return [
-            ...(code === exitOf(tried(name)[said.indexOf(answer)] as string, 64)
-              ? []
-              : ['64 (3 of a check) was expected']),
+            ...(code === exit ? [] : ['64 (3 of a check) was expected']),
             ...(asJson || stdout === '' ? [] : ['stdout is not empty']),
             ...(asJson || fiveParts.test(stderr) ? [] : ['the error has not its five parts']),
             ...(tells.test(asJson ? stdout : stderr) ? [] : [`it does not say ${tells.source}`]),

@@ -186,6 +186,7 @@ describe('launcher', () => {
     [['contxt', 'ls'], 'context ls'],
     [['context', 'lss'], 'context ls'],
     [['config', 'sow'], 'config show'],
+    [['check', 'quorom'], 'check quorum'],
     [['zzzzzz'], null],
     [['context', '-q'], null],
     [['help', 'zzzz'], null],

@@ -62,6 +62,9 @@ async function start(argv: string[], root: string): Promise<void> {
   const command = id === '' ? undefined : config.findCommand(id);
   if (!asksHelp && command) {
     refuseMisplaced(id, rest, found?.ids ?? config.commandIDs);
+    // `seq check` runs by itself, but a word after it is a mistyped check, as under any other topic.
+    if (id === 'check' && rest[0]?.startsWith('-') === false)
+      throw unknownCommand(id, rest, await Config.load({ root }), true);
     await config.runCommand(id, argv.slice(argv.length - (rest.length + argv.length - own.length)), command);
     return;
   }
