@@ -184,7 +184,7 @@ async function manifest() {
       if (flag.exclusive) flag.exclusive = flag.exclusive.filter((name) => Object.hasOwn(flags, name));
   // The commands share the flag --timeout, but not its default.
   for (const { flags, deadline, ownTimeoutMs } of Object.values(commands)) {
-    if (ownTimeoutMs !== undefined)
+    if (typeof ownTimeoutMs === 'number')
       flags.timeout.description = `how long the command waits (default: ${ownTimeoutMs / 1000}s)`;
     else if (deadline === false && !flags.timeout.hidden)
       flags.timeout.description = 'timeout of the whole command (default: none)';
