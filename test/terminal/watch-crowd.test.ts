@@ -125,6 +125,9 @@ test('watch: lanes as tabs → ] and [ and the arrows change the lane, its chain
 
 test('watch: a crowd with wide names, at every size → what was written cell by cell is the whole frame', async () => {
   terminal.type(`clear; ${process.execPath} ${bin} watch --interval 250ms --node-timeout 1s`);
+  // The findings take rows from the panels, so the first wide name is below the visible part of the list.
+  await terminal.until('the list', (s) => s.some((row) => row.includes('seq-11-')));
+  terminal.keys('4', ...Array<string>(6).fill('Down'));
   await terminal.until('the sequencers', (s) => s.some((row) => row.includes('日本-0-')));
   for (const [columns, rows] of [
     [80, 24],
