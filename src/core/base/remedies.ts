@@ -13,7 +13,7 @@ export const SUBMIT_MISSING_LINES =
 
 /** Comes before a recovery with `--store`, where dumps name members of which too few answer. */
 export const IF_MEMBERS_CHANGED =
-  'if the membership changed after the nodes last saved their data, read it from a store';
+  'if the membership changed after the nodes last saved their data, read the membership from a ' + 'store';
 
 /** Where too few members answer for a recovery. */
 export function startMembers(members: readonly { id: string; url: string }[]): NextStep {

@@ -18,7 +18,8 @@ export const TLS_CAUSES: Readonly<Record<string, string>> = {
   CERT_SIGNATURE_FAILURE: AUTHORITY,
   CERT_HAS_EXPIRED: "its certificate has expired; renew it on that server, or correct this machine's clock",
   CERT_NOT_YET_VALID:
-    'its certificate is not valid yet; correct the clock of this machine, or of the one that signed it',
+    'its certificate is not valid yet; correct the clock of this machine, or of the machine that ' +
+    'signed the certificate',
   ERR_TLS_CERT_ALTNAME_INVALID:
     'its certificate is for another name; use that name in the address, or set tls.serverName (SEQ_TLS_SERVER_NAME)',
   ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: CLIENT,

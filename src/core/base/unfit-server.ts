@@ -27,8 +27,8 @@ export function cannotServe(server: { id: string; url: string }, reply: NodeRepl
     message: `${name} cannot be used as a node: ${reply.detail.message ?? 'it gave no reason'}`,
     why: lacksCommand
       ? 'seq runs Lua scripts that call Redis commands by their standard names'
-      : 'seq detects data loss from run_id and master_replid in INFO. Without them, a server that lost its data ' +
-        'would keep its vote, and the chain could fork',
+      : 'seq detects data loss from run_id and master_replid in INFO. Without these fields, a server ' +
+        'that lost its data would keep its vote, and the chain could fork',
     next: [
       advice(lacksCommand ? `remove rename-command from its configuration, or ${OTHER_SERVER}` : OTHER_SERVER),
       seq('explain', 'SERVER_UNSUPPORTED'),

@@ -81,7 +81,7 @@ export function describeRewrite({ height, recorded, replayed, isOfLoad, lacksSna
   const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));
   const what =
     (recorded.version ?? replayed.version) === undefined
-      ? 'the child process differs from the recorded history'
+      ? 'the child process differs from the recorded state history'
       : `${buildOf(replayed)} differs from the history recorded by ${buildOf(recorded)}`;
   const where = isOfLoad === true ? `after loading the snapshot at height ${height}` : `at height ${height}`;
   const cause =

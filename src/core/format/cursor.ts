@@ -40,7 +40,10 @@ export function cursorLost(
     changed: 'nothing',
     next: [
       advice('check that the cluster and the lane are the ones that the cursor came from'),
-      advice('undo the effects of the lost items, then resume from an older cursor or from the first block'),
+      advice(
+        'undo what your application did with the lost items, then resume from an older cursor or from ' +
+          'the first block',
+      ),
     ],
   });
 }

@@ -5,7 +5,7 @@ import { SeqError } from '../base/errors.js';
 import { quorumOf } from '../protocol/quorum.js';
 import type { NodeView } from '../protocol/types.js';
 
-export const USE_NEWER_RELEASE = advice('use the release of seq that wrote it, or a later one');
+export const USE_NEWER_RELEASE = advice('use the release of seq that wrote this data, or a later one');
 
 /** `what` is a whole sentence that names the data and its format. */
 export function formatNewer(what: string): SeqError {

@@ -74,7 +74,7 @@ function epoch({ view }: FuelSeen): Answer {
   if (own === null) return { ...ok('there is no leader, so there is no current epoch'), metrics };
   if (above.length === 0) return { ...ok(`no node's epoch counter is above the leader's epoch ${own}`), metrics };
   const isRefused = above.length > view.configured - view.quorum;
-  const effect = isRefused ? 'the leader cannot write to a quorum' : "the leader's writes are rejected there";
+  const effect = isRefused ? 'the leader cannot write to a quorum' : "the leader's writes are rejected on those nodes";
   const reason = `the epoch counter on ${above.join(', ')} is above the leader's epoch ${own}, so ${effect}`;
   return { verdict: isRefused ? 'CRIT' : 'WARN', reason, reasonCode: 'NODE_FENCED', next: view.next, metrics };
 }

@@ -47,7 +47,7 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       code,
       exit: EXIT.precondition,
       message: detail,
-      why: 'a sequencer of the old generation must not write to the recovered nodes',
+      why: 'a sequencer of the old generation (started before the recovery) must not write to the recovered ' + 'nodes',
       changed: 'nothing',
       next: [advice('restart this sequencer; its store is unchanged')],
     });
@@ -111,7 +111,8 @@ export function otherProducer(message: string): SeqError {
   return new SeqError({
     code: 'SETTINGS_DIFFER',
     message,
-    why: 'a lane has a single producer, because readers expect all its blocks to have the same format',
+    why:
+      'a lane has a single kind of block producer, because readers expect all its blocks to have the ' + 'same format',
     changed: 'nothing',
     next: [
       advice(

@@ -118,7 +118,7 @@ export class LeaderRequests {
     const node = this.options.nodes.findIndex((one) => one.id === request.to);
     const plan = admitPlan(request.plan);
     if (node < 0) return refused(`there is no node ${request.to}`);
-    if (!plan) return refused('the request does not name an incarnation');
+    if (!plan) return refused("the request does not specify the node's incarnation (the id of its copy of the data)");
     if (!this.options.readmit) return refused('this leader was started with --no-readmit');
     const track = driver.state.nodes[node];
     if (track?.incarnation !== plan.incarnation)
@@ -166,7 +166,7 @@ export class LeaderRequests {
     const { nodes, timing, clock } = this.options;
     const url = urlOfPlan(plan);
     const node = url === null ? undefined : nodes.find(({ id }) => id === nodeOfPlan(plan));
-    if (url === null || !node?.elsewhere) return refused('the request names no node and address');
+    if (url === null || !node?.elsewhere) return refused('the request does not specify a known node and an address');
     // The limit covers a new connection.
     const limitMs = Math.max(TIMES.tryAddressMs, timing.nodeTimeoutMs);
     try {
@@ -187,7 +187,7 @@ export class LeaderRequests {
     const node = nodes.findIndex((one) => one.id === request.to);
     const url = urlOfPlan(request.plan);
     if (node < 0) return refused(`there is no node ${request.to}`);
-    if (url === null) return refused('the request names no address');
+    if (url === null) return refused('the request does not specify an address');
     if (!readmit) return refused('this leader was started with --no-readmit');
     const { state } = driver;
     const member = state.configuration && memberOf(state.configuration, request.to);

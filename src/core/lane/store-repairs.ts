@@ -116,7 +116,7 @@ export class StoreRepairs {
       for await (const { block, from } of this.copies(height)) {
         if (this.signal.aborted) return;
         if (!(await store.repair!(block))) continue;
-        emit({ type: 'store', state: 'repaired', height, why: `a valid copy came from ${from}` });
+        emit({ type: 'store', state: 'repaired', height, why: `a valid copy of the block was fetched from ${from}` });
         return;
       }
     } catch (error) {

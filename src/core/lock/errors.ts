@@ -63,7 +63,8 @@ export function notGranted(name: string, obstacle: Obstacle): SeqError {
   }
   if (obstacle.state === 'paused') {
     const why =
-      'after a recovery or a membership change, seq waits for any lease that the nodes have no record of to expire';
+      'after a recovery or a membership change, the nodes may have no record of a lock that is still ' +
+      'held, so this command waits until any such lease has expired';
     return new SeqError({ ...facts, code: 'LOCKS_PAUSED', exit: EXIT.tryAgain, why, next: [wait] });
   }
   const why = 'only one command can hold a lock at a time, so this command was not started';
@@ -89,7 +90,10 @@ export function lockLost(name: string, fence: string, refusals: readonly NodeAns
         ? 'this process was suspended, or got no CPU time, for most of the lease'
         : `the renewal was not accepted by a quorum of nodes${refusalsText(refusals)}`,
     changed: 'unknown',
-    next: [seq('status'), advice(`the command may have done part of its work, under fence ${fence}`)],
+    next: [
+      seq('status'),
+      advice(`the command may have done part of its work, under fence ${fence} (its fencing token)`),
+    ],
     retryable: true,
   });
 }

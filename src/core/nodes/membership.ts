@@ -133,7 +133,9 @@ function underNamedIncarnation(probe: NodeProbe, id: string, configuration: Conf
   const { reply } = probe;
   if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return probe;
   if (reply.value.incarnation === incarnationNamed(configuration, id)) return probe;
-  const admissionWhy = `${id} was replaced or re-admitted, and this server has an outdated incarnation`;
+  const admissionWhy =
+    `${id} was replaced or re-admitted, and this server has an outdated incarnation (an earlier copy ` +
+    "of the node's data)";
   return { ...probe, reply: { ...reply, value: { ...reply.value, admission: 'restarted', admissionWhy } } };
 }
 

@@ -62,7 +62,7 @@ function peerError(url: string, code: Failure, message: string, why: string): Se
     next:
       code === 'CHAIN_MISMATCH'
         ? [
-            advice('compare the two: seq stream verify'),
+            advice('compare the two chains: seq stream verify'),
             advice('do not use this peer until the difference is explained'),
           ]
         : [advice('ask another peer (--peer URL)')],
@@ -114,7 +114,7 @@ async function* linked(
         throw peerError(
           range.url,
           SAYS_NOTHING_OF_BLOCKS.has(error.code) ? 'PEER_UNREACHABLE' : 'PEER_LACKS_BLOCKS',
-          `its feed ended after block ${height}: ${error.message}`,
+          `its block feed ended after block ${height}: ${error.message}`,
           error.why,
         );
       throw peerError(
@@ -129,14 +129,14 @@ async function* linked(
         range.url,
         'CHAIN_MISMATCH',
         `block ${block.height} follows block ${height}`,
-        'a feed must contain every height once, in order',
+        'a block feed must contain every height once, in order',
       );
     if (hash !== null && block.parent !== hash)
       throw peerError(
         range.url,
         'CHAIN_MISMATCH',
         `block ${block.height} does not link to block ${height}`,
-        `its parent is ${block.parent.slice(0, 12)}…, block ${height} is ${hash.slice(0, 12)}…`,
+        `its parent is ${block.parent.slice(0, 12)}…, but block ${height} has hash ${hash.slice(0, 12)}…`,
       );
     if (blockHash(block) !== block.hash)
       throw peerError(
@@ -152,7 +152,7 @@ async function* linked(
   throw peerError(
     range.url,
     'PEER_UNREACHABLE',
-    `its feed ended after block ${height}${to === undefined ? '' : `, before ${to}`}`,
+    `its block feed ended after block ${height}${to === undefined ? '' : `, before ${to}`}`,
     'it was stopped, or the connection was lost',
   );
 }
@@ -284,7 +284,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     throw peerError(
       range.url,
       'PEER_UNREACHABLE',
-      'its feed could not be read',
+      'its block feed could not be read',
       (error as Error).message || String((error as { code?: string }).code),
     );
   } finally {

@@ -93,7 +93,7 @@ export class RosterPosts {
       }),
       roster: read.reduce<Roster>((all, one) => (one && one !== 'newer' ? merged(all, one.roster) : all), EMPTY_ROSTER),
       trouble: read.includes('newer')
-        ? 'the roster was written by a newer release of seq'
+        ? 'the automatic recovery roster was written by a newer release of seq'
         : nodes.length - troubles.length < quorum
           ? troubles.join('; ')
           : '',

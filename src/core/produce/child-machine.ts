@@ -427,7 +427,7 @@ export class ChildMachine implements StateMachine {
   private whyWithout(height: Height): string | undefined {
     if (this.isOpen && this.distrusted === '' && height <= this.acked) return undefined;
     const eligibility = this.ready();
-    return eligibility.ready ? `the child has not applied block ${height} in time` : eligibility.why;
+    return eligibility.ready ? `the child process has not applied block ${height} in time` : eligibility.why;
   }
 
   private advance(digest?: { height: Height; state: string }): void {
@@ -461,7 +461,7 @@ export class ChildMachine implements StateMachine {
     const { owed } = this.feed;
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
-    const why = `block ${owed.height} has waited for more than ${ackMs} ms`;
+    const why = `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged`;
     this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => this.delayed(why));
   }
 
@@ -485,7 +485,7 @@ export class ChildMachine implements StateMachine {
     const leftMs = this.options.host.quarantine.remainingMs(this.session.lane);
     if (leftMs === 0) return this.start();
     const seconds = Math.ceil(leftMs / 1000);
-    const pause = `this lane crashed or hung the shared child process, so it stays closed for ${seconds} s`;
+    const pause = `this lane crashed or hung the shared child process, so the lane stays closed for ${seconds} s`;
     this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
     this.restarts.later(() => this.start(), leftMs);
   }

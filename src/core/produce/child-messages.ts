@@ -190,7 +190,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
     case 'ack':
       return parseAck(message, line);
     case 'answer':
-      if (!isCount(message.id)) return garbage('answer without the id of its query');
+      if (!isCount(message.id)) return garbage('an "answer" message without the id of its query');
       if (message.answer instanceof CutAnswer) return { type: 'answer', id: message.id, json: message.answer.text };
       return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
     case 'snapshotted':
@@ -198,9 +198,9 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       return { type: message.type, ...digestOf(message.state) };
     case 'block': {
       if (!isCount(message.height)) return garbage('block without a height');
-      if (!isCount(message.taken)) return garbage('block without a number of taken items');
+      if (!isCount(message.taken)) return garbage('a "block" message without a number of taken items');
       const data = typeof message.data === 'string' ? fromBase64(message.data) : null;
-      if (data === null) return garbage('block whose data is not base64');
+      if (data === null) return garbage('a "block" message whose data is not base64');
       const refused = refusalsOf(message.refused ?? [], message.taken);
       if (typeof refused === 'string') return garbage(refused);
       const { height, taken } = message;
@@ -275,12 +275,15 @@ function givenResults(results: unknown, line: string): GivenResults | string {
 
 /** The reasons by index, or what is wrong with them. */
 function refusalsOf(refused: unknown, taken: number): Map<number, string> | string {
-  if (!Array.isArray(refused)) return 'block whose "refused" is not a list';
+  if (!Array.isArray(refused)) return 'a "block" message whose "refused" is not a list';
   const reasons = new Map<number, string>();
   for (const one of refused) {
     const { index, reason } = (one ?? {}) as Record<string, unknown>;
     if (!isCount(index) || index >= taken)
-      return `block that refuses index ${excerpt(words(index))}; refused items are among the ${taken} taken ones`;
+      return (
+        `a "block" message that refuses index ${excerpt(words(index))}; refused items are required to be ` +
+        `among the ${taken} taken items`
+      );
     reasons.set(index, words(reason ?? 'no reason was given').slice(0, MAX_REASON_LENGTH));
   }
   return reasons;

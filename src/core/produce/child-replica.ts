@@ -93,7 +93,7 @@ export class ChildReplica implements ChildState {
 
   snapshot(path: string, begin?: (height: Height) => void): ReturnType<ChildState['snapshot']> {
     if (!this.takesSnapshots || this.writing !== null)
-      return Promise.reject(new Error('the child cannot take a snapshot now'));
+      return Promise.reject(new Error('the child process cannot take a snapshot now'));
     return new Promise((resolve, reject) => {
       const writing: SnapshotWrite = {
         end: (outcome) => {

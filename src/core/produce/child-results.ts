@@ -41,7 +41,9 @@ export class ChildResults {
       return;
     }
     const gave = typeof results === 'string' ? results : `${results.count} results`;
-    const unknown = `the child gave ${gave} for the ${items === 1 ? 'one item' : `${items} items`} of block ${height}`;
+    const unknown =
+      `the child process returned ${gave} for the ${items === 1 ? 'one item' : `${items} items`} of ` +
+      `block ${height}`;
     this.kept.keep(height, { unknown, code: results === TOO_MANY_BYTES ? 'RESULT_TOO_LARGE' : 'RESULT_MALFORMED' });
     this.warn?.(`${unknown}; their submitters get no result`);
   }
@@ -60,13 +62,13 @@ export class ChildResults {
   private whyNone(height: Height, pending: string | undefined): UnknownResult {
     if (pending !== undefined) return { unknown: pending, code: 'RESULT_PENDING' };
     if (height <= this.openedAt) {
-      const unknown = `the child of this sequencer started from a state that already included block ${height}`;
+      const unknown = `the child process of this sequencer started from a state that already included block ${height}`;
       return { unknown, code: 'RESULT_NOT_KEPT' };
     }
     if (height <= this.droppedUpTo) {
-      const unknown = `the results of block ${height} were dropped while the state was in doubt`;
+      const unknown = `the results of block ${height} were dropped while the state of the child process was in doubt`;
       return { unknown, code: 'RESULT_NOT_KEPT' };
     }
-    return { unknown: `the child gave no results for block ${height}`, code: 'RESULT_NOT_GIVEN' };
+    return { unknown: `the child process gave no results for block ${height}`, code: 'RESULT_NOT_GIVEN' };
   }
 }

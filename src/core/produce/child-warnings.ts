@@ -3,9 +3,12 @@
 import { FEATURES, type Hello } from './child-messages.js';
 
 const NO_TIMERS =
-  'the child declares the feature "empty-blocks" but has sent no wakeAt, so an idle lane gets no empty blocks ' +
-  'and its timers fire only with the next item. Send "wakeAt":MS in ack, or "wakeAt":null while no timer is set';
-const NO_FEATURE = 'the child sends wakeAt, which is ignored: its timers need the feature "empty-blocks" in its hello';
+  'the child process declares the feature "empty-blocks" but has sent no wakeAt, so an idle lane ' +
+  'gets no empty blocks and its timers fire only with the next item. Send "wakeAt":MS in ack, or ' +
+  '"wakeAt":null while no timer is set';
+const NO_FEATURE =
+  'the child process sends wakeAt, which is ignored: its timers need the feature "empty-blocks" in ' +
+  'its hello message';
 
 export class ChildWarnings {
   private readonly standing = new Set<string>();
@@ -28,7 +31,10 @@ export class ChildWarnings {
     this.knowsWakeAt = false;
     this.wantsEmptyBlocks = features.includes('empty-blocks');
     for (const name of unknownFeatures)
-      this.add(`the child names the feature ${name}, which is ignored: "features" is a list of ${FEATURES.join(', ')}`);
+      this.add(
+        `the child process declares the feature ${name}, which is ignored: "features" is a list of ` +
+          `${FEATURES.join(', ')}`,
+      );
   }
 
   /** `isNeeded`: an item may have set a timer, in a lane that rests. */

@@ -96,7 +96,7 @@ class ExecProducer implements Producer {
           message: `block ${build.request.height} is no longer wanted from the producer`,
           why: reason,
           changed: 'nothing',
-          next: [advice('no action is needed; another term produces the block')],
+          next: [advice('no action is needed; the block is produced in a later term')],
           retryable: true,
         }),
       );
@@ -190,7 +190,12 @@ function failed(why: string): SeqError {
     message: 'the producer made no block',
     why,
     changed: 'nothing',
-    next: [advice("see the producer's own messages in this log; it is restarted automatically")],
+    next: [
+      advice(
+        "see the child process's own output in this log; when a child process fails, it is restarted " +
+          'automatically',
+      ),
+    ],
     retryable: true,
   });
 }

@@ -74,7 +74,10 @@ export class Queries {
     const { clock, answerMs } = this.options;
     const suspect = this.suspects.size === 0 ? undefined : this.suspects.get(nameOf(json));
     if (suspect !== undefined && clock.now() < suspect.asideUntil)
-      return Promise.resolve({ outcome: 'failed', why: `the child has failed twice on this query: ${suspect.why}` });
+      return Promise.resolve({
+        outcome: 'failed',
+        why: `the child process has failed twice on this query: ${suspect.why}`,
+      });
     return new Promise((resolve) => {
       let cancel = clock.after(limitMs, () => {
         // The child's own timeout decides. A transient error now would send a query that hangs it to the next replica.
@@ -178,7 +181,7 @@ export class Queries {
     query.resolve(
       this.waiting.delete(query) && applied < query.atLeast
         ? { outcome: 'behind', why: `its state is at block ${applied}, and did not reach ${query.atLeast} ${within}` }
-        : { outcome: 'busy', why: `its child did not get to this query ${within}` },
+        : { outcome: 'busy', why: `its child process did not start on this query ${within}` },
     );
   }
 }

@@ -18,7 +18,8 @@ const LOAD_BYTES_PER_MS = 1000;
 /** A `produce` that had to wait gets at least this long, because the wait has used up the lease. */
 const MIN_DELAYED_PRODUCE_MS = 1000;
 
-export const FLUSH_HINT = 'if it has written that line, it must flush its output after each line (Python: flush=True)';
+export const FLUSH_HINT =
+  'if the child process did write its reply, it must flush its output after each line (Python: ' + 'flush=True)';
 
 /** Undefined for a message that needs no reply. `isDelayed`: the child has other work, or has just had some. */
 export function requestOf(
@@ -55,7 +56,7 @@ export function describeTimeout({ kind, id, timeoutMs }: Request, hasAcknowledge
   const within = `within ${timeoutMs} ms`;
   switch (kind) {
     case 'open':
-      return `it did not answer open ${within}; ${FLUSH_HINT}`;
+      return `it did not answer the "open" message ${within}; ${FLUSH_HINT}`;
     case 'committed':
       return `it did not acknowledge block ${id} ${within}${hasAcknowledged ? '' : `; ${FLUSH_HINT}`}`;
     case 'produce':
@@ -65,6 +66,6 @@ export function describeTimeout({ kind, id, timeoutMs }: Request, hasAcknowledge
     case 'snapshot':
       return `it did not finish the snapshot ${within}`;
     case 'digest':
-      return `it did not send the digest ${within}`;
+      return `it did not send the state digest ${within}`;
   }
 }

@@ -40,8 +40,8 @@ export function adoptAfterClaims(context: StepContext): void {
       return end(
         context,
         'CHOICE_OVERTAKEN',
-        `block ${best.hash.slice(0, 8)} was proposed at height ${height} in epoch ${best.epoch} after the ` +
-          'choice was made, and may be committed',
+        `block ${best.hash.slice(0, 8)} was proposed at height ${height} in epoch ${best.epoch} after ` +
+          'this sequencer made its choice of block for that height, and may be committed',
       );
     // Two blocks of one epoch break I2. No rule of the protocol says which one was acknowledged, so a person decided.
     state.committed = { height: local.height, hash: local.hash };
@@ -62,7 +62,7 @@ export function adoptAfterClaims(context: StepContext): void {
       height: local.height,
       reason:
         `this store holds committed block ${local.height}, but the nodes end at ${height}, so they have ` +
-        'lost acknowledged data; the leader restores it from its store',
+        'lost acknowledged data; the leader restores the missing blocks from its store',
     });
     state.committed = { height, hash: mine };
     return settle(context, local.height);
@@ -75,8 +75,8 @@ export function adoptAfterClaims(context: StepContext): void {
       : end(
           context,
           'BEHIND',
-          `this store ends at ${local.height}, but the nodes have trimmed blocks up to ${height}; these must come ` +
-            'from a peer first',
+          `this store ends at ${local.height}, but the nodes have trimmed blocks up to ${height}; the ` +
+            'missing blocks must come from a peer first',
         );
   }
   if (height - local.height > state.settings.maxAdopt) {

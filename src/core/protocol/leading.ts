@@ -76,7 +76,7 @@ export function propose(context: StepContext, block: Block): void {
     return end(
       context,
       'BAD_PROPOSAL',
-      `block ${block.height} names parent ${block.parent.slice(0, 8)}, but the committed head is ` +
+      `block ${block.height} has parent ${block.parent.slice(0, 8)}, but the committed head is ` +
         `${state.committed.hash.slice(0, 8)}`,
     );
   }
@@ -307,7 +307,8 @@ function catchUp(context: StepContext, node: NodeIndex, from: number): void {
       context,
       node,
       'FLOOR_MISMATCH',
-      `its floor ${progress.floor} (${progress.floorHash.slice(0, 8)}) is not on this chain`,
+      `its floor (the last trimmed block) at height ${progress.floor} (` +
+        `${progress.floorHash.slice(0, 8)}) is not on this chain`,
     );
   }
   callSent(progress, { id: state.nextId, kind: 'backfill', height: from, startedAt: now });

@@ -162,7 +162,7 @@ function readNode(node: NodeLedger): NodeReading {
   for (const bad of node.damaged) if (bad.height !== null) damaged.set(bad.height, bad.why);
   for (const entry of node.entries) {
     if (node.epoch !== undefined && entry.epoch > node.epoch) {
-      damaged.set(entry.height, `its epoch ${entry.epoch} is above the node's ${node.epoch}`);
+      damaged.set(entry.height, `its epoch ${entry.epoch} is above the node's epoch ${node.epoch}`);
       continue;
     }
     const there = valid.get(entry.height);
@@ -206,7 +206,7 @@ function breakLinks(valid: Map<Height, LedgerEntry[]>, damaged: Map<Height, stri
   for (const [height, [entry]] of valid) {
     if (entry === undefined || damaged.has(height)) continue;
     if (facts !== null && height === facts.floor + 1 && entry.parent !== facts.floorHash) {
-      damaged.set(height, 'its parent is not the block at the floor');
+      damaged.set(height, 'its parent is not the block at the floor (the last trimmed block)');
       continue;
     }
     const below = valid.get(height - 1);

@@ -59,7 +59,12 @@ export function nodeOpened(state: TermState, id: string): void {
 export function anotherIncarnation(context: StepContext, node: NodeIndex): void {
   const { named } = context.state.nodes[node]!;
   const expected = named === '' ? '' : ` (expected incarnation ${named})`;
-  setStanding(context, node, 'unclaimed', `its data is not the admitted copy${expected}`);
+  setStanding(
+    context,
+    node,
+    'unclaimed',
+    `it does not hold the copy of the data that was admitted to the cluster${expected}`,
+  );
 }
 
 /**

@@ -33,7 +33,9 @@ export function refusalText(reply: Refused): string {
         ? `CONFIG_STALE: it has a different membership with the same version (${d.actual ?? '?'})`
         : `CONFIG_STALE: it has a newer membership (${d.actual || 'none'})`;
     case 'NOT_MEMBER':
-      return `NOT_MEMBER: its incarnation ${d.actual || '?'} is not the admitted one`;
+      return (
+        `NOT_MEMBER: its incarnation ${d.actual || '?'} (the id of its copy of the data) is not the ` + 'admitted one'
+      );
     default:
       // A server's own message often begins with the word.
       if (d.message?.startsWith(`${reply.reason} `)) return d.message;

@@ -68,12 +68,15 @@ export function outcomeUnknown(why: string, keyed: boolean): HttpFailure {
   return {
     status: 504,
     code: 'OUTCOME_UNKNOWN',
-    message: 'it is unknown whether this was sequenced',
+    message: 'it is unknown whether this submission was sequenced',
     why,
     retryable: keyed,
     next: keyed
-      ? ['send it again with the same key; it is sequenced at most once and its receipt is returned']
-      : ['look for it in the feed before sending it again, because a duplicate cannot be detected without a key'],
+      ? ['send the item again with the same key; it is sequenced at most once and its receipt is returned']
+      : [
+          'look for the item in the block feed before sending it again, because a duplicate cannot be ' +
+            'detected without a key',
+        ],
   };
 }
 
@@ -86,21 +89,21 @@ const REFUSED: Record<
     code: 'NOT_LEADER',
     message: 'this sequencer is not the leader',
     retryable: true,
-    next: 'send it again; another sequencer is the leader, or is about to be',
+    next: 'send the request again; another sequencer is the leader, or is about to be',
   },
   busy: {
     status: 503,
     code: 'BUSY',
-    message: 'the inbox is full',
+    message: "the leader's queue of pending items is full",
     retryable: true,
-    next: 'send it again after the time in Retry-After',
+    next: 'send the request again after the time in Retry-After',
   },
   stopping: {
     status: 503,
     code: 'STOPPING',
     message: 'this sequencer is stopping',
     retryable: true,
-    next: 'send it to another sequencer',
+    next: 'send the request to another sequencer',
   },
   'too-large': {
     status: 413,
@@ -112,14 +115,14 @@ const REFUSED: Record<
   'set-aside': {
     status: 422,
     code: 'ITEM_SET_ASIDE',
-    message: 'the producer fails on this item, so it was not sequenced',
+    message: 'the block producer fails on this item, so it was not sequenced',
     retryable: false,
     next: 'change the item and send it alone, or fix the producer and start the sequencers again',
   },
   'by-producer': {
     status: 422,
     code: 'ITEM_REFUSED',
-    message: 'the producer refused this item, so it was not sequenced',
+    message: 'the block producer refused this item, so it was not sequenced',
     retryable: false,
     next: 'change the item, and send it alone; its key may be used again',
   },
@@ -177,7 +180,7 @@ export function failureFrom(error: unknown): HttpFailure {
     code: 'BUG',
     message: 'this request hit a bug in the sequencer',
     why: 'see its log',
-    next: ['report it with the log lines around this time'],
+    next: ['report the bug with the log lines around this time'],
     retryable: false,
   };
 }

@@ -80,10 +80,10 @@ export class ReadIndex {
     throw new HttpError({
       status: 404,
       code: 'NO_BLOCK',
-      message: `from is ${from}, and the head is at ${head}`,
+      message: `the parameter "from" is ${from}, but the head is at height ${head}`,
       why:
-        `a feed can start at most ${MOST_AHEAD} blocks ahead of the head; the height may belong to another ` +
-        'cluster or lane',
+        `a block feed can start at most ${MOST_AHEAD} blocks ahead of the head; the height may belong to ` +
+        'another cluster or lane',
       next: ['compare the height with GET /v1/sync'],
       retryable: false,
     });

@@ -85,7 +85,7 @@ export function refuseInVain(status: SequencerStatus, hopped: boolean): void {
 
 function nobody(status: SequencerStatus): HttpError {
   const { id, role, leader, why } = status;
-  if (role === 'stopping') return unavailable('STOPPING', `${id} is stopping`, 'send it to another sequencer');
+  if (role === 'stopping') return unavailable('STOPPING', `${id} is stopping`, 'send the request to another sequencer');
   if (role === 'follower' && leader !== null && leader.id !== id && leader.url === '')
     return unavailable(
       'NO_LEADER',

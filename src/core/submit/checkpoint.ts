@@ -114,8 +114,8 @@ function outOfOrder(name: string, receipt: Receipt, last: Receipt): SeqError {
       `${name} was sequenced at (${receipt.height}, ${receipt.index}), not after the previous item at ` +
       `(${last.height}, ${last.index})`,
     why:
-      'either an earlier submission used its key, the producer accepted the previous item only on a retry, or ' +
-      'the sequencer reordered a request',
+      "either an earlier submission used this item's key, the block producer accepted the previous " +
+      'item only on a retry, or the sequencer reordered a request',
     changed: 'some',
     next: [seq('stream tail', { items: true, from: receipt.height }), advice(SUBMIT_MISSING_LINES)],
   });

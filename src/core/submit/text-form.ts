@@ -50,7 +50,7 @@ function utf16Of(start: Buffer): 'utf-16le' | 'utf-16be' | null {
 export function cautionOf(form: TextForm): string {
   const remedy =
     form === 'blank-lines'
-      ? "filter them out with grep -v '^\\s*$'"
+      ? "filter out blank lines with grep -v '^\\s*$'"
       : 'use --text to convert the input to plain UTF-8 lines';
   return `${describeForm(form)}; ${remedy}`;
 }

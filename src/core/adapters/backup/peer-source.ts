@@ -65,7 +65,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
         throw unanswered(url, (error as Error).message);
       }
       signal.throwIfAborted();
-      throw unanswered(url, `its feed ended before block ${next}`);
+      throw unanswered(url, `its block feed ended before block ${next}`);
     },
   };
 }
@@ -77,6 +77,11 @@ function unanswered(url: string, why: string): SeqError {
     why,
     changed: 'unknown',
     retryable: true,
-    next: [advice('run the same command again, or against another sequencer; it adds only what the backup lacks')],
+    next: [
+      advice(
+        'run the same command again, or against another sequencer; the command adds only the blocks that ' +
+          'the backup lacks',
+      ),
+    ],
   });
 }

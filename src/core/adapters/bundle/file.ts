@@ -160,12 +160,12 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
   if (last.lines !== count - 1)
     throw bundleError('BUNDLE_DAMAGED', path, `it has ${count - 1} lines, but its end marker says ${last.lines}`);
   if (last.sha256 !== digest.digest('hex'))
-    throw bundleError('BUNDLE_DAMAGED', path, 'its content does not match its digest');
+    throw bundleError('BUNDLE_DAMAGED', path, 'its content does not match its digest (checksum)');
   if (
     found.nodes.length !== start.nodes.length ||
     new Set(start.nodes.map((node) => node.id)).size !== start.nodes.length
   )
-    throw bundleError('BUNDLE_DAMAGED', path, 'its lists of nodes do not agree');
+    throw bundleError('BUNDLE_DAMAGED', path, 'its lists of nodes are inconsistent with each other');
   return { head: start, facts: found, passes };
 }
 

@@ -335,11 +335,11 @@ const WHY: Record<BundleCode, [why: string, next: NextStep]> = {
   NOT_A_BUNDLE: ['a bundle is the file that `seq stream export` writes', seq('stream export')],
   BUNDLE_VERSION: [
     `this version of seq reads only bundles of version ${VERSION}`,
-    advice('read it with the version of seq that wrote it'),
+    advice('read the bundle with the version of seq that wrote it'),
   ],
   BUNDLE_DAMAGED: [
     'the file is truncated or was modified; seq shows none of it, because it cannot tell what is missing',
-    advice('copy it again, or make a new one: seq stream export'),
+    advice('copy the bundle again, or make a new one: seq stream export'),
   ],
   BUNDLE_TOO_LARGE: [
     'seq limits the size of the bundles that it reads; export fewer blocks, or use --no-payloads',

@@ -129,7 +129,7 @@ export class BundleNode implements NodePort {
   }
 
   checkup(): Promise<NodeReply<NodeCheckup>> {
-    return Promise.resolve(this.own.checkup ?? unknown('the bundle does not have it'));
+    return Promise.resolve(this.own.checkup ?? unknown('the bundle does not include this data'));
   }
 
   onHint(): () => void {

@@ -110,7 +110,7 @@ function exists(path: string): SeqError {
     message: `${path} already exists`,
     why: 'seq never overwrites a bundle, because it may be needed as evidence',
     changed: 'nothing',
-    next: [advice('name another file with --file')],
+    next: [advice('choose another file with --file')],
   });
 }
 
@@ -122,7 +122,7 @@ function failed(path: string, error: unknown): SeqError {
     why: code ?? message,
     changed: 'nothing',
     next: [
-      code === 'ENOENT' ? program('mkdir', '-p', dirname(path)) : advice('name a file on another disk with --file'),
+      code === 'ENOENT' ? program('mkdir', '-p', dirname(path)) : advice('choose a file on another disk with --file'),
     ],
     cause: error,
   });

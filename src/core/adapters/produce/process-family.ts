@@ -48,7 +48,7 @@ export class ProcessFamily {
       stdio: ['pipe', 'ignore', 'ignore'],
       detached: true,
     });
-    guard.on('error', (error) => unguarded(`the child's own processes may outlive seq: ${error.message}`));
+    guard.on('error', (error) => unguarded(`processes started by the child process may outlive seq: ${error.message}`));
     guard.stdin.on('error', () => {}); // it is gone
     (guard.stdin as unknown as { unref?(): void }).unref?.();
     guard.unref();

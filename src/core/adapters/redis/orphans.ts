@@ -64,7 +64,7 @@ export function orphanBlock(raw: unknown): Block {
   const entry = orphanOf(raw);
   const { data } = fieldsOf(raw);
   if (entry.damage !== '' || entry.height === null || entry.timestamp === null || data === undefined)
-    throw new UnreadableReply(`an orphan that is damaged: ${entry.damage}`);
+    throw new UnreadableReply(`an orphan block that is damaged: ${entry.damage}`);
   return { height: entry.height, hash: entry.hash, parent: entry.parent, timestamp: entry.timestamp, data };
 }
 

@@ -18,7 +18,8 @@ export async function readInPieces(limit: number, read: ReadPiece): Promise<Node
       continue;
     }
     whole = whole === null ? piece : joined(whole, piece);
-    if (whole === null) return unknown('call', 'a long read was cut off, and its chunks do not link');
+    if (whole === null)
+      return unknown('call', 'a long read was cut off, and the chunks that were read do not form one chain');
     left -= count;
     if (left === 0 || piece.value.entries.length + piece.value.damaged.length < count) return whole;
   }

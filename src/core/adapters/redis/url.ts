@@ -60,7 +60,7 @@ export function parseNodeUrl(text: string): NodeUrl {
   const address = named?.[2] ?? text;
   const id = named?.[1];
   if (id !== undefined && !ID.test(id))
-    throw badUrl(text, `its id '${id.slice(0, 70)}' is not made of A-Z, a-z, 0-9, dot, underscore, hyphen`);
+    throw badUrl(text, `its id '${id.slice(0, 70)}' must be made of only A-Z, a-z, 0-9, dot, underscore and hyphen`);
   const url = addressOf(text, address);
   return id === undefined ? url : { id, ...url };
 }
@@ -82,7 +82,7 @@ function addressOf(text: string, address: string): NodeUrl {
   if (url.hostname === '') throw badUrl(text, 'the host is missing');
   if (url.hash !== '' || url.search !== '') throw badUrl(text, 'nothing may follow the database number');
   const port = url.port === '' ? 6379 : Number(url.port);
-  if (port < 1) throw badUrl(text, 'port 0 cannot be connected to');
+  if (port < 1) throw badUrl(text, 'port 0 is not a valid port to connect to');
   const db = dbOf(text, url.pathname.replace(/^\//, ''));
   const transport = scheme === 'rediss' ? ('tls' as const) : ('tcp' as const);
   return {

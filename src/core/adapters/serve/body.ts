@@ -40,7 +40,7 @@ export class BodyReader {
     const length = request.headers['content-length'];
     // NaN must not reach the sum of held bytes: the bound would never apply again.
     if (length !== undefined && !/^\d{1,15}$/.test(length))
-      throw malformed('Content-Length is not a number', 'decimal digits are needed');
+      throw malformed('Content-Length is not a number', 'a number in decimal digits is needed');
     const declared = length === undefined ? undefined : Number(length);
     if (declared !== undefined && declared > maxBodyBytes) throw this.#tooLarge(maxBodyBytes);
     this.#needRoom(to, declared ?? 0);

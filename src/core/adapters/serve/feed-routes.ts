@@ -87,20 +87,23 @@ function framingOf({ headers: { accept = '' } }: FastifyRequest): Framing {
 function rangeOf(first: unknown, last: unknown): Range {
   const from = heightOf(first, 'from');
   const to = last === undefined ? Infinity : heightOf(last, 'to');
-  if (to < from) throw malformed('"to" is less than "from"', 'a feed returns blocks in ascending order');
+  if (to < from) throw malformed('"to" is less than "from"', 'a block feed returns blocks in ascending order');
   return { from, to };
 }
 
 function itemRangeOf({ query, headers }: FastifyRequest): Range {
   const { from, after, to } = query as Record<string, unknown>;
   if (from !== undefined && after !== undefined)
-    throw malformed('from and after are both given', 'a feed starts either at a height or after a cursor');
+    throw malformed(
+      'the parameters "from" and "after" are both given',
+      'a block feed starts either at a height or after a cursor',
+    );
   // A slip such as ?cursor= would give the reader every item again.
   const unknown = Object.keys(query as object).find((name) => name !== 'to' && name !== 'chain');
   if (from === undefined && after === undefined && unknown !== undefined)
     throw malformed(
       `${JSON.stringify(unknown.slice(0, 40))} is not a known parameter`,
-      'ignoring it would start the feed at block 1',
+      'ignoring the parameter would start the feed at block 1',
       ['GET /v1/items?after=CURSOR', 'GET /v1/items?from=HEIGHT'],
     );
   const range = rangeOf(from ?? '1', to);
@@ -113,7 +116,7 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
     throw malformed(
       `${resumed ? 'Last-Event-ID' : 'after'} ${cursor}`,
       "the value must be an item's cursor, exactly as it was received",
-      ['to begin at the first block, leave it out'],
+      ['to begin at the first block, omit the cursor'],
     );
   return { from: cursor.height, to: range.to, after: cursor };
 }

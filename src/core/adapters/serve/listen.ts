@@ -85,7 +85,7 @@ export function listenError(listen: Listen, error: unknown, flag = '--http'): Se
     message: `${flag} ${at}: cannot listen there`,
     why: (error as Error).message,
     changed: 'nothing',
-    next: [advice('name an address of this machine and a port that this user may bind (above 1023)')],
+    next: [advice('choose an address of this machine and a port that this user may bind (above 1023)')],
     cause: error,
   });
 }

@@ -51,7 +51,13 @@ export function limitPipelining(app: FastifyInstance): void {
       queued -= 1;
     });
     if (queued <= MOST_PIPELINED) return done();
-    done(unavailable('BUSY', 'too many requests are pipelined', 'each holds memory until it is answered'));
+    done(
+      unavailable(
+        'BUSY',
+        'too many requests are pipelined',
+        'each pipelined request holds memory until it is answered',
+      ),
+    );
   });
 }
 

@@ -63,7 +63,7 @@ const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFa
   failed: {
     status: 422,
     code: 'QUERY_FAILED',
-    message: 'had its child process fail on this query; the child is being restarted',
+    message: 'had its child process fail on this query; the child process is being restarted',
     retryable: false,
     next: ['change the query, or make the child process return an error value for a bad query'],
   },
@@ -141,7 +141,10 @@ function queryOf(body: Buffer): string {
   if (!isUtf8(body)) throw malformed('the query is not UTF-8', 'a query is one JSON value');
   const text = withoutByteOrderMark(body).toString('utf8');
   if (excessOf(text, { depth: MOST_DEPTH }) !== undefined)
-    throw malformed('the query is nested too deeply', `at most ${MOST_DEPTH} levels are passed to the child`);
+    throw malformed(
+      'the query is nested too deeply',
+      `at most ${MOST_DEPTH} levels of nesting are passed to the child process`,
+    );
   const faultAt = syntaxFaultOf(text);
   if (faultAt !== undefined) {
     const found = faultAt < text.length ? JSON.stringify(text.slice(faultAt, faultAt + 20)) : 'end';
@@ -151,7 +154,10 @@ function queryOf(body: Buffer): string {
   }
   const digits = mostDigitsOf(text);
   if (digits > MOST_DIGITS)
-    throw malformed(`the query has a number of ${digits} digits`, `at most ${MOST_DIGITS} are passed to the child`);
+    throw malformed(
+      `the query has a number of ${digits} digits`,
+      `at most ${MOST_DIGITS} digits are passed to the child process`,
+    );
   // In valid JSON, a line end is only space between values, and a line separator is only inside a string.
   return text.replace(/[\r\n]/g, ' ').replace(/[\u2028\u2029]/g, (one) => `\\u${one.charCodeAt(0).toString(16)}`);
 }

@@ -55,7 +55,7 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
     const api = apiOf(request);
     refuseOtherChain(request, api);
     let timer: NodeJS.Timeout | undefined;
-    let why = `no quorum confirmed it within ${headMs} ms`;
+    let why = `no quorum confirmed the head within ${headMs} ms`;
     const late = new Promise<{ confirmed: false; why: string }>((resolve) => {
       timer = setTimeout(() => resolve({ confirmed: false, why }), headMs);
     });

@@ -32,7 +32,7 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
       status: 404,
       code: 'NOT_FOUND',
       message: 'there is no such snapshot here',
-      why: 'newer snapshots have replaced it, or its state may have diverged',
+      why: 'newer snapshots have replaced that snapshot, or its state may have diverged',
       next: ['GET /v1/snapshots lists the available snapshots'],
       retryable: false,
     });

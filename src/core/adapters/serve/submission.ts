@@ -120,7 +120,12 @@ function dataOf(
 ): Uint8Array {
   const { data, base64 } = fields;
   if ((data === undefined) === (base64 === undefined))
-    throw malformed(`${at}: exactly one of "data" and "base64" is needed`, 'data is text, base64 is bytes', [], facts);
+    throw malformed(
+      `${at}: exactly one of "data" and "base64" is needed`,
+      'use "data" for text, or "base64" for bytes',
+      [],
+      facts,
+    );
   if (base64 === undefined) {
     if (typeof data !== 'string')
       throw malformed(

@@ -40,9 +40,11 @@ interface OpenReceipt {
 export function wantsResults(request: FastifyRequest): boolean {
   const wait = (request.query as { wait?: unknown }).wait ?? request.headers[WAIT_HEADER];
   if (wait === undefined || wait === 'result') return wait === 'result';
-  throw malformed('wait has an unknown value', 'a submission can wait either for its receipt or for its result', [
-    'POST /v1/submit?wait=result',
-  ]);
+  throw malformed(
+    'the parameter "wait" has an unknown value',
+    'a submission can wait either for its receipt or for its result',
+    ['POST /v1/submit?wait=result'],
+  );
 }
 
 export async function withResults(
@@ -113,7 +115,7 @@ function wasCutOff(line: string): boolean {
 }
 
 function noChild(api: SequencerApi): UnknownResult {
-  return { unknown: `${api.status().id} runs no child that gives results`, code: 'RESULT_NO_CHILD' };
+  return { unknown: `${api.status().id} runs no child process that returns results`, code: 'RESULT_NO_CHILD' };
 }
 
 const canHelpAgain = (code: ResultCode): boolean => RESULT_CODES[code];

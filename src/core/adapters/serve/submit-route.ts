@@ -170,7 +170,7 @@ function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: bool
   const isName = (name: unknown): name is string => typeof name === 'string' && /^[\w.-]{1,64}$/.test(name);
   if (isName(batch) && !isConditional && after === undefined) return { batch };
   if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after };
-  throw malformed('invalid batch name', 'a name is 1 to 64 letters, digits, dots, dashes or underscores', [
+  throw malformed('invalid batch name', 'a batch name is 1 to 64 letters, digits, dots, dashes or underscores', [
     'POST /v1/submit?batch=NAME',
     'POST /v1/submit/after?batch=NAME&after=NAME',
   ]);
@@ -261,7 +261,7 @@ function handBack(
         'all sequencers of a cluster need the same --http-token-file, and certificates signed by the same ' +
           '--http-client-ca',
       ).failure,
-      next: [`send the same request to ${id}`, `give ${self} and ${id} the same files`],
+      next: [`send the same request to ${id}`, `give ${self} and ${id} the same token and CA files`],
     });
   for (const name of ['content-type', 'retry-after', ...(repeated ? [] : ['seq-duplicates'])]) {
     const value = answered.headers[name];

@@ -13,7 +13,8 @@ export function termsRoute(
   app.get<{ Querystring: { below?: string; limit?: string } }>(`${prefix}/terms`, async (request) => {
     const api = apiOf(request as FastifyRequest);
     const { below, limit = String(MOST_TERMS) } = request.query;
-    if (!/^[1-9]\d{0,8}$/.test(limit)) throw malformed('limit is not a valid count', 'it must be a positive integer');
+    if (!/^[1-9]\d{0,8}$/.test(limit))
+      throw malformed('the parameter "limit" is not a valid count', 'it must be a positive integer');
     const height = below === undefined ? Infinity : heightOf(below, 'below');
     return { terms: api.terms?.(height, Math.min(MOST_TERMS, Number(limit))) ?? [] };
   });

@@ -137,7 +137,10 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
 /** A template that was rendered without its variable leaves text that anybody can guess. */
 function whyNoToken(word: string): string | undefined {
   if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!)))
-    return 'the line begins with scopes, as a template leaves it when the variable for the token is empty';
+    return (
+      "the line begins with scopes instead of a token, which happens when a template's variable for " +
+      'the token is empty'
+    );
   return /^(\$\{.*\}|\{\{.*\}\})$/.test(word)
     ? 'the line begins with a template variable that was not expanded'
     : undefined;

@@ -34,10 +34,13 @@ export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent, readab
 
 function wantedOf({ key, height, index = '0' }: Record<string, string>): WantedItem {
   if ((key === undefined) === (height === undefined))
-    throw malformed('exactly one of key and height is needed', 'an item is identified by its key or by its position');
+    throw malformed(
+      'exactly one of the parameters "key" and "height" is needed',
+      'an item is identified by its key or by its position',
+    );
   if (height !== undefined) {
     if (!/^\d{1,9}$/.test(index))
-      throw malformed('index is not a valid item index', 'items of a block are counted from 0');
+      throw malformed('the parameter "index" is not a valid item index', 'items of a block are counted from 0');
     return { height: heightOf(height, 'height'), index: Number(index) };
   }
   const problem = keyProblem(key!);

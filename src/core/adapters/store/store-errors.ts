@@ -14,8 +14,8 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
     ? [
         advice('check that this is the right directory, and that this user can read and write it'),
         advice(
-          'if so, move it aside and restart; the sequencer fetches the chain again from the nodes and other ' +
-            'sequencers',
+          'if the directory and its permissions are correct, move it aside and restart; the sequencer ' +
+            'fetches the chain again from the nodes and other sequencers',
         ),
         // As given, `DIR/` and `.` would name a place inside the store.
         program('mv', resolve(dir), `${resolve(dir)}.damaged`),
@@ -129,7 +129,9 @@ const CAUSES: readonly Cause[] = [
   },
   {
     says: /No transaction to renew/,
-    means: 'a process in another container has it open with the same pid, and LMDB cannot tell the two apart',
+    means:
+      'a process with the same pid in another container has the store open, and LMDB cannot tell the ' +
+      'two processes apart',
     next: () => [
       advice('stop that process (an older release of seq, or another tool), then run the same command again'),
     ],
@@ -179,7 +181,7 @@ export function newerFormat(dir: string, format: number, known: number): SeqErro
     message: `the store in ${dir} has format ${format}, but this version of seq supports only up to ${known}`,
     why: 'the store was written by a newer version of seq',
     changed: 'nothing',
-    next: [advice('run the version that wrote it, or point --store to another directory')],
+    next: [advice('run the version that wrote the store, or point --store to another directory')],
   });
 }
 
@@ -207,7 +209,7 @@ export function noSuchLane(dir: string, lane: string, held: readonly string[]): 
     message: `the store in ${dir} has no chain for ${named(lane)}`,
     why: `the store contains ${held.slice(0, MOST_NAMED).map(named).join(', ')}${more}`,
     changed: 'nothing',
-    next: [advice('name one of these lanes with --lane')],
+    next: [advice('select one of these lanes with --lane')],
   });
 }
 
@@ -262,7 +264,7 @@ export function notEmpty(dir: string): SeqError {
   return new SeqError({
     code: 'STORE_NOT_EMPTY',
     message: `a store already exists in ${dir}`,
-    why: 'a restore never overwrites a store, because it may have blocks that the backup lacks',
+    why: 'a restore never overwrites a store, because the store may have blocks that the backup lacks',
     changed: 'nothing',
     next: [advice('name a new directory with --store')],
   });

@@ -116,14 +116,17 @@ function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions): Source[
 function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, unknown>): SeqError {
   const said = [...failures].map(([{ name }, error]) => `${name}: ${error instanceof Error ? error.message : error}`);
   const trimmed = lowestTrimmed([...failures.values()]);
-  const stuck = trimmed ? `the oldest available block is ${trimmed.firstHeight}` : 'no peer has them';
+  const stuck = trimmed ? `the oldest available block is ${trimmed.firstHeight}` : 'no peer has these blocks';
   const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
   return new SeqError({
     code: 'NO_PEER',
     message: `${missing} are below the nodes' retained range, and ${stuck}`,
     why: said.join('; ') || 'no --peer was given, and no other sequencer advertises a URL',
     changed: 'nothing',
-    next: [advice('start another sequencer that holds them, with --http'), advice('or name one with --peer URL')],
+    next: [
+      advice('start another sequencer that holds these blocks, with --http'),
+      advice('or specify such a sequencer with --peer URL'),
+    ],
     retryable: true,
     cause: trimmed,
   });

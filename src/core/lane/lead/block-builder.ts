@@ -301,7 +301,7 @@ export class BlockBuilder {
       this.wanted = null;
       return driver.stepdown(
         'BLOCK_TOO_LARGE',
-        `the producer made a block of ${data.byteLength} bytes, but the maximum is ${maxBlockBytes}`,
+        `the block producer made a block of ${data.byteLength} bytes, but the maximum is ${maxBlockBytes}`,
       );
     }
     const block = makeBlock({
@@ -323,7 +323,7 @@ export class BlockBuilder {
   private within<T>(ms: number, work: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const cancel = this.options.clock.after(ms, () =>
-        reject(new Error(`the producer did not respond within ${Math.round(ms)} ms`)),
+        reject(new Error(`the block producer did not respond within ${Math.round(ms)} ms`)),
       );
       work.then(
         (value) => {

@@ -63,7 +63,7 @@ export class NodeAddresses {
     // It was moved meanwhile, or another address was agreed: the answers are out of date.
     if (this.stopped || better === url || port.url !== url || this.isPast(member)) return;
     port.moveTo?.(better);
-    const why = `using ${better}, because the server at ${url} is not the admitted ${port.id}`;
+    const why = `using ${better}, because the server at ${url} is not the one that was admitted as ${port.id}`;
     this.options.emit({ type: 'node', node: port.id, state: 'moved', why });
   }
 

@@ -49,7 +49,10 @@ export class BackedHistory {
     })
       .catch(({ message }: Error) => {
         this.finish();
-        warn(`from block ${from} on, the child is not compared with the history in the backup: ${message}`);
+        warn(
+          `from block ${from} on, the state of the child process is not compared with the history in the ` +
+            `backup: ${message}`,
+        );
       })
       .finally(() => (this.reading = undefined)));
   }

@@ -415,7 +415,9 @@ export class HistoryWatch {
     this.answeredUpTo = this.options.store.head().height;
     this.note({ rewrite });
     void this.history.flush();
-    const reason = this.obstacle ?? `it gives no results for blocks that changed: ${describeRewrite(rewrite)}`;
+    const reason =
+      this.obstacle ??
+      'it returns no results for blocks whose state or results changed on replay: ' + `${describeRewrite(rewrite)}`;
     this.options.emit({ type: 'alarm', code: 'STATE_DIVERGED', reason, height: rewrite.height });
     this.changed();
   }
@@ -428,7 +430,7 @@ export class HistoryWatch {
   private trust(rewrite: Rewrite): void {
     this.forgetFrom(rewrite.height);
     this.note({ rewrite: undefined, trustedFrom: this.openedAt });
-    const why = `--trust-state replaces its history: ${describeRewrite(rewrite)}`;
+    const why = `--trust-state replaces the recorded state history: ${describeRewrite(rewrite)}`;
     this.options.emit({ type: 'producer', state: 'ready', why });
   }
 

@@ -66,8 +66,8 @@ export class SnapshotChoice {
   get trouble(): string | undefined {
     if (this.detour !== 'made' || !this.wrong.isOfOwnVersion) return this.stranded;
     return (
-      `${this.wrong.first}. The child runs from an older state, which --keep does not delete; fix how it saves ` +
-      'or loads snapshots'
+      `${this.wrong.first}. The child process runs from an older state, which --keep does not delete; ` +
+      'fix how it saves or loads snapshots'
     );
   }
 
@@ -202,7 +202,9 @@ export class SnapshotChoice {
       if (isCancelled) return;
       if (!isFound) return this.searchLater();
       if (this.detour === 'failed') this.detour = 'trying';
-      this.parts.child.reopen('another snapshot or the chain is now available to start from');
+      this.parts.child.reopen(
+        'the child process is now able to start from another snapshot, or by replaying the chain',
+      );
     };
     this.stop();
     const cancel = this.options.clock.after(SEARCH_MS, () => void search());

@@ -358,7 +358,7 @@ export class Snapshots implements SnapshotApi {
 function stateInDoubt(why: string): SeqError {
   return new SeqError({
     code: 'STATE_DIVERGED',
-    message: 'no snapshot is taken of a state that is in doubt',
+    message: 'no snapshot is taken while the application state may have diverged',
     why,
     changed: 'nothing',
     next: [seq('explain', 'STATE_DIVERGED')],

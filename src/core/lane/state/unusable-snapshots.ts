@@ -19,7 +19,7 @@ export class UnusableSnapshots {
     this.deaths.set(id, how === 'declined' ? MOST_DEATHS : (this.deaths.get(id) ?? 0) + 1);
     if (!this.has(id)) return undefined;
     const did = how === 'declined' ? 'has declined' : 'has failed twice to load';
-    const told = `the child ${did} the snapshot at height ${heightOfSnapshot(id)}`;
+    const told = `the child process ${did} the snapshot at height ${heightOfSnapshot(id)}`;
     this.first ??= told;
     return told;
   }

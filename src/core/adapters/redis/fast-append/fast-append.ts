@@ -180,7 +180,7 @@ export class FastAppend {
 /** Inside a transaction, Redis queues commands instead of answering them: a script was queued and did not run. */
 function answered(reply: unknown): unknown {
   if (reply instanceof ReplyError) throw reply;
-  if (!Array.isArray(reply)) throw new Error('Protocol error: a script was not run but queued');
+  if (!Array.isArray(reply)) throw new Error('Protocol error: a script was not run, because the server queued it');
   return reply;
 }
 

@@ -89,7 +89,7 @@ function haveSameFields(one: unknown[], other: unknown[]): boolean {
 
 function unpacked(json: string): Fields {
   const [own, extra] = list(JSON.parse(json));
-  if (typeof extra !== 'object' || extra === null) throw new UnreadableReply('a packed record has no fields');
+  if (typeof extra !== 'object' || extra === null) throw new UnreadableReply('a packed heartbeat record has no fields');
   if (!list(own).every(isText) || !Object.values(extra).every(isText))
     throw new UnreadableReply('a packed field is no text');
   return { own, extra } as Fields;

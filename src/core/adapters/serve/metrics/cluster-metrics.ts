@@ -69,7 +69,11 @@ export class ClusterMetrics {
       finding: gauge('finding', '1 for each finding code that seq status currently reports', ['code', 'verdict']),
       quorum: gauge('quorum', 'Number of nodes required for a quorum'),
       margin: gauge('margin', 'Further node failures tolerated; negative when the cluster is short of a quorum'),
-      configuration: gauge('configuration_version', 'Version of the newest membership, by its parts', ['part']),
+      configuration: gauge(
+        'configuration_version',
+        'Version of the newest membership, with one series per version component',
+        ['part'],
+      ),
       up: gauge('node_up', '1 when the node responded to the latest probe', ['node']),
       admitted: gauge('node_admitted', '1 when the node may vote', ['node']),
       latency: gauge('node_latency_seconds', 'Round-trip time of one request to the node', ['node']),

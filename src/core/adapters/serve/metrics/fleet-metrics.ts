@@ -20,7 +20,7 @@ export class FleetMetrics extends ProcessMetrics {
   readonly #roles = this.gauge('lanes', 'Lanes of this process, by role', ['role']);
   readonly #wanted = this.gauge('lanes_wanted', 'Lanes that should run in this process');
   readonly #ready = this.gauge('lanes_ready', 'Lanes that this sequencer leads or could lead');
-  readonly #leaderless = this.gauge('lanes_leaderless', 'Lanes of this process in which it sees no leader');
+  readonly #leaderless = this.gauge('lanes_leaderless', 'Lanes in which this process sees no leader');
   readonly #rates = this.gauge(
     'lane_items_per_second',
     'Recent commit rate in items per second, for the busiest lanes',

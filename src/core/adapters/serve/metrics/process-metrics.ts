@@ -40,12 +40,17 @@ export abstract class ProcessMetrics {
     bytes: this.counter('committed_bytes_total', 'Payload bytes of committed blocks'),
     elections: this.counter('elections_total', 'Election attempts by this sequencer', ['result']),
     stepdowns: this.counter('stepdowns_total', 'Terms of this sequencer that ended', ['code']),
-    renewals: this.counter('term_renewals_total', 'Terms renewed to regain a node'),
+    renewals: this.counter(
+      'term_renewals_total',
+      'Times that the leader renewed its term in order to write to a node again',
+    ),
     alarms: this.counter('alarms_total', 'Alarms raised', ['code']),
     producer: this.counter('producer_failures_total', 'Failures of the producer'),
     backfilled: this.counter('backfilled_blocks_total', 'Blocks copied to a node that lacked them', ['node']),
     submissions: this.counter('submissions_total', 'Submitted items over HTTP, by outcome', ['outcome']),
-    feedRefusals: this.counter('feed_refusals_total', 'Feeds refused with TOO_MANY_FEEDS, by kind of reader', ['kind']),
+    feedRefusals: this.counter('feed_refusals_total', 'Block feeds refused with TOO_MANY_FEEDS, by kind of reader', [
+      'kind',
+    ]),
     dns: this.counter('dns_problems_total', 'DNS lookups that failed or took longer than a second'),
     requests: this.counter('http_requests_total', 'HTTP requests that were answered', ['route', 'method', 'status']),
   };
@@ -68,7 +73,7 @@ export abstract class ProcessMetrics {
     ),
     expiryWarning: this.gauge(
       'certificate_warning_timestamp_seconds',
-      'When the warning of its expiry begins, Unix time',
+      'When the expiry warning for this certificate begins, Unix time',
       CERTIFICATE_LABELS,
     ),
     feedLimit: this.gauge('feeds_limit', 'Consumers that may read one lane at once'),
