@@ -120,7 +120,8 @@ const NO_WISHES: Wishes = { wantsResults: false, onRefused: undefined };
 export function wishesOf(options: unknown): Wishes {
   const { wait = null, onRefused = null } = fieldsOf(options, "{ wait: 'result' }");
   if (wait === null && onRefused === null) return NO_WISHES;
-  if (wait !== null && wait !== 'result') throw usage("wait is not 'result'", "{ wait: 'result' }");
+  if (wait !== null && wait !== 'result')
+    throw usage("the option `wait` must be 'result' or omitted", "{ wait: 'result' }");
   if (onRefused !== null && typeof onRefused !== 'function')
     throw usage('onRefused is not a function', '{ onRefused: ({ key, reason }) => … }');
   return {
@@ -144,7 +145,7 @@ export function queryOf(query: unknown, options: unknown): { json: string; after
   const place = typeof after === 'object' ? ((after as Fields)['cursor'] ?? (after as Fields)['height']) : after;
   if (isWhole(place, 0)) return { json, after: String(place) };
   if (typeof place === 'string' && typeof parseCursor(place) !== 'string') return { json, after: place.trim() };
-  throw usage('after must be a single receipt, a height or a cursor', '{ after: receipts.at(-1) }');
+  throw usage('`after` must be a single receipt, a height or a cursor', '{ after: receipts.at(-1) }');
 }
 
 export function isIterable(value: unknown): value is Iterable<unknown> | AsyncIterable<unknown> {
@@ -261,7 +262,10 @@ function tlsOf(ca: unknown, certificate: unknown): ClientTls {
   try {
     createSecureContext(pair);
   } catch (error) {
-    throw usage(`certificate cannot be used: ${(error as Error).message}`, 'pass a certificate and its own key');
+    throw usage(
+      `certificate cannot be used: ${(error as Error).message}`,
+      'pass a certificate together with its own private key',
+    );
   }
   return { ...tls, ...pair };
 }

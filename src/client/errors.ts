@@ -19,8 +19,12 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
   ],
   CERTIFICATE_NEEDED: ["pass `certificate`, signed by the CA in the sequencers' --http-client-ca"],
   TOKEN_NEEDED: ["pass a `token` that is listed in the sequencers' --http-token-file"],
-  TOKEN_SCOPE: ['pass another `token`, or add the scope to its line in the token file of the sequencers'],
-  ITEM_SET_ASIDE: ['change the item, or fix the producer and restart the sequencers'],
+  TOKEN_SCOPE: [
+    "pass another `token`, or add the missing scope to this token's line in the token file of the " + 'sequencers',
+  ],
+  ITEM_SET_ASIDE: [
+    'change the item, or fix the producer (the child process that builds blocks) and restart the ' + 'sequencers',
+  ],
   WRONG_CLUSTER: ['list only sequencers of one cluster in `urls`', 'or omit `cluster` and `lane`'],
   LANE_NOT_FOUND: ['select a lane with `lane` (GET /v1/lanes lists them)'],
   KEY_CONFLICT: [
@@ -65,7 +69,7 @@ export function withClientAdvice(error: unknown): unknown {
 
 /** A reason that names the client's option in place of a command's flag. */
 export function forPrograms(why: string): string {
-  return why.replaceAll(TRUST_IT, 'pass the authority that signed it as `ca`');
+  return why.replaceAll(TRUST_IT, "pass the CA that signed the sequencer's certificate as `ca`");
 }
 
 /** A call that cannot work. */

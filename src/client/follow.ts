@@ -163,10 +163,12 @@ function aboveHead({ seen, after }: Range, head: Height): SeqError {
     code: 'NO_BLOCK',
     message:
       `${seen > 0 ? `after refers to block ${seen}` : `from is ${after.height + 1}`}, ` + `but the head is at ${head}`,
-    why: 'the position may belong to another cluster or lane, or a recovery may have discarded it',
+    why:
+      'the start position may belong to another cluster or lane, or a cluster recovery may have ' +
+      'discarded its block',
     changed: 'nothing',
     next: [
-      advice('compare the position with head()'),
+      advice('compare the start position with the result of head()'),
       advice('when resuming from a saved position, set `cluster` and `lane` to the chain that it came from'),
     ],
     retryable: seen === 0,

@@ -26,11 +26,13 @@ export default class Chaos extends SeqCommand {
     'At the end, every answer that a client or reader got is checked against the chain: one block per height, ' +
       'items exactly once where their receipts say and in order, rising epochs, ' +
       'identical nodes, and one append-only log.',
-    'A seed repeats the faults, not the timing of the machine. On a busy machine use a longer ' +
-      '--ttl. Faults and clients slow down with it, and --node-timeout defaults to two fifths of it.',
+    'A seed repeats the faults, not the timing of the machine. On a busy machine use a longer --ttl. ' +
+      'Faults and clients slow down with a longer lease, and --node-timeout defaults to two fifths of ' +
+      '--ttl.',
     '',
-    'Redis servers lose their data one at a time, so a quorum always keeps it. A server counts again ' +
-      'only after it is re-admitted. Only power-cut, which needs --auto-recover, wipes all servers at once.',
+    'Redis servers lose their data one at a time, so a quorum always keeps its data. A wiped server ' +
+      'counts toward that quorum again only after it is re-admitted. Only the fault power-cut, which ' +
+      'needs --auto-recover, wipes all servers at once.',
     '',
     'Faults:',
     ...FAULTS.map(({ name, help }) => `  ${name.padEnd(16)} ${help}`),

@@ -18,7 +18,8 @@ export default class Query extends SeqCommand {
   static override description = [
     'Sends a JSON query to the child process of a sequencer and prints the answer. The read is linearizable on ' +
       'any sequencer, so it reflects every item that was acknowledged before the command started.',
-    'With --after, any state at or after that position can answer, and no quorum of nodes is needed to confirm it.',
+    'With --after, any sequencer whose state has reached that position can answer, and no quorum of ' +
+      'nodes is needed to confirm the answer.',
     'The sequencers must run a child process that supports queries (seq run --apply). -o json also prints the ' +
       'height of the state that answered.',
   ].join('\n');

@@ -16,12 +16,14 @@ const FORM = { ...seq('replay', { store: blank('DIR') }), child: [blank('COMMAND
 export default class Replay extends SeqCommand {
   static override summary = 'Check a build of an application against the recorded blocks, before a deploy';
   static override description = [
-    'Starts the command after -- as a child, sends it the blocks of a lane, and ' +
-      'compares its digests and results with ' +
-      'the recorded ones. It needs no cluster and does not change the store or backup, which may be in use.',
+    'Starts the command after -- as a child process, sends it the blocks of a lane, and compares its ' +
+      'state digests and results with the recorded ones. The replay needs no cluster and does not ' +
+      'change the store or backup, which may be in use.',
     'The replay starts at block 1, or at the oldest usable snapshot if older blocks were removed.',
-    'Exits with 0 if the build passes. Otherwise it exits with 1, and names the first block that differs or fails.',
-    'The child really runs. If it keeps its own state or writes to another system, point it at a copy.',
+    'Exits with 0 if the build passes. Otherwise it exits with 1, and reports the first block that ' +
+      'differs or fails.',
+    'The child process is not sandboxed. If it keeps its own state or writes to another system, ' +
+      'point it at a copy.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> replay --store /var/lib/seq/a -- node app.js',
@@ -36,7 +38,9 @@ export default class Replay extends SeqCommand {
       exclusive: ['lane', 'to'],
       description: 'replay every matching lane that was not removed, and report each',
     }),
-    'from-snapshot': Flags.boolean({ description: 'start at the newest snapshot below --to that the child accepts' }),
+    'from-snapshot': Flags.boolean({
+      description: 'start at the newest snapshot below --to that the child process accepts',
+    }),
     to: heightFlag({ description: 'the last block to replay (default: the newest)' }),
   };
   static override strict = false;
@@ -60,8 +64,8 @@ export default class Replay extends SeqCommand {
     const { argv, flags } = await this.parse(Replay);
     const { store, backup, lanes, to, 'from-snapshot': fromSnapshot = false } = flags;
     const [command, ...args] = this.words;
-    if (argv.length > 0 || !command) throw usageError("the child's command must follow --", [FORM]);
-    if (!store && !backup) throw usageError('name the blocks with --store or --backup', [FORM]);
+    if (argv.length > 0 || !command) throw usageError('the command of the child process must follow --', [FORM]);
+    if (!store && !backup) throw usageError('specify the source of the blocks with --store or --backup', [FORM]);
     warnOfAcceptedLoss(store, (text) => this.warning(text));
     this.step('replaying the chain');
     const progress = this.longReading('replayed', lanes === undefined ? 'blocks' : 'lanes');

@@ -7,8 +7,8 @@ import { resumePromotion } from '../core/change/operate/hold.js';
 export default class Resume extends ChangeCommand {
   static override summary = 'End a hold, so that failover works again';
   static override description =
-    'Removes the hold that `seq hold` has set, and shows who set it and why. ' +
-    'The command also succeeds if there is no hold.';
+    'Ends the failover pause that `seq hold` has set, and shows who set it and why. The command also ' +
+    'succeeds if there is no hold.';
   static override examples = ['<%= config.bin %> resume -c lab'];
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],

@@ -31,7 +31,8 @@ export default class Run extends SeqCommand {
     // Not a setting: in a variable or a file it would replace the history at every start.
     'trust-state': Flags.boolean({
       helpGroup: 'APPLICATION',
-      description: "after STATE_DIVERGED: accept this application's state and replace the recorded history (once)",
+      description:
+        "after STATE_DIVERGED: accept this application's state and replace the recorded state history " + '(once)',
     }),
   };
   static override strict = false;

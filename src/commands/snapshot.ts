@@ -17,9 +17,9 @@ import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 export default class Snapshot extends SeqCommand {
   static override summary = "Take a snapshot of the application's state";
   static override description = [
-    'Asks the child process of every sequencer in the lane, or of those given by --http, to save its state, and ' +
-      'waits until each snapshot is on disk. The child must support the feature "snapshot" (docs/EXEC.md). For ' +
-      'periodic snapshots, use seq run --snapshot-every.',
+    'Asks the child process of every sequencer in the lane, or of those given by --http, to save its ' +
+      'state, and waits until each snapshot is on disk. The child process must support the feature ' +
+      '"snapshot" (docs/EXEC.md). For periodic snapshots, use seq run --snapshot-every.',
     'Exits with 1 if only some of the sequencers took a snapshot.',
   ].join('\n');
   static override examples = [

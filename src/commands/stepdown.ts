@@ -12,10 +12,10 @@ import { stepDown } from '../core/change/operate/stepdown.js';
 export default class Stepdown extends ChangeCommand {
   static override summary = 'Hand leadership over to another sequencer';
   static override description = [
-    'Asks the leader to step down, and waits until its successor has committed a block. ID names the successor, as ' +
-      'in `etcdctl move-leader` or `patronictl switchover --candidate`, and is the same as --to. Without it, the ' +
-      'ready follower with the most blocks takes over. To step down only if a certain sequencer leads, use ' +
-      '--expect-leader.',
+    'Asks the leader to step down, and waits until its successor has committed a block. ID is the ' +
+      'successor, as in `etcdctl move-leader` or `patronictl switchover --candidate`, and is the same ' +
+      'as --to. Without ID, the ready follower with the most blocks takes over. To step down only if a ' +
+      'certain sequencer leads, use --expect-leader.',
     'The command refuses a successor that is unknown or not ready. --timeout (10s) applies to the handover, and ' +
       'does not include the time at the confirmation prompt.',
     '--revoke is for a leader that hangs. It deletes the locks of that term without asking the leader, after ' +

@@ -371,7 +371,7 @@ function refuseBroken(feed: Feed): void {
   throw new SeqError({
     code: 'FEED_BROKEN',
     message: `the stream of committed blocks was interrupted: ${feed.broken}`,
-    why: 'the sequencer that served it exited or refused the request',
+    why: 'the sequencer that served the blocks exited or refused the request',
     changed: 'some',
     next: [seq('lab status'), seq('lab demo')],
     retryable: true,

@@ -264,7 +264,7 @@ export class PrivateCluster {
 
   /** Removes the data of a dead process. */
   removeData(name: string): void {
-    if (this.state(name) !== 'dead') throw new Error(`${name} is ${this.state(name)}: its data is in use`);
+    if (this.state(name) !== 'dead') throw new Error(`${name} is ${this.state(name)}, so its data is in use`);
     rmSync(this.dataDirectory(name), { recursive: true, force: true });
   }
 

@@ -18,7 +18,7 @@ export function findRedisServer(env: NodeJS.ProcessEnv = process.env): string {
   const named = env['SEQ_REDIS_SERVER'];
   if (named !== undefined && named !== '') {
     if (isProgram(named)) return named;
-    throw missing(`SEQ_REDIS_SERVER names ${named}, which is not an executable file`);
+    throw missing(`SEQ_REDIS_SERVER is set to ${named}, which is not an executable file`);
   }
   for (const directory of (env['PATH'] ?? '').split(delimiter)) {
     if (directory === '') continue;

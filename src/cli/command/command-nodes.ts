@@ -38,7 +38,8 @@ const SHOW_STRANGERS: readonly string[] = ['status', 'watch', 'node:list'];
 const ASK_STRANGERS = /^(doctor|wait|check:.*)$/;
 
 function strangerText(command: string): string {
-  if (command === 'cluster:recover') return 'it counts only if a store has recorded that it joined later';
+  if (command === 'cluster:recover')
+    return 'it counts only if a store has recorded that this node joined the cluster later';
   return ASK_STRANGERS.test(command) ? 'it does not count toward the quorum' : 'it is ignored';
 }
 
@@ -120,7 +121,7 @@ export class CommandNodes {
     const { cluster, command } = this;
     if (!cluster?.configuration?.settings.autoRecover || !SYNC_STORES.test(command.id) || command.given()['dry-run'])
       return;
-    command.step('waiting until the stores have the change');
+    command.step("waiting until the sequencers' stores have recorded the change");
     for (const text of await (await import('../../core/change/auto-recover.js')).syncStores(cluster))
       command.warning(text);
   }

@@ -76,7 +76,7 @@ function elsewhere(flag: string, flags: KnownFlags): NextStep[] {
   if (near !== undefined) return [advice(`use ${near} instead of ${repeatable(flag)}`)];
   const runFlags = Object.values(RUN_GROUPS).flatMap((group) => Object.keys(group));
   const ofRun = [name, ...equivalentFlags(name)].find((one) => runFlags.includes(one));
-  return ofRun === undefined ? [] : [advice(`sequencers take this setting as seq run --${ofRun}`)];
+  return ofRun === undefined ? [] : [advice(`this is a setting of the sequencers; pass it as seq run --${ofRun}`)];
 }
 
 function strayArgument(stray: string, { command, flags, argv }: Refused): SeqError {

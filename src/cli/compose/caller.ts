@@ -9,11 +9,11 @@ import { readTokenFile } from '../../core/adapters/serve/tokens.js';
 
 export const CALLER_FLAGS = {
   'http-token-file': Flags.string({ helpValue: 'FILE', description: 'bearer token of the sequencers' }),
-  'http-ca': Flags.string({ helpValue: 'FILE', description: "certificate authority of the sequencers' TLS" }),
+  'http-ca': Flags.string({ helpValue: 'FILE', description: "CA that signed the sequencers' TLS certificate" }),
   'http-cert': Flags.string({
     helpValue: 'FILE',
     dependsOn: ['http-key'],
-    description: 'certificate (PEM) for sequencers that ask their callers for one',
+    description: 'client certificate (PEM), if the sequencers require one',
   }),
   'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'private key of --http-cert' }),
 };

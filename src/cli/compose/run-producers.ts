@@ -36,7 +36,7 @@ export async function producersOf(
     maxBlockBytes: manyLanes ? LARGEST_BLOCK_BYTES : own.maxBlockBytes,
     warn: (text) => log.line('warn', text, { event: 'producer' }),
     progress: ({ ready, total, elapsedMs }) => {
-      const text = `the child has loaded ${ready} of ${total} lanes in ${Math.round(elapsedMs / 1000)} s`;
+      const text = `the child process has loaded ${ready} of ${total} lanes in ${Math.round(elapsedMs / 1000)} s`;
       log.line('info', text, { event: 'loading', ready, total });
     },
   });
@@ -44,7 +44,7 @@ export async function producersOf(
   return ({ identity, store, backup, maxBlockBytes, emit }) => {
     // A fleet only holds the default lane. It is nothing of the child's.
     if (manyLanes && identity.lane === DEFAULT_LANE) return batchProducer({ maxBlockBytes });
-    const why = manyLanes ? 'its child has opened the lane again' : 'its child was started again';
+    const why = manyLanes ? 'its child process has opened the lane again' : 'its child process was started again';
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
     const { lane } = identity;
     const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);

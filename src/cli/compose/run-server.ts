@@ -53,7 +53,7 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   const nodes = cluster.addresses.map(({ url }) => url);
   const { url, warning } = await advertisedUrl(settings.advertise, listen, http.url, nodes);
   if (warning !== '') log.line('warn', warning, { url: http.url });
-  else if (url !== http.url) log.line('info', `other sequencers reach it at ${url}`, { advertised: url });
+  else if (url !== http.url) log.line('info', `other sequencers reach this one at ${url}`, { advertised: url });
   log.line('info', `listening on ${http.url}`, { url: http.url });
   if (!isLoopback(listen.host) && files.tokens === undefined && files.certificate?.clientCa === undefined)
     log.line('warn', NO_AUTHENTICATION, { url: http.url });

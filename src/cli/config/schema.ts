@@ -98,7 +98,7 @@ function readYaml(text: string, path: string): unknown {
 /** Says what is wrong and where, without quoting the file: a secret may be in the wrong place. */
 function wrongYaml(error: unknown): string {
   const { code, linePos } = error as { code?: string; linePos?: { line: number; col: number }[] };
-  if (code === undefined) return 'an alias is undefined, refers to itself, or is used too often';
+  if (code === undefined) return 'an alias (YAML *name) is undefined, refers to itself, or is used too often';
   const at = linePos?.[0];
   return `${code.toLowerCase().replaceAll('_', ' ')}${at ? ` at line ${at.line}, column ${at.col}` : ''}`;
 }

@@ -61,7 +61,8 @@ export function ownNodes(service: Service, options: { namespace: string; image: 
     env: { SEQ_NODE: nodeList(service.nodes.map(({ id }, at) => ({ id, url: urlOf(at) }))) },
     comments: [
       ...(tls ? [`# The Redis servers need the TLS secret ${name}-tls, with a certificate for *.${domain}.`] : []),
-      `# A change of ${name} restarts no pod. Delete one at a time, each after: seq wait --for restart-safe`,
+      `# A change of ${name} does not restart the pods. Delete one pod at a time, each after: seq wait ` +
+        '--for restart-safe',
     ],
     manifests: [
       headlessService(metadata, { name: 'redis', port: PORT }),

@@ -45,7 +45,9 @@ export function serviceOf({ settings, run, child, applies, http, files }: Servic
     throw new SeqError({
       code: 'CREDENTIALS_DIFFER',
       message: `the sentinels of ${watched.id ?? watched.url} have credentials of their own`,
-      why: 'a service reads its credentials from environment variables, and there are none for sentinels',
+      why:
+        'a generated service reads its credentials from environment variables, and no such variables ' +
+        'exist for sentinels',
       changed: 'nothing',
       next: [seq('config show'), advice('write a unit that runs seq run with its own SEQ_CONFIG')],
     });

@@ -74,7 +74,7 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     'Documentation=man:seq-run(1)',
     'Wants=network-online.target',
     'After=network-online.target',
-    '# systemd restarts it without limit.',
+    '# systemd restarts the sequencer without limit.',
     'StartLimitIntervalSec=0',
     '',
     '[Service]',

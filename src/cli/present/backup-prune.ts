@@ -13,7 +13,7 @@ const KEPT_FOR: Record<KeptFor, string> = {
   age: 'the retention period',
   keys: 'the de-duplication window',
   snapshot: 'the snapshot at the start of the retention period',
-  child: 'its child process, which has no valid snapshot that old',
+  child: 'its child process, which has no valid snapshot from before the retention period',
   'unknown-child': 'a possible child process (the backup does not record whether the lane has one)',
   damage: 'a restore to before the damage (a block needed at the start of the retention period is unreadable)',
 };

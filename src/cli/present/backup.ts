@@ -123,7 +123,8 @@ function describeSurplus({ chains }: Catalog): string[] {
 function warningsOf(catalog: Catalog): string[] {
   const gaps = catalog.chains.flatMap((chain) => trimmedGaps(chain));
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
-  const rounds = lost === 0 ? [] : [`the files of ${count(lost, 'round')} were deleted, but not by a prune`];
+  const rounds =
+    lost === 0 ? [] : [`the files of ${count(lost, 'round')} of this backup were deleted, but not by a prune`];
   const children = catalog.chains.flatMap(childUnserved);
   return [
     ...gaps,
@@ -175,7 +176,8 @@ function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
   const why =
     lasting.of === 'lane'
       ? ''
-      : `, because a prune keeps all of ${laneName(lasting.lane)} in case its child process needs it`;
+      : `, because a prune keeps all of ${laneName(lasting.lane)} in case the lane's child process needs ` +
+        'those blocks';
   return `${why}; to get a complete backup, use a new target`;
 }
 
@@ -194,7 +196,10 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
       facts: whole.facts,
       warnings,
       next: [
-        advice('compare HEIGHT with seq status, because verification cannot detect that the newest files were deleted'),
+        advice(
+          'compare the HEIGHT column with seq status, because verification cannot detect that the newest ' +
+            'files were deleted',
+        ),
       ],
       tables: [{ columns: HELD, rows: heldRows(catalog) }],
     };

@@ -46,8 +46,8 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     ...(report.apply ? [['application', application] as [string, Cell]] : []),
     [
       'healing',
-      `next commit ${spread(healing.commitMs)}, all sequencers ${spread(healing.followersMs)}, all ` +
-        `nodes ${spread(healing.nodesMs)}`,
+      `next commit after ${spread(healing.commitMs)}, all sequencers caught up after ` +
+        `${spread(healing.followersMs)}, all nodes after ${spread(healing.nodesMs)}`,
     ],
     ['longest time without a commit', `${report.longestGapMs} ms`],
     ['with a healthy quorum', `${report.stalls.longestMs} ms; ${report.stalls.overTwoLeases} × above two leases`],

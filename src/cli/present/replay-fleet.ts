@@ -16,7 +16,7 @@ const COLUMNS: Table['columns'] = [
 const WHY_SKIPPED = {
   removed: 'skipped, because the lane was removed',
   missing: 'the lane is open, but this store or backup does not have it',
-  'not-run': 'skipped, because the child does not start',
+  'not-run': 'skipped, because the child process does not start',
 };
 
 export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): Result {
@@ -82,13 +82,14 @@ function warningsOf(lanes: FleetReplay, passed: readonly ReplayOutcome[], fromSn
   const withoutSnapshot = passed.filter(({ snapshot }) => fromSnapshot && snapshot === undefined);
   const isAllRemoved = lanes.every(({ result }) => result === 'removed');
   return [
-    ...(isAllRemoved ? ['every lane that matches was removed, so the build is unchecked'] : []),
+    ...(isAllRemoved ? ['every matching lane was removed, so the application build was not checked'] : []),
     ...counted(
       missing,
-      (n) => `this store or backup lacks ${n} that the pattern matches; the build is unchecked there`,
+      (n) =>
+        `this store or backup lacks ${n} that the pattern matches; the application build was not checked ` + 'there',
     ),
     ...counted(uncompared, (n) => `there was nothing to compare in ${n}`),
     ...counted(onlyLoaded, (n) => `in ${n}, ${NO_ITEM_AFTER_SNAPSHOT}`),
-    ...counted(withoutSnapshot, (n) => `in ${n}, the child began without a snapshot`),
+    ...counted(withoutSnapshot, (n) => `in ${n}, the child process began without a snapshot`),
   ];
 }

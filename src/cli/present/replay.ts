@@ -84,7 +84,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   return {
     ...shared,
     data: { ...data, failedAt: { height, doing, why, ...items } },
-    verdict: { verdict: 'CRIT', reasonCode: 'REPLAY_FAILED', reason: `the child failed ${where}: ${why}` },
+    verdict: { verdict: 'CRIT', reasonCode: 'REPLAY_FAILED', reason: `the child process failed ${where}: ${why}` },
     facts: [...facts, ...keys],
     next: [seq('explain', 'REPLAY_FAILED')],
   };
@@ -93,7 +93,11 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
 function hintsAfterLoad(height: number, { loadedAsSaved }: ReplayOutcome): string[] {
   const older = `a sequencer would skip this snapshot; --to ${height} tries an older one`;
   if (loadedAsSaved) return [OTHER_HISTORY, older];
-  return [LOSSY, 'do not deploy it if the build that wrote the snapshot passes', `if that build fails too, ${older}`];
+  return [
+    LOSSY,
+    'do not deploy this build if the build that wrote the snapshot passes the same replay',
+    `if that build fails too, ${older}`,
+  ];
 }
 
 export function blocksOf({ retained, openedAt, applied }: ReplayOutcome): { retained: number; replayed: number } {
@@ -112,11 +116,15 @@ export function agreementText({ blocks }: ReplayOutcome['compared'], retained: n
 
 function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): string {
   if (applied === 0) return 'the store or backup holds no block of this lane yet';
-  if (hasBlocks) return 'nothing could be compared, because no block has both a recorded and a new digest or result';
+  if (hasBlocks)
+    return (
+      'nothing could be compared, because no block has a state digest or result from both the original ' +
+      'run and this replay'
+    );
   return snapshot === undefined
-    ? 'the child was sent no block, because its own state already includes all of them'
-    : `no block follows the snapshot, so the state that the child loaded is unchecked; --to ${snapshot} uses an ` +
-        'older snapshot';
+    ? 'the child process was sent no block, because its own state already includes all of them'
+    : 'no block follows the snapshot, so the state that the child process loaded is unchecked; --to ' +
+        `${snapshot} uses an older snapshot`;
 }
 
 const NEW_LOGIC = 'do not deploy this build; activate new logic with an item in the chain (docs/APPLICATIONS.md)';
@@ -125,14 +133,15 @@ const IF_DEPLOYED =
   'older logic; check it with --from-snapshot';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved incorrectly';
 const OTHER_HISTORY =
-  'this build loads the saved state, but the recorded history has a different one; --trust-state may have ' +
-  'replaced it since';
+  'this build loads the saved state, but the recorded state history has a different state; ' +
+  '--trust-state may have replaced it since';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 export const NO_ITEM_AFTER_SNAPSHOT = 'no item follows the snapshot, so how this build applies items is unchecked';
 const NO_SNAPSHOT = {
-  'no-feature': 'the child was offered no snapshot, because its hello does not list the feature "snapshot"',
-  'none-fits': 'the child got no snapshot: the store or backup has no usable one',
-  declined: 'the child started without a snapshot, because it declined every one that was offered',
+  'no-feature':
+    'the child process was offered no snapshot, because its hello message does not list the feature ' + '"snapshot"',
+  'none-fits': 'the child process got no snapshot, because the store or backup has no usable one',
+  declined: 'the child process started without a snapshot, because it declined every one that was offered',
 };
 
 /** `keys` has null for an item without one. */
@@ -153,5 +162,7 @@ function fieldsOf({ version, digest, results }: Applied): Record<'version' | 'di
 }
 
 function textOf({ version, digest, results }: ReturnType<typeof fieldsOf>): string {
-  return `version ${version ?? 'not named'}, digest ${digest ?? 'none'}, hash of results ${results ?? 'none'}`;
+  return (
+    `version ${version ?? 'not named'}, state digest ${digest ?? 'none'}, hash of results ` + `${results ?? 'none'}`
+  );
 }

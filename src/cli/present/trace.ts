@@ -99,7 +99,7 @@ function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrac
 
 function nextOf(item: ItemTrace['item'], code: string, keyed: boolean): NextStep[] {
   if (item !== null) return [seq('stream inspect', { height: item.height, data: true })];
-  const again = keyed ? [advice('submit it again with the same key; the key prevents a duplicate')] : [];
+  const again = keyed ? [advice('submit the item again with the same key; the key prevents a duplicate')] : [];
   return code === 'ITEM_NOT_SEEN' && keyed ? again : [seq('status'), ...(code === 'ITEM_UNKNOWN' ? again : [])];
 }
 

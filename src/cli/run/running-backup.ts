@@ -139,7 +139,7 @@ export class RunningBackup {
         for (const text of warnings) warn(text);
       },
     );
-    this.pruner.on('error', (error) => warn(`could not start the prune: ${error.message}`));
+    this.pruner.on('error', (error) => warn(`could not start pruning the backup: ${error.message}`));
     this.pruner.once('close', () => (this.pruner = undefined));
   }
 
@@ -162,7 +162,8 @@ export class RunningBackup {
     for (const { lane, height } of data.lanes) this.saved.set(lane, Number(height));
     const [lost] = data.missing ?? [];
     const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';
-    this.lacks = lost && `${blocks} of ${laneName(lost.lane)} are gone from the target, and are not in this store`;
+    this.lacks =
+      lost && `${blocks} of ${laneName(lost.lane)} are gone from the backup target, and are not in this store`;
     // The target may hold the only copy of a chain that a recovery has left. This writer's age is not meant for it.
     if (!this.isForeign)
       this.prune({ lanes: data.lanes.length, hasWritten: data.lanes.some(({ addedBlocks }) => addedBlocks > 0) });

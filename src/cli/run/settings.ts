@@ -157,7 +157,8 @@ export async function runSettings(
 }
 
 function backupOf(target: string, everyMs: number, keepMs: number | undefined): BackupSettings | null {
-  if (everyMs < 1000) throw usageError('--backup-every must be at least 1s: each round writes a file', []);
+  if (everyMs < 1000)
+    throw usageError('--backup-every must be at least 1s, because each backup round writes a file', []);
   if (target === '' && keepMs !== undefined) throw usageError('--backup-keep needs --backup', []);
   return target === '' ? null : { target: checkTarget(target), everyMs, keepMs };
 }
@@ -173,7 +174,10 @@ function storesBelow(place: string, id: string): string[] {
 }
 
 function execOf(producer: string, applies: boolean, child: string[] | null): RunSettings['exec'] {
-  const ways = [advice('use --producer exec -- CMD …'), advice('or, to apply the items of batches: --apply -- CMD …')];
+  const ways = [
+    advice('use --producer exec -- CMD …'),
+    advice('or, to apply the items of each block in a state machine: --apply -- CMD …'),
+  ];
   if (applies && producer === 'exec')
     throw usageError(
       '--apply cannot be combined with --producer exec, because a state machine does not produce blocks',

@@ -69,10 +69,12 @@ async function acrossRecovery(state: ResumeState, { run, remembers }: Resuming):
   if (await remembers(`${keyPrefix}:1`)) return { ...state, ...NOTHING_DONE };
   throw unsafe(
     `cannot confirm that ${run.cluster} has the ${items} items that the earlier run sequenced in ${state.cluster}`,
-    'either the recovery discarded them, their keys have left the de-duplication window, or this token has no ' +
-      'read access',
+    'either the recovery of the cluster discarded those items, their keys have left the ' +
+      'de-duplication window, or this token has no read access',
     [
-      advice(`look for the last of them in block ${state.last?.height}: seq stream tail --items --from HEIGHT`),
+      advice(
+        `look for the last of those items in block ${state.last?.height}: seq stream tail --items --from ` + 'HEIGHT',
+      ),
       advice(`if it is there, submit only the items after item ${items}, with a new --key-prefix`),
     ],
   );

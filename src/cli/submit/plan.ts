@@ -44,7 +44,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
       ? null
       : (keyProblem(keyPrefix) ??
         (Buffer.byteLength(keyPrefix) > MAX_PREFIX_BYTES
-          ? `a prefix must be at most ${MAX_PREFIX_BYTES} bytes long`
+          ? `a key prefix must be at most ${MAX_PREFIX_BYTES} bytes long`
           : null));
   if (problem !== null) throw usageError(`--key-prefix: ${problem}`, [advice('--key-prefix NAME')]);
   const source: SourceIdentity =

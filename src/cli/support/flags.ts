@@ -139,6 +139,6 @@ export const EVERY_LANE_FLAGS = {
   }),
   'leave-lanes': Flags.boolean({
     helpGroup: 'CHANGE',
-    description: 'continue although other lanes are left unchanged',
+    description: 'continue even if other lanes are left without the change',
   }),
 };

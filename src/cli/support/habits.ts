@@ -22,7 +22,7 @@ const RESIZE: Equivalent = { commands: ['cluster resize'], note: 'seq cluster re
 const SERVE: Equivalent = { commands: ['run'], note: 'seq run starts a sequencer' };
 
 const COMMANDS = new Map<string, Equivalent>([
-  ['version', { commands: ['--version'], note: 'the version is printed by a flag' }],
+  ['version', { commands: ['--version'], note: 'the version is printed by the --version flag' }],
   ['switchover', HANDOVER],
   ['move-leader', HANDOVER],
   ['handover', HANDOVER],
@@ -52,7 +52,7 @@ const COMMANDS = new Map<string, Equivalent>([
   ['node remove', RESIZE],
   ['member update', { commands: ['node replace'], note: 'seq node replace moves a node to another address' }],
   ['alarm', { commands: ['doctor'], note: 'seq doctor lists everything that needs attention' }],
-  ['reinit', { commands: ['repair'], note: 'seq repair refills a node from the others' }],
+  ['reinit', { commands: ['repair'], note: 'seq repair backfills a node from the other nodes' }],
   [
     'pause',
     {

@@ -17,8 +17,8 @@ export default class ClusterInit extends SeqCommand {
   static override description = [
     'The recommended set-up is --auto-recover, so that the cluster comes back by itself after a power cut, and ' +
       'seq lane add for more lanes. A lane that is created here with --lane is not recovered automatically.',
-    'Every node must respond and hold no seq data in this lane; otherwise nothing changes. So the command needs no ' +
-      'confirmation. If it is interrupted, run it again.',
+    'Every node must respond and hold no seq data in this lane; otherwise nothing changes. The ' +
+      'command overwrites nothing, so it needs no confirmation. If it is interrupted, run it again.',
     'All sequencers share the de-duplication window, the block size and the producer. A sequencer that is started ' +
       'with other values is refused. The first leader sets the values that you leave out here.',
   ].join('\n');

@@ -147,13 +147,13 @@ function isUnconfirmed(error: unknown): error is SeqError {
   return error instanceof SeqError && (error.code === 'CONFIRMATION_NEEDED' || error.code === 'DECLINED');
 }
 
-const FENCE_UNCHANGED = 'no lane needs a recovery, so --fence-above changes no fence';
+const FENCE_UNCHANGED = 'no lane needs a recovery, so --fence-above changes no fencing token';
 
 function fenceFlag(text: string | undefined): bigint | undefined {
   if (text === undefined) return undefined;
   if (/^\d{1,19}$/.test(text) && BigInt(text) <= MAX_FENCE_BASE) return BigInt(text);
   throw usageError(`--fence-above needs an integer from 0 to ${MAX_FENCE_BASE}`, [
-    advice('use the highest fence that your databases have seen'),
+    advice('use the highest fence (the fencing token of seq lock) that your databases have seen'),
   ]);
 }
 

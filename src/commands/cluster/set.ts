@@ -20,8 +20,9 @@ export default class ClusterSet extends ChangeCommand {
       'the window is sequenced twice.',
     'After a change of --max-block-bytes, restart the sequencers one at a time. The limit must still fit the ' +
       'largest item. After a change of --producer, sequencers with a different producer exit.',
-    '--auto-recover on is recommended. It covers the default lane and the lanes of seq lane add, and needs format ' +
-      'level 2. The stores of the running sequencers become the first roster. See docs/RECOVERY.md.',
+    '--auto-recover on is recommended. It covers the default lane and the lanes created by seq lane ' +
+      'add, and needs format level 2. The stores of the running sequencers become the first roster ' +
+      '(the stores that automatic recovery waits for). See docs/RECOVERY.md.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster set --auto-recover on --yes',
@@ -87,7 +88,7 @@ export default class ClusterSet extends ChangeCommand {
     const uncovered = lanes.flatMap(({ lane, state }) => (on && state === 'left' ? lane : []));
     if (uncovered.length > 0)
       warnings.push(
-        `automatic recovery does not cover ${namesText(uncovered)}; after a power cut, a lane of ` +
+        `automatic recovery does not cover ${namesText(uncovered)}; after a power cut, a lane created by ` +
           'seq cluster init --lane needs seq cluster recover. Use seq lane add for new lanes',
       );
     const text = effect?.map((line) => line.trim()).join('\n');

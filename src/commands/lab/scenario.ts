@@ -12,7 +12,8 @@ export default class LabScenario extends SeqCommand {
   static override description = [
     'First makes the lab healthy, then stages the failure and leaves it in place. Sequencers that would repair it ' +
       'are stopped. The chain and its items are kept. Without a name, the command lists the scenarios.',
-    'It acts only on the lab of seq lab up, whatever --context, --node or the environment name.',
+    'It acts only on the lab that seq lab up started, and ignores any cluster given by --context, ' +
+      '--node or the environment.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lab scenario',

@@ -19,10 +19,11 @@ export default class LaneAdd extends ChangeCommand {
     'Creates each lane on the nodes, then records it in the lane registry on a quorum of them. An unreachable ' +
       'node is skipped if that is safe. You can add any number of lanes at once. If the command is interrupted, ' +
       'run it again to continue.',
-    "A new lane starts with the cluster's agreed settings. A lane that already exists in this cluster is " +
+    'A new lane starts with the cluster-wide settings. A lane that already exists in this cluster is ' +
       'registered unchanged. The name of a lane that was removed with seq lane rm cannot be reused.',
-    'If fewer than a quorum of nodes still have the registry (LANES_FORGOTTEN), --list-was-lost rebuilds it ' +
-      'from what the nodes still have plus the lanes that you name. Do not name a lane that was removed.',
+    'If fewer than a quorum of nodes still have the lane registry (LANES_FORGOTTEN), --list-was-lost ' +
+      'rebuilds it from the remaining entries plus the lanes that you list. Do not list a lane that ' +
+      'was removed.',
     'If the nodes have lost a registered lane, restore it with seq cluster recover --store DIR. Only if no ' +
       'store has it, use --anew to start a new, empty chain with the same name and its own cluster id.',
   ].join('\n');

@@ -6,9 +6,9 @@ import { placeLanes } from '../../core/change/steer/place-lanes.js';
 export default class LaneBalance extends SteerCommand {
   static override summary = 'Rebalance the lanes across the processes of a fleet';
   static override description = [
-    'A fleet rebalances automatically when a process joins or leaves. This command also undoes every seq lane ' +
-      "move, keeps pins, and waits until each lane has reached its process. --dry-run shows each process's share " +
-      'and the planned moves.',
+    'A fleet rebalances automatically when a process joins or leaves. This command also undoes every ' +
+      'seq lane move, leaves pinned lanes in place, and waits until each lane is led by its assigned ' +
+      "process. --dry-run shows each process's share and the planned moves.",
     'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
       'first, the command exits and the fleet continues the moves.',
   ].join('\n');

@@ -9,8 +9,9 @@ import { placeLanes } from '../../core/change/steer/place-lanes.js';
 export default class LanePin extends SteerCommand {
   static override summary = 'Pin lanes to one process of the fleet';
   static override description = [
-    'Works like seq lane move, but seq lane balance does not undo it. While that process is down or drained, ' +
-      'another one leads the lanes. They move back when it returns.',
+    'Works like seq lane move, but seq lane balance does not undo a pin. While the chosen process is ' +
+      'down or drained, another one leads the lanes. The lanes move back when the chosen process ' +
+      'returns.',
     'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
       'first, the command exits and the fleet continues the moves.',
   ].join('\n');

@@ -18,8 +18,8 @@ export default class NodeAdmit extends ChangeCommand {
   static override summary = 'Wait for nodes to be re-admitted, or rebuild a damaged one';
   static override description = [
     'A node that restarted or lost data has no vote until it is re-admitted. The leader does this ' +
-      "automatically. It sets the node's old stream aside, backfills the node, and confirms with a quorum of the " +
-      'other nodes that it is still the leader.',
+      "automatically. It sets the node's old stream aside, backfills the node, and confirms its own " +
+      'leadership with a quorum of the other nodes.',
     'This command waits up to --timeout (10s) until the nodes selected by --on are admitted in every lane, and ' +
       'otherwise reports why they are not. Use --lane, --lanes or --leave-lanes to select fewer lanes. Without ' +
       '--damaged it changes nothing.',
@@ -48,7 +48,7 @@ export default class NodeAdmit extends ChangeCommand {
     const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: DEFAULT_LANE });
     if (flags.damaged) {
       if (flags.on === undefined)
-        throw usageError('--damaged needs --on to name the nodes to rebuild', [
+        throw usageError('--damaged needs --on to select the nodes to rebuild', [
           seq('stream verify'),
           seq('node admit', { damaged: true, on: blank('ID') }),
         ]);

@@ -5,9 +5,9 @@ import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js
 export default class Repair extends RepairCommand {
   static override summary = 'Repair nodes that lack blocks or hold wrong ones: plan, confirm, apply and verify';
   static override description = [
-    'Runs `repair plan`, `repair apply` and `repair verify` in one step. If the plan only copies committed blocks to ' +
-      'nodes that lack them, --yes confirms it. Any other plan needs the first 8 digits of its digest, typed on a ' +
-      'terminal or given with --confirm.',
+    'Runs `repair plan`, `repair apply` and `repair verify` in one step. If the plan only copies ' +
+      'committed blocks to nodes that lack them, --yes confirms it. Any other plan needs the first 8 ' +
+      'digits of the plan digest, typed on a terminal or given with --confirm.',
     'If there is a leader, the leader does the repair. Otherwise this command takes the lease, writes the blocks and ' +
       'releases the lease.',
   ].join('\n');

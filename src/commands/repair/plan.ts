@@ -8,9 +8,10 @@ import { plannedRepair } from '../../core/change/repair/repair.js';
 export default class RepairPlan extends RepairCommand {
   static override summary = 'Show which blocks need a repair, what each step would write, and what cannot be decided';
   static override description =
-    'Reads and verifies the stream of every node, and changes nothing. The digest covers the steps and the state of ' +
-    'the nodes, so `repair apply --confirm DIGEST` refuses if either has changed. --lanes finds the lanes that need ' +
-    'a repair; each lane is repaired with its own digest.';
+    'Reads and verifies the stream of every node, and changes nothing. The plan digest is a hash of ' +
+    'the steps and the state of the nodes, so `repair apply --confirm DIGEST` refuses if either has ' +
+    'changed. --lanes finds the lanes that need a repair; each lane is repaired with its own plan ' +
+    'digest.';
   static override examples = [
     '<%= config.bin %> repair plan -c lab',
     '<%= config.bin %> repair plan --choose-block 9f3c21aa',

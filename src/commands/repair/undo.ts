@@ -7,16 +7,16 @@ import { undoRepair } from '../../core/change/repair/undo.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class RepairUndo extends RepairCommand {
-  static override summary = 'Undo the decision of the last repair, as long as nothing depends on it';
+  static override summary = "Undo the last repair's choice of block, as long as nothing depends on it";
   static override description = [
-    'Committed blocks that a repair copied are never removed. If the repair chose between two ' +
-      'blocks at the head, the ' +
-      'other block is kept as an orphan and can be restored. This works only while there is no leader, every node is ' +
-      'reachable and has its head at that height, and no store holds the chosen block.',
+    'Committed blocks that a repair copied are never removed. If the repair chose between two blocks ' +
+      'at the head, the other block is kept as an orphan block and can be restored. This works only ' +
+      'while there is no leader, every node is reachable and has its head at that height, and no store ' +
+      'holds the chosen block.',
     'The store of every sequencer seen in the last day is checked. A store that cannot be read ' +
       'blocks the undo. Start ' +
       'its sequencer, give its directory with --store, or skip it with --without-store.',
-    'The undo replaces a committed block, so it needs --replace-committed as well as the digest.',
+    'The undo replaces a committed block, so it needs --replace-committed as well as the plan digest.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair undo --dry-run',
@@ -31,7 +31,7 @@ export default class RepairUndo extends RepairCommand {
     'without-store': REPAIR_FLAGS['without-store'],
     'replace-committed': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'undo although the settled block is committed',
+      description: 'undo although the chosen block is committed',
     }),
   };
   protected readonly kind = 'repair.undo';
@@ -39,7 +39,7 @@ export default class RepairUndo extends RepairCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(RepairUndo);
     const { options, command } = await this.applyOptions(flags, {
-      rule: 'what is committed stays committed',
+      rule: 'a block that is committed must not be replaced',
       flag: 'replace-committed',
       given: Boolean(flags['replace-committed']),
     });

@@ -29,7 +29,7 @@ export default class StoreDowngrade extends SeqCommand {
     to: Flags.option({ options: ['0.1.0', '0.2.0'] as const })({
       default: '0.1.0',
       helpValue: '0.1.0|0.2.0',
-      description: 'the release that is to open the store',
+      description: 'the release that will open the store afterwards',
     }),
   };
   static override deadline = false;

@@ -17,10 +17,11 @@ import { openForks } from '../../core/protocol/roster.js';
 export default class StoreForget extends ChangeCommand {
   static override summary = 'Remove a permanently lost store from the roster of automatic recovery';
   static override description = [
-    'Automatic recovery waits for every store on the roster. Use this command when a store will never be used ' +
-      'again, and delete the store if it still exists.',
-    'A forgotten store that knows none of the remaining stores can fork the chain if it starts first after a power ' +
-      'cut. The command warns about such stores. See docs/RECOVERY.md.',
+    'Automatic recovery waits for every store on its list, the roster. Use this command when a store ' +
+      'will never be used again, and delete the store if it still exists.',
+    'A forgotten store whose own roster lists none of the remaining stores can fork the chain if its ' +
+      'sequencer starts first after a power cut. The command warns about such stores. See ' +
+      'docs/RECOVERY.md.',
     "STORE is a store's identity, or a sequencer's id, which selects that sequencer's stopped stores. --dry-run " +
       'without STORE lists the roster. A process that is drained with seq lane drain leaves the roster by itself.',
   ].join('\n');
@@ -45,7 +46,7 @@ export default class StoreForget extends ChangeCommand {
     const warnings = gone.length > 0 ? [...forkWarnings(gone, seen), ...(await this.unservedLanes(cluster))] : [];
     if (!dryRun && gone.length > 0) {
       const what = `forget ${gone.map(seatText).join(', ')}`;
-      const effect = ['automatic recovery will no longer wait for it', ...warnings].map((line) => `  ${line}`);
+      const effect = ['automatic recovery will no longer wait for this store', ...warnings].map((line) => `  ${line}`);
       await this.confirmed({ level: 'disruptive', what, effect }, flags);
       this.changing();
       await forgetStores(

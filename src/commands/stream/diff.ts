@@ -12,8 +12,9 @@ import { EXIT } from '../../core/base/errors.js';
 export default class StreamDiff extends SeqCommand {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
   static override description =
-    '--on names one node or two. Each difference is read twice, so a block that is still being written is not ' +
-    'reported. Heights that either side has trimmed are skipped. Stream entries that seq did not write are listed.';
+    '--on selects one node or two. Each difference is read twice, so a block that is still being ' +
+    'written is not reported. Heights that either side has trimmed are skipped. Stream entries that ' +
+    'seq did not write are listed.';
   static override examples = [
     '<%= config.bin %> stream diff --on r2',
     '<%= config.bin %> stream diff --on r1,r3 --exit-code',
@@ -25,7 +26,7 @@ export default class StreamDiff extends SeqCommand {
     ...FUEL_FLAGS,
     ...RANGE_FLAGS,
     limit: positiveFlag({ default: 1000, description: 'maximum number of differences to list' }),
-    'exit-code': Flags.boolean({ description: 'exit 1 when they differ' }),
+    'exit-code': Flags.boolean({ description: 'exit 1 when there is a difference' }),
   };
   protected kind = 'stream.diff';
 

@@ -18,12 +18,13 @@ type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boole
 export default class StreamExport extends SeqCommand {
   static override summary = 'Save the state of all nodes to a file, for offline analysis with --from-bundle';
   static override description = [
-    "The bundle holds each node's state, stream and orphans, the operators' changes, the sequencers' presence " +
-      'records, and what `seq doctor` reads. Passwords are removed.',
+    "The bundle holds each node's state, stream and orphan blocks, the audit records, the " +
+      "sequencers' heartbeats, and what `seq doctor` reads. Passwords are removed.",
     'Without --from and --to it covers all heights that the nodes retain; the newest 64 heights are always ' +
       'included. The file holds the items in the blocks, unless you give --no-payloads; hashes can be verified ' +
       'either way.',
-    'With --lanes, --file names a folder, and each lane is written to LANE.bundle in it. Closed lanes are included.',
+    'With --lanes, --file is a directory, and each lane is written to LANE.bundle in it. Closed ' +
+      'lanes are included.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream export -c lab',
@@ -35,7 +36,7 @@ export default class StreamExport extends SeqCommand {
   static override flags = {
     file: Flags.string({
       helpValue: 'FILE',
-      description: 'where to write it (seq-CLUSTER-TIME.bundle here); an existing file is never overwritten',
+      description: 'output file (default: seq-CLUSTER-TIME.bundle here); an existing file is never overwritten',
     }),
     ...RANGE_FLAGS,
     ...LANES_FLAG,

@@ -49,7 +49,7 @@ export default class StreamInspect extends SeqCommand {
     const fuel = await this.fuel();
     const limit = flags.limit ?? (from === undefined ? 20 : Number.MAX_SAFE_INTEGER);
     if (fuel !== null) {
-      if (flags.data) throw usageError('--data is not supported in this dialect', [advice('remove --data')]);
+      if (flags.data) throw usageError('--data is not supported with --dialect fuel', [advice('remove --data')]);
       return this.performFuel(fuel, { from, to, limit }, Boolean(flags.differing));
     }
     const cluster = await this.cluster();

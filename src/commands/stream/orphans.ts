@@ -23,7 +23,7 @@ export default class StreamOrphans extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(StreamOrphans);
     const cluster = await this.cluster();
-    this.step('reading the orphans of every node');
+    this.step('reading the orphan blocks of every node');
     const read = await readOrphans({
       nodes: cluster.asked,
       limitMs: cluster.nodeTimeoutMs,

@@ -66,7 +66,9 @@ export default class StreamTail extends SeqCommand {
     const { flags, metadata } = await this.parse(StreamTail);
     const cursor = flags.after === undefined ? undefined : parseCursor(flags.after);
     if (typeof cursor === 'string')
-      throw usageError(`--after ${cursor}`, [advice('pass the `cursor` of an item of --items -o ndjson')]);
+      throw usageError(`--after ${cursor}`, [
+        advice('pass the `cursor` field of an item, as printed by --items -o ndjson'),
+      ]);
     if (cursor && !metadata.flags['from']?.setFromDefault)
       throw usageError('--after cannot be combined with --from', [advice('pass one of the two')]);
     const items = flags.items || cursor !== undefined;

@@ -30,10 +30,14 @@ export class Power {
 
   /** A recovery waits only for the stores of the roster. */
   async allOnRoster(): Promise<void> {
-    await this.askUntil('every store on the roster', ['store', 'forget', '--dry-run'], (data) => {
-      const { stores } = data as { stores: { state: string }[] };
-      return stores.filter(({ state }) => state === 'running').length === this.cluster.sequencers.length;
-    });
+    await this.askUntil(
+      'every store to be on the automatic recovery roster',
+      ['store', 'forget', '--dry-run'],
+      (data) => {
+        const { stores } = data as { stores: { state: string }[] };
+        return stores.filter(({ state }) => state === 'running').length === this.cluster.sequencers.length;
+      },
+    );
   }
 
   /** Call it while no process runs. Records and returns what a recovery must keep of each lane. */
@@ -50,14 +54,15 @@ export class Power {
   /** Throws unless the cluster stands still, and says that it waits for this sequencer's store. */
   async checkWaitsFor(away: string, stored: readonly Head[]): Promise<void> {
     const named = new RegExp(`the recovery waits for [^"]*store \\w+ of ${away}\\b`);
-    await this.askUntil(`seq status to name the store of ${away}`, ['status'], (data) =>
+    await this.askUntil(`seq status to report that the recovery waits for the store of ${away}`, ['status'], (data) =>
       named.test(JSON.stringify((data as { findings: unknown }).findings)),
     );
     const now = await this.storedHeads();
     const at = now.findIndex(({ height }, lane) => height > stored[lane]!.height);
     if (at >= 0)
       throw new Error(
-        `block ${now[at]!.height} of ${this.lanes[at]!.name || 'the default lane'} was committed without it`,
+        `block ${now[at]!.height} of ${this.lanes[at]!.name || 'the default lane'} was committed without ` +
+          'the store that the recovery must wait for',
       );
   }
 

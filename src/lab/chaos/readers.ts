@@ -32,7 +32,7 @@ export async function readFeedOf(name: string, url: string, record: Recorder, si
       }
     } catch (error) {
       if (error instanceof SeqError && error.code === 'CHAIN_MISMATCH')
-        return record.trouble(name, 'answer', `its feed is not a valid chain: ${error.message}`);
+        return record.trouble(name, 'answer', `its block feed is not a valid chain: ${error.message}`);
       // The sequencer was killed, paused or restarted: that is the purpose of the run. What it said counts; its absence
       // does not.
     }

@@ -501,7 +501,7 @@ class Run {
       if (behind.length + lacking.length === 0) lacking.push(...(await this.others.lacking(this.options.signal)));
       missing = [
         ...(healing.commitMs === null
-          ? [`no block after ${record.highest} was committed`]
+          ? [`no block above height ${record.highest} was committed`]
           : behind.length > 0
             ? [`${behind.join(', ')} did not reach block ${target}`]
             : []),
@@ -515,8 +515,8 @@ class Run {
     record.add(healing);
     record.note(
       healing.missing === ''
-        ? `all healed: a commit after ${healing.commitMs} ms, all sequencers after ${healing.followersMs} ` +
-            `ms, all nodes after ${healing.nodesMs} ms`
+        ? `all healed: a commit after ${healing.commitMs} ms, all sequencers caught up after ` +
+            `${healing.followersMs} ms, all nodes after ${healing.nodesMs} ms`
         : `NOT healed within ${boundMs} ms (${since()} ms, not counting stalls of the machine): ${healing.missing}`,
     );
     return healing.missing === '';

@@ -119,12 +119,16 @@ async function killUnderLoad(
       waitUntil({ what, timeoutMs: fleetLimitMs(state), everyMs: 1, signal }, () => isSo() || undefined),
     );
   try {
-    await until('the first part of every lane', () => loads.every((load) => load.acknowledged >= endOf(load, 1)));
+    await until('the first batch of lines to be acknowledged in every lane', () =>
+      loads.every((load) => load.acknowledged >= endOf(load, 1)),
+    );
     const before = await leadersOf(state, loads, signal);
     const victim = sharesOf(before)[0]!;
     const struck = loads.filter(({ lane }) => before.get(lane)!.id === victim.name);
     second.open();
-    await until('a receipt of the second part', () => loads.some((load) => load.acknowledged > endOf(load, 1)));
+    await until('a receipt for the second batch of lines', () =>
+      loads.some((load) => load.acknowledged > endOf(load, 1)),
+    );
     const atMs = performance.now();
     const { pid } = await labKill(directory, victim.name, 'SIGKILL');
     const inFlight = sum(struck, (load) => endOf(load, 2) - load.acknowledged);

@@ -42,7 +42,10 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
   if (settings.lanes !== undefined && !supportsLanes)
     throw unsuitable('a lab without lanes', `this lab was started with --lanes ${settings.lanes}`);
   if (settings.nodes < minNodes)
-    throw unsuitable(`at least ${minNodes} nodes`, `this lab has ${settings.nodes}, so its quorum needs every node`);
+    throw unsuitable(
+      `at least ${minNodes} nodes`,
+      `this lab's node count is ${settings.nodes}, so its quorum needs every node`,
+    );
   if (settings.sequencers < minSequencers)
     throw unsuitable(
       `at least ${minSequencers} sequencers`,

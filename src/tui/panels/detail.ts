@@ -271,7 +271,7 @@ function sequencerLines(data: Data, id: string, width: number): Line[] {
       leads ? 'ok' : undefined,
     ),
     ...(leads ? [fact('owner', data.view?.leader?.owner ?? '')] : []),
-    fact('height', `${one.height}, ${one.lag ?? '?'} behind the committed head`),
+    fact('height', `${one.height}, ${one.lag ?? '?'} blocks behind the committed head`),
     ...wrap(one.ready ? 'yes' : `no: ${one.why || 'no reason given'}`, Math.max(10, width - NAME)).map((text, at) =>
       fact(at === 0 ? 'ready to lead' : '', text, one.ready ? undefined : 'warn'),
     ),
@@ -338,7 +338,7 @@ function findingLines(state: WatchState, width: number): Line[] {
 
 /** What changed since the mark: first the facts that are others now, then the events. */
 function sinceLines(mark: Data | null, data: Data, width: number): Line[] {
-  if (mark === null) return [[{ text: 'no mark is set; press m to set one' }]];
+  if (mark === null) return [[{ text: 'no moment is marked for comparison; press m to set a mark' }]];
   const { facts, events, forgotten, forMs } = since(mark, data);
   return [
     [

@@ -30,17 +30,17 @@ export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
           ? {
               verdict: 'WARN' as const,
               reason:
-                `the epoch of ${stray.map((row) => row.id).join(', ')} is far above ` +
-                `the leader's (${reference}) and was ` +
-                'probably set by hand; delete that key if the leader does not re-admit the node',
+                `the epoch of ${stray.map((row) => row.id).join(', ')} is far above the leader's (${reference}) ` +
+                "and was probably set by hand; delete the node's epoch key if the leader does not re-admit the " +
+                'node',
               reasonCode: 'NODE_FENCED',
             }
           : above.length > 0 && leader !== null
             ? {
                 verdict: 'WARN' as const,
                 reason:
-                  `the epoch of ${above.join(', ')} is above the leader's (${reference}), so it rejects writes ` +
-                  'until the leader renews its term',
+                  `the epoch of ${above.join(', ')} is above the leader's (${reference}), so writes are rejected ` +
+                  'there until the leader renews its term',
                 reasonCode: 'NODE_FENCED',
               }
             : below.length > 0

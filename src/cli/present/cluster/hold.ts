@@ -39,7 +39,12 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep
   const again =
     missed.length === 0
       ? []
-      : [advice(`the hold may remain on ${missed.join(', ')}; run seq resume again when every node is reachable`)];
+      : [
+          advice(
+            `the hold (failover pause) may remain on ${missed.join(', ')}; run seq resume again when every ` +
+              'node is reachable',
+          ),
+        ];
   return {
     data: { released: before, hold: after, leader, nodes, dryRun },
     warnings,

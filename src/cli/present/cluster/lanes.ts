@@ -53,8 +53,8 @@ export function removeEffect({ lanes }: RemovePlan): string[] {
     ...(led.length === 0
       ? []
       : [
-          `  currently led: ${namesText(led)}; you must stop any sequencer that was started with --lane for one of ` +
-            'them',
+          `  lanes that still have a leader: ${namesText(led)}; you must stop any sequencer that was ` +
+            'started with --lane for one of them',
         ]),
   ];
 }

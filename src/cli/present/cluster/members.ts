@@ -72,8 +72,8 @@ function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
     `  node failures tolerated ${before.margin} → ` +
       `${after.margin}${after.margin === 0 ? ' (every node must then stay up)' : ''}`,
     change.kind === 'add'
-      ? `  ${leader} backfills and admits ${change.id} first; it gets a vote once quorums of the old and new ` +
-        'members have recorded the change'
+      ? `  ${leader} backfills and admits ${change.id} first; the node gets a vote once quorums of the ` +
+        'old and new members have recorded the change'
       : `  ${change.id} loses its vote once quorums of the old and new members have recorded the change; its ` +
         'server is then retired',
   ];
@@ -130,7 +130,7 @@ function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Re
 function nextAfter({ change }: ChangePlan, retired: Retired, { context, nodes, isLast }: Around): NextStep[] {
   const status = seq('status');
   if (change.kind === 'set' && change.settings.producer !== undefined)
-    return [advice('start sequencers with that producer'), status];
+    return [advice('start sequencers with the new --producer setting'), status];
   if (change.kind === 'set' && change.settings.maxBlockBytes === undefined) return [status];
   if (change.kind === 'set') return [advice('restart the sequencers one at a time'), status];
   if (isLast === false) return change.kind === 'remove' ? [KEEP_SERVER, status] : [status];

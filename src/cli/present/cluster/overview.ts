@@ -78,7 +78,7 @@ export function besideLanes(
 ): Result {
   const { verdict, reason, counts } = survey?.whole ?? {
     verdict: 'UNKNOWN',
-    reason: 'timed out before it was read',
+    reason: 'the lane timed out before it was read',
     counts: null,
   };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;

@@ -92,7 +92,8 @@ function candidateTable(candidates: StepdownPlan['candidates']): Table {
 export function freeLocksEffect({ locks, candidates }: FreeLocksPlan): string[] {
   return [
     ...locks.map((lock) => `  ${lock.node}: ${lock.why}`),
-    'if a lock holder comes back, these nodes reject it and it becomes a follower; committed blocks do not change',
+    'if a former lock holder comes back, these nodes reject its writes and it becomes a follower; ' +
+      'committed blocks do not change',
     candidates.length === 0
       ? 'no sequencer is running, so start one afterwards'
       : `${candidates.join(', ')} can lead afterwards`,

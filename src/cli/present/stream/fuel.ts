@@ -16,8 +16,8 @@ import { stepTo, verifyTables } from './stream-verify.js';
 
 const DIALECT = 'fuel';
 const FUEL_LEGEND =
-  'A B … (the same letter is the same bytes; two letters: two entries)   . not there   - trimmed   ' +
-  '* stream and index disagree   ? no answer';
+  'A B … entries (the same letter means the same bytes; two letters mean two entries)   . not ' +
+  'there   - trimmed   * stream and index disagree   ? no answer';
 
 export function fuelStatusResult(view: FuelView, budget: number, on: readonly string[] | null): Result {
   const { leader, committed, open } = view;
@@ -265,7 +265,7 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
 const KIND: Record<string, string> = {
   lacks: 'lacks it',
   other: 'bytes differ',
-  duplicate: 'holds it and additional entries',
+  duplicate: 'holds the block and additional entries',
   unknown: 'could not be determined',
 };
 

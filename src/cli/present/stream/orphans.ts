@@ -69,7 +69,7 @@ export function orphansResult(nodes: readonly NodeOrphans[], now: number): Resul
     items: orphans,
     warnings: rows
       .filter((row) => !row.answered)
-      .map(({ id, note }) => `${id} did not respond, so its orphans are unknown (${note})`),
+      .map(({ id, note }) => `${id} did not respond, so its orphan blocks are unknown (${note})`),
     meta: { nodesAsked: rows.length, nodesAnswered: rows.filter((row) => row.answered).length },
   };
 }

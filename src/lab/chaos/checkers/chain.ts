@@ -87,7 +87,9 @@ export function chainLinks(history: History): Anomaly[] {
   if (beyond !== undefined)
     anomalies.push({
       checker: 'chain links',
-      what: `block ${beyond.height} was seen by ${beyond.by}, and the longest store ends at ${head}`,
+      what:
+        `block ${beyond.height} was seen by ${beyond.by}, but the longest chain in any store ends at ` +
+        `height ${head}`,
       witness: [beyond],
     });
   return anomalies;

@@ -50,7 +50,7 @@ function operationsOf(history: History): Operation[] {
   }
   for (const entry of only(history, 'answer')) {
     operations.push({
-      what: `${entry.who} answered a query from its state at ${entry.height}`,
+      what: `${entry.who} answered a query from its state at height ${entry.height}`,
       begin: entry.after === null ? entry.from : Infinity,
       end: entry.t,
       height: entry.height,

@@ -10,7 +10,7 @@ export function lanesRest(history: History): Anomaly[] {
   return moves.flatMap((move, at) => {
     const leases = move.atLeases - (moves[at - 1]?.atLeases ?? -Infinity);
     if (leases >= REST_LEASES) return [];
-    const what = `${move.who} moved it ${leases.toFixed(1)} leases after its last move`;
+    const what = `${move.who} moved the lane only ${leases.toFixed(1)} lease periods after the lane's last move`;
     return [{ checker: 'lanes rest', what, witness: [moves[at - 1], move] }];
   });
 }

@@ -73,7 +73,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
       const holdMs = ttlMs * prng.between(1, 8);
       for (const proxy of proxies) proxy.set('down', { cutAboveBytes: kib * 1024 });
       return {
-        what: `answers to ${target} above ${kib} KiB are cut for ${Math.round(holdMs)} ms`,
+        what: `replies to ${target} that exceed ${kib} KiB are cut off for ${Math.round(holdMs)} ms`,
         holdMs,
         heal: async () => proxies.forEach((proxy) => proxy.heal()),
       };
@@ -95,12 +95,12 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
   },
   {
     name: 'kill-child',
-    help: "SIGKILL of a sequencer's child (with --producer exec or --apply, on Linux)",
+    help: "SIGKILL of a sequencer's child process (with --producer exec or --apply, on Linux)",
     aim: (setting, prng) =>
       setting.exec ? aSequencer(setting, prng) : { skip: 'it needs --producer exec or --apply' },
     begin: async ({ cluster }, target) => {
       process.kill(childOf(cluster.pid(target)), 'SIGKILL');
-      return { what: `kill -9 the child of ${target}`, holdMs: 0, heal: async () => undefined };
+      return { what: `kill -9 the child process of ${target}`, holdMs: 0, heal: async () => undefined };
     },
   },
 ];
@@ -113,7 +113,7 @@ function serversOf(cluster: PrivateCluster): TellServers {
         if (cluster.state(name) !== 'dead') for (const words of commands) await command(port, ...words);
         return true;
       };
-      const what = `${name} to take the new credentials`;
+      const what = `${name} to load the new credentials`;
       await cluster.waitFor(what, TELL_LIMIT_MS, () => told().catch(() => undefined), TELL_AGAIN_MS);
     }
   };
@@ -124,6 +124,6 @@ function childOf(sequencer: number): number {
   const children = readFileSync(`/proc/${sequencer}/task/${sequencer}/children`, 'utf8').match(/\d+/g) ?? [];
   const scriptOf = (pid: string): string => readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')[1] ?? '';
   const child = children.find((pid) => [JOURNAL, TALLY].includes(scriptOf(pid)));
-  if (child === undefined) throw new Error('it has no child at the moment');
+  if (child === undefined) throw new Error('the sequencer has no child process at the moment');
   return Number(child);
 }

@@ -21,7 +21,7 @@ const FLOOD = 200;
 export const FAULTS: readonly Fault[] = [
   {
     name: 'kill-sequencer',
-    help: 'kill a sequencer (SIGKILL) and restart it within three leases',
+    help: 'kill a sequencer (SIGKILL) and restart it within three lease periods',
     aim: aSequencer,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       await cluster.kill(target, 'SIGKILL');
@@ -136,7 +136,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'clock-jump',
-    help: 'simulate a clock jump on a Redis server (its keys expire at once, or ten leases late)',
+    help: 'simulate a clock jump on a Redis server (its keys expire at once, or ten lease periods late)',
     aim: aNode,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const forward = prng.chance(0.7);
@@ -258,7 +258,7 @@ export const FAULTS: readonly Fault[] = [
       }
       return {
         what: answers
-          ? `a bit in ${share * 100} % of the answers to ${target} flipped for ${Math.round(holdMs)} ms`
+          ? `one bit is flipped in ${share * 100} % of the replies to ${target}, for ${Math.round(holdMs)} ms`
           : `requests of ${target} replaced by noise for ${Math.round(holdMs)} ms`,
         holdMs,
         heal: async () => cleanEnd(proxies),
@@ -270,7 +270,9 @@ export const FAULTS: readonly Fault[] = [
   ...DEPLOYMENT_FAULTS,
   {
     name: 'flood',
-    help: `exhaust maxclients of a Redis server with ${FLOOD} connections, and reset those of the sequencers`,
+    help:
+      `exhaust maxclients of a Redis server with ${FLOOD} connections, and reset the connections of ` +
+      'the sequencers',
     aim: aNode,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const port = cluster.port(target);
@@ -316,7 +318,7 @@ export const FAULTS: readonly Fault[] = [
     aim: ({ disk }) =>
       disk === null ? { skip: 'no small file system could be mounted' } : { target: disk.owner, locks: [disk.owner] },
     begin: async ({ cluster, disk, ttlMs }, target, prng) => {
-      if (disk === null) throw new Error('there is no small disk');
+      if (disk === null) throw new Error('there is no small tmpfs for this fault to fill');
       const { bavail, bsize } = statfsSync(disk.path);
       disk.fill();
       return {
@@ -363,7 +365,7 @@ function truncateAppendOnly(directory: string, prng: Prng): string {
     .filter((name) => name.endsWith('.incr.aof'))
     .map((name) => join(folder, name));
   const last = files.sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs).at(-1);
-  if (last === undefined) return 'no append-only file to cut';
+  if (last === undefined) return 'no append-only file to truncate';
   const { size } = statSync(last);
   const cut = Math.min(size, prng.chance(0.5) ? prng.int(1, 4096) : Math.floor(size * prng.between(0.01, 0.5)));
   truncateSync(last, size - cut);

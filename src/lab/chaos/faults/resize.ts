@@ -31,7 +31,7 @@ export const RESIZE: Fault = {
     })();
     joined.catch(() => undefined); // told by the healing
     return {
-      what: `${added.join(' and ')} become nodes and leave again`,
+      what: `${added.join(' and ')} join the cluster as nodes, and are then removed`,
       holdMs: ttlMs * prng.between(4, 14),
       mustHeal: true,
       heal: async () => {
@@ -57,7 +57,9 @@ async function resize(cluster: PrivateCluster, change: string[], due: { at: numb
       const what = `seq cluster resize ${change.join(' ')}: ${code}: ${(error as Error).message}`;
       if (code === 'BUG') throw new Error(what, { cause: error });
       if (performance.now() > due.at)
-        throw new Error(`not done ${LIMIT_MS / 1000} s after it was due: ${what}`, { cause: error });
+        throw new Error(`the resize was still not done ${LIMIT_MS / 1000} s after it was due: ${what}`, {
+          cause: error,
+        });
     }
     await sleep(AGAIN_MS);
   }
