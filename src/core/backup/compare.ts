@@ -136,7 +136,10 @@ function doubtOf({ source, chain }: Pair): string | undefined {
 }
 
 function unproven(target: string, doubt: string): SeqError {
-  return backupForeign(target, `${doubt}, and there is no evidence that a later recovery kept that chain`);
+  return backupForeign(
+    target,
+    `${doubt}, and there is no evidence that a later recovery kept the chain that is in the backup`,
+  );
 }
 
 function forked(target: string, { chain }: Pair, height: Height): SeqError {

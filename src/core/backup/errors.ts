@@ -21,7 +21,7 @@ export interface Damage {
 }
 
 function placeOf({ lane, of, range, snapshot }: Damage): string {
-  if (of === 'round') return 'the record of a backup round';
+  if (of === 'round') return 'the record of a backup round (one incremental backup)';
   if (of === 'lane') return `the blocks of ${laneName(lane)}`;
   if (snapshot !== undefined) return `the snapshot at height ${snapshot} of ${laneName(lane)}`;
   if (range === null) return `a metadata file (note) of ${laneName(lane)}`;

@@ -135,8 +135,8 @@ export function snapshotMissing(lane: string, id: string): Damage {
 export function straySnapshots(chain: BackedChain): Damage[] {
   const { lane, folder, snapshots } = chain;
   const why =
-    `the backup's blocks end before it, at height ${headOf(chain)}; the newest rounds are missing, perhaps after ` +
-    'an incomplete copy';
+    `the backup's blocks end before this snapshot, at height ${headOf(chain)}; the newest rounds are ` +
+    'missing (the latest incremental backups), perhaps after an incomplete copy';
   const strays: Damage[] = [];
   for (const { id, height } of snapshots.newestFirst(reachOf(chain))) {
     if (height <= headOf(chain)) break;

@@ -129,8 +129,8 @@ function describeWidened([chain, ...others]: readonly NotedChain[]): string[] {
   const { dedupMs, dedupItems } = parseConfiguration(chain.note.config!)!.settings;
   const more = others.length === 0 ? '' : `; the same holds for ${someOf(others.map(({ lane }) => laneName(lane)))}`;
   return [
-    `${laneName(chain.lane)} gets back the wider de-duplication window of that time, which is ` +
-      `${formatDuration(dedupMs)} and ${dedupItems} keys${more}`,
+    `${laneName(chain.lane)} gets back the wider de-duplication window that it had at the restore ` +
+      `point, which is ${formatDuration(dedupMs)} and ${dedupItems} keys${more}`,
   ];
 }
 
@@ -138,9 +138,10 @@ function describeLostNotes(chains: readonly NotedChain[]): string[] {
   const names = chains.filter(({ hasLostNotes }) => hasLostNotes).map(({ lane }) => laneName(lane));
   if (names.length === 0) return [];
   return [
-    `the notes of ${someOf(names)} are lost, so the generation and the agreed settings are unknown. ` +
-      'seq backup create restores them from any remaining store. Without one, start the first sequencer after the ' +
-      'recovery with the former --dedup-window, --dedup-items and --max-block-bytes',
+    `the notes of ${someOf(names)} are lost, so the generation and the cluster-wide settings are ` +
+      "unknown. Notes are the backup's metadata files, and seq backup create restores them from any " +
+      'remaining store. Without one, start the first sequencer after the recovery with the former ' +
+      '--dedup-window, --dedup-items and --max-block-bytes',
   ];
 }
 
@@ -225,7 +226,8 @@ function planLane(
   );
   if (isStateLost && (hasChild(chain) || lost.length > 0))
     plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot, so its child cannot replay it`);
-  if (isWholeForChild) plan.warnings.push(`${laneName(lane)} begins at block 1, because its child has no snapshot`);
+  if (isWholeForChild)
+    plan.warnings.push(`${laneName(lane)} begins at block 1, because its child process has no snapshot`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
   plan.lanes.push({ chain, first, height: to, snapshot, keysWholeAt: whole, isWholeForChild });
 }
@@ -250,7 +252,9 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     doubts.push(`the folder ${ROUNDS_ROOT} is missing, so each lane may lack its newest blocks`);
   const unsaved = unsavedLanes(catalog).filter((lane) => isWanted(lane) && !lost.has(lane));
   if (unsaved.length > 0) {
-    const why = `no sequencer that wrote it has run them${catalog.log ? '' : ', or their files were removed'}`;
+    const why =
+      'no sequencer that wrote this backup has run those lanes' +
+      `${catalog.log ? '' : ', or their files were removed'}`;
     doubts.push(`the backup does not contain these listed lanes: ${someOf(unsaved)}; ${why}`);
   }
   const unfinished = catalog.chains

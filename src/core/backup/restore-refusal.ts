@@ -58,7 +58,10 @@ export function restoreRefused(
     next.push(aboveDamage(headless), again({ ...without(asked, headless), 'from-height': above }));
   if (ofBlocks.length === 0)
     next.push(
-      advice('the next command takes an older snapshot; if there is none, the child must get its state elsewhere'),
+      advice(
+        'the next command uses an older snapshot; if there is none, the child process must get its state ' +
+          'elsewhere',
+      ),
       again({ 'accept-missing-snapshots': true }),
     );
   else if (
@@ -67,7 +70,8 @@ export function restoreRefused(
   )
     next.push(
       advice(
-        'the next command leaves out blocks that a child without a snapshot needs, so it must get its state elsewhere',
+        'the next command leaves out blocks that a child process without a snapshot needs, so that ' +
+          'process must get its state elsewhere',
       ),
       again({ 'accept-missing-snapshots': true }),
     );

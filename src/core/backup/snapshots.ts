@@ -169,7 +169,7 @@ export class BackedSnapshots implements SnapshotSource {
       // Only names of the listing are ever read.
       if (Array.isArray(parts) && parts.length > 0 && parts.every((part: string) => files.has(part)))
         return parts.map((part: string) => files.get(part)!);
-      why = 'a file that its index names is missing';
+      why = 'a file that is listed in its index is missing';
     }
     throw snapshotDamaged(id, why);
   }
@@ -182,7 +182,8 @@ export class BackedSnapshots implements SnapshotSource {
   private async unpacked(id: string, { name }: ListedFile, bytes: Buffer | undefined): Promise<Buffer> {
     this.lastFile = name;
     const part = name.slice(name.lastIndexOf('/') + 1);
-    const plain = bytes === undefined ? 'a file that its index names is missing' : await unpack(`-${part}`, bytes);
+    const plain =
+      bytes === undefined ? 'a file that is listed in its index is missing' : await unpack(`-${part}`, bytes);
     if (typeof plain === 'string') throw snapshotDamaged(id, plain);
     return plain;
   }

@@ -88,14 +88,19 @@ export async function switchAutoRecover<Result>(
   const absent = isKept ? [] : absentStores(before);
   const running = await runningSequencers(at);
   const effect = on
-    ? [`  the roster will hold the stores of ${running.join(', ') || 'no sequencer, because none is running'}`]
+    ? [
+        '  the automatic recovery roster will hold the stores of ' +
+          `${running.join(', ') || 'no sequencer, because none is running'}`,
+      ]
     : ['  after a quorum of nodes has lost its data, the cluster will wait for seq cluster recover'];
   // While the roster is off no store posts, so that of a running sequencer seems absent. It joins again.
   const stopped = absent.filter(({ name }) => !running.includes(name)).map(seatText);
   // A cluster that has never had a roster has no store that could recover by itself.
   const forgets = on && !isKept && (stopped.length > 0 || before.roster.switched > 0);
   const named = stopped.length > 0 ? `, including ${namesText(stopped)}` : '';
-  const warnings = forgets ? [`the new roster forgets every store that is not running${named}. ${FORK_REMEDIES}`] : [];
+  const warnings = forgets
+    ? [`the new recovery roster forgets every store whose sequencer is not running${named}. ` + `${FORK_REMEDIES}`]
+    : [];
   if (request.dryRun) return { result: await inLanes(), effect, warnings };
   if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
   const what = `turn automatic recovery ${on ? 'on' : 'off'}`;
@@ -110,7 +115,9 @@ export async function switchAutoRecover<Result>(
   const result = await inLanes().catch((error: unknown) => {
     if (!(error instanceof SeqError) || error.changed !== 'nothing' || (on ? isKept : !isOn(before.roster)))
       throw error;
-    const done = on ? 'the stores have started a new roster' : 'automatic recovery is off in the stores';
+    const done = on
+      ? 'the stores have started a new automatic recovery roster'
+      : 'automatic recovery is off in the stores';
     const next = [...error.steps, advice('then run the same command again')];
     throw amended(error, { message: `${done}, but not yet in the lanes: ${error.message}`, changed: 'some', next });
   });
@@ -131,7 +138,9 @@ export function requireOffInStore({ posts, roster }: Posts): void {
     code: 'OUTCOME_UNKNOWN',
     exit: EXIT.outcomeUnknown,
     message: 'no store on the roster has saved that automatic recovery is off',
-    why: 'their sequencers are stopped, or their disks hang; the lanes keep the setting until one store has saved it',
+    why:
+      'the sequencers of those stores are stopped, or their disks hang; the lanes keep the old setting ' +
+      'until one store has saved the change',
     changed: 'unknown',
     next: [seq('status'), advice('then run the same command again')],
     retryable: true,
@@ -174,7 +183,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
     const former = absentStores(seen).flatMap(({ id, name }) => (isGone(name) ? id : []));
     if (former.length > 0 && seen.trouble === '') await forgetStores(at, former);
     else if (awaited.length === 0 && joined.length > 0) return;
-    step(`waiting for ${awaited.join(', ') || 'a sequencer'} to join the roster`);
+    step(`waiting for ${awaited.join(', ') || 'a sequencer'} to join the roster for automatic recovery`);
     if (at.clock.now() < until) continue;
     throw new SeqError({
       code: 'PARTIAL',
@@ -184,9 +193,14 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
       changed: 'some',
       next: [
         seq('status'),
-        advice('a sequencer can join only if its Redis user has the ACL rights of the default lane'),
-        advice('then run the same command again; until then only the stores that have joined may lead or follow'),
-        advice('to undo the setting, run it with --auto-recover off'),
+        advice(
+          'a sequencer can join the recovery roster only if its Redis user has the ACL rights of the ' + 'default lane',
+        ),
+        advice(
+          'then run the same command again; until then only sequencers whose stores have joined the ' +
+            'recovery roster may lead or follow',
+        ),
+        advice('to undo the setting, run the command with --auto-recover off'),
       ],
       retryable: true,
     });

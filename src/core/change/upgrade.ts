@@ -65,7 +65,8 @@ export async function upgradeCluster(options: UpgradeOptions): Promise<UpgradePl
     const gone = absent.filter((id) => !releases.sequencers.some((one) => one.id === id));
     if (gone.length > 0)
       releases.warnings.push(
-        `not running now: ${gone.join(', ')}; after the upgrade they cannot be started with an older release`,
+        `sequencers that are not running now: ${gone.join(', ')}; after the upgrade they cannot be ` +
+          'started with an older release',
       );
     if (lanes.some(({ lane, state }) => lane === DEFAULT_LANE && state === 'planned'))
       releases.warnings.push(...(await heldLocks(options)));
@@ -100,8 +101,8 @@ async function heldLocks(options: UpgradeOptions): Promise<string[]> {
     const held = [...new Set(leases.map(({ name, owner }) => `${name} (${owner.split('/')[0]})`))].sort();
     if (held.length === 0) return [];
     return [
-      `these locks are held: ${held.join(', ')}; a job that holds one through the seq lock of an older release ` +
-        'is terminated by the upgrade',
+      `these locks are held: ${held.join(', ')}; the upgrade terminates any job that holds one of ` +
+        'these locks through the seq lock command of an older release',
     ];
   } finally {
     await Promise.all(nodes.map((node) => node.close()));
@@ -155,7 +156,7 @@ function countingViews(found: FoundLane): NodeView[] {
       code: 'NO_QUORUM',
       message:
         `only ${counting.length} of ${members.length} nodes are reachable and admitted, ` + `but ${quorum} are needed`,
-      why: 'older releases are locked out only when a quorum of the nodes has the new level',
+      why: 'older releases are locked out only when a quorum of the nodes has the new format level',
       changed: 'nothing',
       next: [seq('status')],
       retryable: true,
@@ -202,11 +203,14 @@ async function raiseRecords(nodes: NodePort[], { limitMs, clock, changing, again
   const missed = ids.filter((id) => !raised.includes(id));
   if (raised.length > 0) changing('some', raised);
   if (raised.length >= quorumOf(nodes.length))
-    return missed.map((id) => `${id} did not accept the new level; the leader upgrades that node when it rejoins`);
+    return missed.map(
+      (id) => `${id} did not accept the new format level; the leader upgrades that node when it rejoins`,
+    );
   throw new SeqError({
     code: 'PARTIAL',
-    message: `only ${raised.length} of ${nodes.length} nodes accepted the new level; ${missed.join(', ')} did not`,
-    why: 'older releases are locked out only when a quorum of the nodes has the new level',
+    message:
+      `only ${raised.length} of ${nodes.length} nodes accepted the new format level; ` + `${missed.join(', ')} did not`,
+    why: 'older releases are locked out only when a quorum of the nodes has the new format level',
     changed: raised.length > 0 ? 'some' : 'unknown',
     changedNodes: raised,
     next: [seq('status'), again],
@@ -236,7 +240,7 @@ async function askLeader(nodes: NodePort[], found: FoundLane, options: UpgradeOp
       changed: 'some',
       retryable: true,
       cause: error,
-      message: `older releases are locked out, but the leader has not recorded the new level: ${message}`,
+      message: `older releases are locked out, but the leader has not recorded the new format level: ${message}`,
       next: [seq('status'), options.again],
     });
   }
@@ -250,7 +254,7 @@ function refuseOlder(sequencers: readonly SequencerRelease[]): void {
   throw new SeqError({
     code: 'OLDER_SEQUENCER',
     message: `${ids} ${knows} format level ${FORMAT_LEVEL}: the sequencers run ${releasesText(sequencers)}`,
-    why: 'an older sequencer could neither lead nor follow afterwards',
+    why: 'an older sequencer could neither lead nor follow after the upgrade',
     changed: 'nothing',
     next: [advice(`upgrade ${ids} to this release, or stop it`), seq('cluster upgrade', { 'dry-run': true })],
     retryable: true,

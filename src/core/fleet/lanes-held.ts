@@ -24,8 +24,9 @@ export const LANES_AT_ONCE = 32;
 /** A command that only judges scans this many keys of a server for lanes. The server may be full of other data. */
 export const MOST_KEYS_JUDGED = 100_000;
 export const SCAN_INCOMPLETE =
-  `lane scan incomplete; the servers hold more than ${MOST_KEYS_JUDGED} keys, so lanes created with ` +
-  'seq cluster init --lane may be missing from this result; check each of them with --lane NAME';
+  `lane scan incomplete; the servers hold more than ${MOST_KEYS_JUDGED} keys, so lanes created ` +
+  'with seq cluster init --lane may be missing from this result; check each such lane with --lane ' +
+  'NAME';
 
 /**
  * The lanes that are listed, and those that only have keys (`cluster init --lane`, a list that was lost), by name.

@@ -137,7 +137,8 @@ function whySilent(id: string, reply: Reply, configuration: Configuration | null
   if (stray !== '' || configuration === null) return stray;
   const version = versionText(configuration.version);
   if (config.split(' ', 1)[0] !== version) return `it does not have membership version ${version} yet`;
-  if (incarnationNamed(configuration, id) !== reply.incarnation) return `it has an outdated incarnation of ${id}`;
+  if (incarnationNamed(configuration, id) !== reply.incarnation)
+    return `it holds the data of an earlier admission of node ${id}, not of the current one`;
   return '';
 }
 

@@ -167,7 +167,7 @@ export class FleetLanes implements LaneSource {
     const fields = { event: 'hand-over', lane, ...result };
     if (result.outcome === 'kept') log.line('info', `${lane}: not handed over: ${result.why}`, fields, result.why);
     else if (result.outcome === 'unconfirmed')
-      log.line('warn', `${lane}: handed over to ${result.to}, but no commit by it has been seen`, fields);
+      log.line('warn', `${lane}: handed over to ${result.to}, but no commit by that sequencer has been seen`, fields);
   }
 }
 

@@ -45,9 +45,11 @@ export async function* readLocal(
 function notInArchive({ name }: Archive, { height }: Cursor): SeqError {
   return new SeqError({
     code: 'HEIGHT_NOT_FOUND',
-    message: `${name} does not have the block that the cursor names at height ${height}`,
-    why: 'it ends below that height or holds a different block there, and offline no node can confirm the chain',
+    message: `${name} does not have the block that the cursor refers to at height ${height}`,
+    why:
+      'it ends below that height or holds a different block there, and with --offline no node can ' +
+      'confirm the chain',
     changed: 'nothing',
-    next: [advice('name the cluster and leave out --offline')],
+    next: [advice('specify the cluster, and leave out --offline')],
   });
 }

@@ -26,7 +26,7 @@ export async function readOrphans(options: {
   const rows = await Promise.all(
     nodes.map(async (node): Promise<NodeOrphans> => {
       if (node.readOrphans === undefined)
-        return { id: node.id, url: node.url, read: null, why: 'this node keeps no orphans' };
+        return { id: node.id, url: node.url, read: null, why: 'this node keeps no orphan blocks' };
       const reply = await bounded(node.readOrphans(limit, limitMs), limitMs + MOVING_MS, clock);
       return reply.outcome === 'accepted'
         ? { id: node.id, url: node.url, read: reply.value, why: '' }

@@ -74,7 +74,7 @@ export async function* readArchives(
     why:
       reasons.length > 0
         ? `no other source has it; ${reasons.join('; ')}`
-        : 'no sequencer offers a feed, and no store was named',
+        : 'no sequencer offers a block feed, and no store was named',
     changed: 'nothing',
     next: [seq('stream tail', { from: range.to + 1 }), seq('stream tail', { from: range.from, store: blank('DIR') })],
   });
@@ -98,7 +98,7 @@ async function verifyChain(archive: Archive, range: Range, signal: AbortSignal |
   try {
     for await (const block of archive.read(range.from, range.to, signal)) {
       if (block.height !== next)
-        return { ok: false, why: `it gave height ${block.height} where ${next} was asked for` };
+        return { ok: false, why: `it gave height ${block.height} when it was asked for height ${next}` };
       if (blockHash(block) !== block.hash)
         return { ok: false, why: `its block ${block.height} does not match its hash` };
       if (parent !== null && block.parent !== parent)
@@ -123,7 +123,9 @@ async function verifyChain(archive: Archive, range: Range, signal: AbortSignal |
   if (parent !== range.anchor)
     return {
       ok: false,
-      why: `its block ${range.to} is ${String(parent).slice(0, 12)}, the nodes prove ${range.anchor.slice(0, 12)}`,
+      why:
+        `its block ${range.to} is ${String(parent).slice(0, 12)}, but the nodes prove ` +
+        `${range.anchor.slice(0, 12)} to be the committed block`,
     };
   return { ok: true, hashes, kept };
 }

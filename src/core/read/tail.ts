@@ -273,7 +273,7 @@ function unproven(height: Height, view: ClusterView): SeqError {
     message: `it is not known yet whether block ${height} of the cursor is committed`,
     why: `some of the ${view.answered} nodes that answered have that height, and fewer than ${view.quorum} agree on it`,
     changed: 'nothing',
-    next: [seq('status'), advice('try again, or wait for it with --follow')],
+    next: [seq('status'), advice('try again, or wait for the block with --follow')],
     retryable: true,
   });
 }
@@ -283,7 +283,7 @@ function broken(height: Height): SeqError {
     code: 'CHAIN_MISMATCH',
     exit: EXIT.data,
     message: `block ${height} does not link to the block that was printed before it`,
-    why: 'the archive and the nodes hold different chains',
+    why: 'the source of the older blocks and the nodes hold different chains',
     changed: 'nothing',
     next: [seq('stream verify')],
   });

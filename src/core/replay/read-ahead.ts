@@ -67,7 +67,7 @@ export class ReadAhead implements FeedChain {
     const blocks: RecordedBlock[] = [];
     for (let height = from, bytes = 0; height <= last && bytes < BYTES_AT_ONCE; height++) {
       const next = await this.reader.next();
-      if (next.done || next.value.block.height !== height) throw new Error(`the source did not give block ${height}`);
+      if (next.done || next.value.block.height !== height) throw new Error(`the source did not return block ${height}`);
       blocks.push(next.value);
       bytes += next.value.block.data.length;
     }

@@ -47,7 +47,9 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
   const [first, ...others] = lanes.filter(({ result }) => ['different', 'failed', 'error'].includes(result));
   if (first?.result !== 'error') return lanes;
   for (const one of others)
-    request.warn(`lane ${one.lane} did not pass either (${'error' in one ? one.error.code : one.result})`);
+    request.warn(
+      `the replay of lane ${one.lane} did not pass either (` + `${'error' in one ? one.error.code : one.result})`,
+    );
   const passed = lanes.filter(({ result }) => result === 'passed').length;
   const why = `${first.error.why}. ${passed} of ${lanes.length} lanes passed`;
   throw amended(first.error, { message: `lane ${first.lane}: ${first.error.message}`, why });

@@ -159,8 +159,8 @@ async function snapshotIds(source: Source, highest: Height, request: ReplayReque
   const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots));
   if (trustedFrom === 0 || trustedFrom > highest) return source.first > 1 ? (await snapshots.list()).toReversed() : [];
   request.warn(
-    `--trust-state replaced the history after block ${trustedFrom}, so the replay starts at the oldest snapshot ` +
-      'from that block on, and does not compare older blocks',
+    `--trust-state replaced the recorded state history after block ${trustedFrom}, so the replay ` +
+      'starts at the oldest snapshot from that block on, and does not compare older blocks',
   );
   return (await snapshots.list()).filter((id) => heightOfSnapshot(id) >= trustedFrom).reverse();
 }
@@ -188,14 +188,16 @@ function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {
 }
 
 function trimmed({ name, first }: Source, height: Height, damages: readonly string[]): SeqError {
-  const why = 'the older blocks were removed, and the child has not loaded a snapshot from which it can reach the rest';
+  const why =
+    'the older blocks were removed, and the child process has not loaded a snapshot from which it ' +
+    'can continue with the rest of the blocks';
   const elsewhere =
     damages.length > 0
       ? "replay another sequencer's store, or a backup that has an intact snapshot or the older blocks"
-      : 'replay a backup that has the older blocks, or a build that can load one of the snapshots';
+      : 'replay a backup that has the older blocks, or use a build that can load one of the snapshots';
   return new SeqError({
     code: 'BLOCK_TRIMMED',
-    message: `the child needs block ${height}, but ${name} begins at block ${first}`,
+    message: `the child process needs block ${height}, but ${name} begins at block ${first}`,
     why: [why, ...damages].join('; '),
     changed: 'nothing',
     next: [advice(elsewhere)],

@@ -122,7 +122,8 @@ class Replay {
     const { version, openedAt, applied, compared, whyNoSnapshot, loadedAsSaved } = this;
     if (outcome.end === 'through' && compared.blocks > 0 && this.uncheckedFrom !== undefined)
       this.options.warn(
-        `no digest was compared from block ${this.uncheckedFrom} on, so the resulting state is unchecked`,
+        `no digest was compared from block ${this.uncheckedFrom} on, so the resulting application state ` +
+          'is unchecked',
       );
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
@@ -163,8 +164,8 @@ class Replay {
     const { height } = changed.block;
     if (digest === undefined) {
       options.warn(
-        `the empty blocks from ${height} on are unchecked: the recorded child may have changed its state in them, ` +
-          'and this one does not ask for them',
+        `the empty blocks from ${height} on are unchecked: the original child process may have changed ` +
+          'its state in those blocks, and the replayed build does not ask for empty blocks',
       );
       return { end: 'through' };
     }
@@ -185,7 +186,7 @@ class Replay {
     const { head, warn } = this.options;
     if (this.openedAt !== undefined) return this.fail('it opened the lane twice');
     if (declined && this.offered) {
-      warn(`the child declined the snapshot at block ${this.offered.height}`);
+      warn(`the child process declined the snapshot at block ${this.offered.height}`);
       return this.host.open(this.session);
     }
     if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
@@ -234,7 +235,10 @@ class Replay {
   private warnOfEarlierCause(height: Height): void {
     const { uncheckedFrom = height } = this;
     if (uncheckedFrom < height)
-      this.options.warn(`the state may differ from block ${uncheckedFrom} on: no digest was compared until ${height}`);
+      this.options.warn(
+        `the application state may differ from block ${uncheckedFrom} on: no digest of the state was ` +
+          `compared until block ${height}`,
+      );
   }
 
   /** A timer that is dropped changes no block of the past. In a resting lane it would fire late, or never. */
@@ -243,8 +247,9 @@ class Replay {
     if (recorded === undefined || (wish ?? Infinity) <= recorded || this.hasDroppedWish) return;
     this.hasDroppedWish = true;
     this.options.warn(
-      `after block ${height}, the recorded child asked for a block with wakeAt ${recorded}, and this one asks for ` +
-        `${wish ?? 'none'}: in a resting lane, its timers would fire late or never`,
+      `after block ${height}, the original child process asked for a block with wakeAt ${recorded}, ` +
+        `and the replayed build asks for ${wish ?? 'none'}: in a resting lane (one that produces no ` +
+        'empty blocks), its timers would fire late or never',
     );
   }
 
@@ -265,7 +270,9 @@ class Replay {
     if (outcome.end !== 'through' || this.applied === 0 || !this.host.has('snapshot')) return this.finish(outcome);
     const { trialFolder, warn } = this.options;
     if (trialFolder === undefined) {
-      warn('the trial snapshot was skipped, so saving is unchecked; set TMPDIR to a writable folder');
+      warn(
+        'the trial snapshot was skipped, so the saving of snapshots is unchecked; set TMPDIR to a ' + 'writable folder',
+      );
       return this.finish(outcome);
     }
     this.isSaving = true;

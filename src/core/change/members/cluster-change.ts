@@ -112,7 +112,7 @@ export async function changeCluster<Done extends { warnings: string[] }>(
       skipsHome && found.lane === DEFAULT_LANE
         ? { state: 'left', text: 'not matched by --lanes' }
         : change.isOfOneCluster && isOfOtherCluster(found, cluster.identity.cluster)
-          ? { state: 'left', text: 'not covered, because seq cluster init --lane made it a cluster of its own' }
+          ? { state: 'left', text: 'not covered, because seq cluster init --lane made this lane a cluster of its own' }
           : inEach.plan(found, before),
   };
   const guarded =

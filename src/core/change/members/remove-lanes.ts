@@ -119,7 +119,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
   const endAt = clock.now() + timeoutMs;
   let open = [...names];
   for (;;) {
-    options.step(`waiting for all sequencers to leave ${namesText(open)}`);
+    options.step(`waiting for all sequencers to stop running ${namesText(open)}`);
     const present = await inTurns(open, AT_ONCE, async (name) => {
       const views = memberViews(await findLane(options, name));
       // A sequencer that is stopping has released its lock, and does not lead again.

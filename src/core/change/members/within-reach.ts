@@ -61,7 +61,7 @@ export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string
 
 export function lanesLeft(message: string, next: NextStep[]): SeqError {
   const why =
-    'seq finds each lane through the nodes of the default lane, so the default lane must be the last to leave a ' +
-    'server';
+    'seq finds each lane through the nodes of the default lane, so the default lane must be the last ' +
+    'lane to stop using a server';
   return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
 }

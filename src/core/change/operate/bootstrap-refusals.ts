@@ -127,7 +127,11 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
       'BOOTSTRAP_MIXED',
       'two runs of seq cluster init conflicted: ' +
         [...nonces]
-          .map((nonce) => `nonce ${nonce} is on ${names(seen.filter(({ view }) => nonceOf(markOf(view)) === nonce))}`)
+          .map(
+            (nonce) =>
+              `the marker of the run with nonce ${nonce} is on ` +
+              `${names(seen.filter(({ view }) => nonceOf(markOf(view)) === nonce))}`,
+          )
           .join('; '),
       "neither run admitted every node, and neither can finish while the other's records remain",
       begun
@@ -178,11 +182,11 @@ async function refuseFleet({ nodes, limitMs, clock }: NewChain): Promise<void> {
   const records = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
   // The id of an operator's order begins with `!`.
   const ids = [...new Set(records.flatMap(({ id, role }) => (role === 'stopping' || id.startsWith('!') ? [] : id)))];
-  if (ids.length > 0) throw chainExists(ids, `sequencer ${ids.join(', ')} is running lanes on them`);
+  if (ids.length > 0) throw chainExists(ids, `sequencer ${ids.join(', ')} is running lanes on these nodes`);
   // A lane that was given up for a recovery does not announce itself, but its store still posts.
   const waiting = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name);
   if (waiting.length > 0)
-    throw chainExists(waiting, `sequencer ${waiting.join(', ')} is waiting for them to be recovered`);
+    throw chainExists(waiting, `sequencer ${waiting.join(', ')} is waiting for these nodes to be recovered`);
 }
 
 /** A further lane may take the name of a cluster whose default lane stands on these nodes. */
@@ -214,8 +218,8 @@ export function laneLost(name: string): SeqError {
     code: 'LANE_LOST',
     message: `lane ${name} exists or may have existed, but no node has any of its data`,
     why:
-      "its chain is in its sequencers' stores, and an empty lane with the same name would sequence the same " +
-      'idempotency keys again',
+      "the lane's chain is in its sequencers' stores, and an empty lane with the same name would " +
+      'sequence the same idempotency keys again',
     changed: 'nothing',
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
@@ -242,8 +246,8 @@ function nameIsUsed(cluster: string): SeqError {
     code: 'ALREADY_INITIALISED',
     message: `the nodes are empty, but the context refers to the existing cluster ${cluster}`,
     why:
-      "that cluster's chain may still be in its sequencers' stores, and a new cluster with the same id would be " +
-      'mistaken for it',
+      "that cluster's chain may still be in its sequencers' stores, and a new cluster with the same id " +
+      'would be mistaken for the old cluster',
     changed: 'nothing',
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),

@@ -145,8 +145,8 @@ async function planChange(options: ChangeMembersOptions): Promise<ChangePlan> {
   if (view.margin < 0 || left < 0)
     throw refused(
       'QUORUM_AT_RISK',
-      `too few nodes are available for this change (nodes beyond the quorum: ${view.margin} now, ${left} ` +
-        `afterwards): ${view.reason}`,
+      `too few nodes are available for this change (spare nodes beyond the quorum: ${view.margin} now, ` +
+        `${left} afterwards): ${view.reason}`,
       'the change needs a quorum of both the current and the new members',
     );
   if (view.leader === null)

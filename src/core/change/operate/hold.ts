@@ -55,7 +55,7 @@ async function mark(
     refuseNoAnswer(view);
     return view;
   };
-  options.step('reading the leader and the current hold');
+  options.step('reading the leader and the current hold (pause of elections)');
   const before = await probe();
   const leader = before.leader?.id ?? null;
   const { heldOn } = before;

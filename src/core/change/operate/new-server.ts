@@ -84,7 +84,7 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
     if (!(error instanceof SeqError)) throw error;
     throw new SeqError({
       code: 'NOT_ADMITTED_YET',
-      message: `${server.url} could not be moved to the current generation: ${error.message}`,
+      message: `${server.url} could not be moved to the cluster's current recovery generation: ${error.message}`,
       why: 'a recovery interrupted the backfill of this server; run the same command again to retry',
       changed: error.changed,
       next: [seq('status')],
@@ -134,7 +134,7 @@ export async function requireLeaderReaches(
     return [
       `the leader ${leader} runs an older release and could not check in advance that it can reach ${server.url}`,
     ];
-  const what = outcome.is === 'reached' ? 'it reaches a different server at that address' : answerText(outcome);
+  const what = outcome.is === 'reached' ? 'the leader reaches a different server at that address' : answerText(outcome);
   throw refused(
     'NODE_UNREACHABLE',
     `the leader ${leader} cannot reach ${server.url}, although this command can: ${what}`,

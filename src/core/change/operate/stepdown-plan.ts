@@ -125,7 +125,7 @@ function refuseHeld({ hold }: ClusterView): void {
   throw refused(
     'HELD',
     `no sequencer can take over, because ${hold.by} has set a hold (${hold.reason})`,
-    'a hold prevents every sequencer from becoming the leader',
+    'a hold (set with seq hold) prevents every sequencer from becoming the leader',
     [seq('resume')],
   );
 }
@@ -136,7 +136,7 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     throw refused(
       'CANDIDATE_NOT_READY',
       `${to} is already the leader`,
-      `the ID names the successor; to make ${to} step down, name another sequencer or none`,
+      `the ID argument is the successor; to make ${to} step down, give the id of another sequencer, or ` + 'no id',
       [seq('stepdown', { 'expect-leader': to })],
     );
   const chosen = candidates.find((one) => one.id === to);

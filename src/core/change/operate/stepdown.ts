@@ -60,7 +60,7 @@ export async function stepDown(options: StepdownOptions): Promise<StepdownDone> 
   try {
     if (plan.rests) watch.measureFromNow();
     else {
-      options.step(`waiting for the next block of ${plan.leader.id}, to measure the gap`);
+      options.step(`waiting for the next block of ${plan.leader.id}, to measure the gap in block production`);
       await Promise.race([
         watch.started,
         sleep(options, options.revoke ? WATCH_SLACK_MS : 2 * (plan.blockTimeMs ?? 1000) + WATCH_SLACK_MS),
@@ -172,7 +172,7 @@ async function settle(
       why:
         successor === null
           ? 'no node returned that block, so the new leader is unknown'
-          : `${to} did not take over within the time reserved for it`,
+          : `${to} did not take over within the time reserved for the chosen successor`,
       changed: 'some',
       next: [seq('status'), ...(plan.named ? [seq('stepdown', { to })] : [])],
     });
@@ -251,7 +251,7 @@ async function cameBack(
       message:
         `${leader.id} renewed its term from epoch ${leader.epoch} to ` +
         `${succession.epoch} before it saw the request`,
-      why: 'a request is valid only in the epoch for which it was made',
+      why: 'a request to step down is valid only in the epoch for which it was made',
       changed: 'nothing',
       next: [seq('stepdown')],
       retryable: true,
@@ -262,7 +262,7 @@ async function cameBack(
     code: 'NO_SUCCESSOR',
     exit: EXIT.partial,
     message: `${leader.id} stepped down, but became leader again in epoch ${succession.epoch}`,
-    why: `${plan.to} did not take over within the time reserved for it`,
+    why: `${plan.to} did not take over within the time reserved for the chosen successor`,
     changed: 'some',
     next: [seq('status', { o: 'wide' })],
     retryable: true,

@@ -46,7 +46,7 @@ export function dataLossOf(plans: readonly LanePlan[], durableUrls: readonly str
   const mayMissStores = risk === 'unknown' || plans.some(({ hasRoster }) => !hasRoster);
   const sentences = [
     ...(holders.length > 0 ? [holdersText(holders)] : []),
-    ...(mayMissStores ? ['Nothing proves which stores exist.', compare] : []),
+    ...(mayMissStores ? ['Nothing proves which stores exist, so the plan may have missed a store.', compare] : []),
   ];
   return { risk, statement: risk === 'none' ? proofText(plans) : sentences.join(' '), holders, storesRead };
 }
@@ -65,7 +65,7 @@ function holdersOf({ lane, doubts, unproven, top }: LanePlan): DataLoss['holders
 function proofText(plans: readonly LanePlan[]): string {
   if (plans.length === 0) return 'No lane needs a recovery.';
   return plans.every((plan) => riskOf(plan, []) === 'none')
-    ? 'Every store on the roster was read, so the plan keeps every acknowledged item.'
+    ? 'Every store on the roster for automatic recovery was read, so the plan keeps every acknowledged ' + 'item.'
     : 'Every node syncs each write (appendfsync always), so the plan keeps every acknowledged item. ' +
         'This assumes that the nodes had that setting before the outage, and were not restored from older files.';
 }

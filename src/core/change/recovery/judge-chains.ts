@@ -56,7 +56,7 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
   }
   if (isGivenUp(own, yardstick)) {
     const finding = `${says}, in generation ${own.provenance.generation}, which has ended`;
-    return { action: 'refill', finding, doubt: doubt('gap', `${finding}, and has no blocks of the later one`) };
+    return { action: 'refill', finding, doubt: doubt('gap', `${finding}, and has no blocks of the later generation`) };
   }
   const parent = own.chain.links.at(-1)?.parent;
   const parentThere = hashAt(chain, head.height - 1) ?? hashAt(below, head.height - 1);
@@ -65,8 +65,8 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     // the next one proves.
     const isRival = head.height === top.height && head.epoch >= top.epoch;
     const rival =
-      `holds another block at height ${head.height} (${head.hash.slice(0, 8)}, epoch ${head.epoch}) than ` +
-      `the chain (${there.slice(0, 8)})`;
+      `holds another block at height ${head.height} (${head.hash.slice(0, 8)}, epoch ${head.epoch}) ` +
+      `than the chain does (${there.slice(0, 8)})`;
     const finding = `${says}, where the chain has ${there.slice(0, 8)}; its head is set aside`;
     return { action: 'refill', finding, doubt: isRival ? doubt('gap', rival) : state };
   }
@@ -81,7 +81,7 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
 function doubtOfState(view: NodeView, headEpoch: number): Doubt | undefined {
   if (view.cluster === '') return doubt('gap', 'has lost its admission record, so its earlier votes are unknown');
   if (view.admission === 'damaged') return doubt('gap', `is damaged: ${view.admissionWhy}`);
-  if (isBeingFilled(view)) return doubt('gap', 'had lost its data earlier, and was still being refilled');
+  if (isBeingFilled(view)) return doubt('gap', 'had lost its data earlier, and was still being backfilled');
   if (headEpoch > view.epoch && view.epoch > 0)
     return doubt('gap', `has a head block of epoch ${headEpoch}, above its own epoch ${view.epoch}`);
   return undefined;

@@ -137,7 +137,10 @@ async function scanOrWarn(at: RegistryNodes): Promise<{ names: string[]; lists: 
     return {
       names: [],
       lists: [],
-      warnings: [`the nodes could not be scanned, so the plan omits lanes that only they know: ${error.message}`],
+      warnings: [
+        'the nodes could not be scanned, so the plan omits lanes that are recorded only on the nodes: ' +
+          `${error.message}`,
+      ],
     };
   }
 }

@@ -60,7 +60,7 @@ export async function carryOut(
     })),
   });
 
-  step('marking every node with the new generation');
+  step('marking every node with the new recovery generation');
   await everywhere(work, options, 'marked', async ({ one, node }) => {
     const reply = await once(
       node,
@@ -262,7 +262,7 @@ function brokenOff(options: RecoverOptions, reasons: string[], untouched = false
     code: 'RECOVERY_BROKEN_OFF',
     exit: nodes.length > 0 ? EXIT.partial : EXIT.outcomeUnknown,
     message: `the recovery stopped: ${reasons.join('; ')}`,
-    why: 'the nodes that it has changed stay out of service until a recovery completes',
+    why: 'the nodes that this recovery has changed stay out of service until a recovery completes',
     changed: nodes.length > 0 ? 'some' : 'unknown',
     changedNodes: nodes,
     next: [asDryRun(options.command)],

@@ -390,18 +390,21 @@ function cautions(plans: ReturnType<typeof plansOf>, knownLanes: KnownLanes, { s
   const isAssumed = plans.some(({ lane, emptyChain }) => lane === DEFAULT_LANE && emptyChain !== undefined);
   return [
     guessed !== undefined &&
-      'no node or store has the settings of the default lane, which new lanes inherit; they become ' +
-        `${settingsText(chosenIn(guessed.configuration.settings))}, and seq cluster set changes them`,
+      'no node or store has the settings of the default lane, which new lanes inherit; the settings ' +
+        `become ${settingsText(chosenIn(guessed.configuration.settings))}, and seq cluster set can ` +
+        'change them',
     unset.length > 0 &&
-      `no node or store has the agreed settings of ${laneNamesText(unset)}, so the first leader sets them; ` +
-        'start it with the former --dedup-window, --dedup-items and --max-block-bytes',
+      `no node or store has the cluster-wide settings of ${laneNamesText(unset)}, so the first leader ` +
+        'sets them; start it with the former --dedup-window, --dedup-items and --max-block-bytes',
     unlisted.length > 0 &&
-      `only stores know ${laneNamesText(unlisted)}, so pins are lost and a removed lane comes back; ` +
-        'to keep a lane removed, repeat seq lane rm before the sequencers start',
+      `only stores have a record of ${laneNamesText(unlisted)}, so pins of lanes to sequencers are ` +
+        'lost, and a removed lane comes back; to keep a lane removed, repeat seq lane rm before the ' +
+        'sequencers start',
     isAssumed &&
       unlisted.length === 1 &&
-      `the plan assumes that seq lane add created ${unlisted[0]!.lane}, and starts an empty default lane; ` +
-        `if seq cluster init --lane created it, add --lane ${unlisted[0]!.lane} to this command`,
+      `the plan assumes that seq lane add created ${unlisted[0]!.lane}, and starts an empty default ` +
+        `lane; if seq cluster init --lane created that lane, add --lane ${unlisted[0]!.lane} to this ` +
+        'command',
     leaderless.length > 0 &&
       `no store that was read reaches the oldest block on the nodes in ${laneNamesText(leaderless)}; ` +
         'no sequencer can lead there until another store or a backup supplies the missing blocks',

@@ -51,15 +51,15 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
   if (unlisted.length === 0) return [];
   const names = namesText(unlisted.map(({ id }) => id));
   const text =
-    `a store also lists ${names} as members; ` +
-    'the plan leaves them out, and the chain can fork if they still have their data';
+    `a store also lists ${names} as members; the plan leaves those nodes out, and the chain can fork ` +
+    'if they still have their data';
   const holder = { name: `the unlisted nodes ${names}` };
   const listed = unlisted.map(({ id, url }) => `${id}=${url}`).join(' ');
   const { members } = stored!;
   const shared = planned.members.filter(({ id, url }) => memberOf(stored, id)?.url === url).length;
   // Other servers are no older list. Neither may one exchanged node be: a store of release 0.2.0 has kept no change.
   const isOlder = shared > 0 && (shared === planned.members.length || unlisted.length >= quorumFor(stored!));
-  const remedy = advice(`if they are still members, add these nodes to your list: ${listed}`);
+  const remedy = advice(`if these nodes are still members, add them to your node list: ${listed}`);
   const current = members.map(({ id, url }) => ({ id, url: memberOf(planned, id)?.url ?? url }));
   return [doubt('unread', text, isOlder ? { holder, members: current } : { holder, remedy })];
 }

@@ -88,7 +88,8 @@ export function losslessRecord(
 
 const PASS_FORMER_STORE = manual(
   { type: 'pass-stores' },
-  'if a drained or forgotten store still exists, start its sequencer, or pass it with --store DIR',
+  'if a store that was drained or forgotten (seq store forget) still exists, start its sequencer, ' +
+    'or pass the store with --store DIR',
 );
 
 type StoresRead = Pick<Evidence, 'roster' | 'without'> & {
@@ -126,10 +127,14 @@ export function rosterDoubts(
           }),
     ),
     lacksBlocks(least, plan.top, plan.provenances) &&
-      doubt('unread', `a store that has left the roster may have acknowledged blocks above ${plan.top}`, {
-        holder: { name: 'a store that was drained or forgotten' },
-        remedy: PASS_FORMER_STORE,
-      }),
+      doubt(
+        'unread',
+        'a store that has left the roster for automatic recovery may hold acknowledged blocks above ' + `${plan.top}`,
+        {
+          holder: { name: 'a store that was drained or forgotten' },
+          remedy: PASS_FORMER_STORE,
+        },
+      ),
     isVouched &&
       !plan.configuration.settings.autoRecover &&
       doubt('settings', 'automatic recovery is not enabled in this lane'),

@@ -41,7 +41,9 @@ export function sceneOf(
   const isPassed = ({ view }: NodeEvidence): boolean =>
     rest.roster?.isVouched === true && generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
   const asked = told.map((node) =>
-    node.chain && isPassed(node) ? { ...node, chain: null, why: 'it is of an older generation' } : node,
+    node.chain && isPassed(node)
+      ? { ...node, chain: null, why: 'it is of an older generation, from before a recovery' }
+      : node,
   );
   const seen = asked.filter((node) => node.view !== null) as AnsweringNode[];
   const ours = seen.filter(

@@ -22,7 +22,7 @@ export function whyStandIn(node: Answering, configuration: Configuration | null)
   if (member === undefined)
     return view.cluster !== '' || view.sequencers.length > 0 || hearsProcess
       ? ''
-      : `${id} at ${url} is empty, and no node remembers its address`;
+      : `${id} at ${url} is empty, and no other node has a record of its address`;
   const bears = member.incarnation !== '' && [view.incarnation, view.pending].includes(member.incarnation);
   if (bears && view.runId === view.admittedRunId) return '';
   if (url !== member.url && !isAlsoAtAgreed)

@@ -22,7 +22,7 @@ export function afterDumps(scene: Scene, top: Height): Doubt[] {
   const dumped = dumpedNodes(scene);
   const unread = dumped.length === 0 ? undefined : describeUnread(scene, top);
   if (unread === undefined) return [];
-  const text = `${namesText(dumped)} restarted from dumps, which may lack later blocks, and ${unread}`;
+  const text = `${namesText(dumped)} restarted from Redis dumps, which may lack later blocks, and ${unread}`;
   return [doubt('unread', text, { remedy: READ_STORES })];
 }
 

@@ -119,7 +119,9 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
         for (const id of copy.nodes)
           replaced.set(id, {
             height: contest.height,
-            why: `it holds ${copy.hash.slice(0, 8)} at height ${contest.height}, ${hash.slice(0, 8)} was chosen`,
+            why:
+              `it holds block ${copy.hash.slice(0, 8)} at height ${contest.height}, but block ` +
+              `${hash.slice(0, 8)} was chosen`,
           });
     }
   }
@@ -128,7 +130,8 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
       node: '',
       height,
       class: 'missing',
-      why: `height ${height} is committed, but no reachable node holds it; a sequencer's store must have it`,
+      why:
+        `height ${height} is committed, but no reachable node holds that block; a sequencer's store must ` + 'have it',
       copies: [],
       stores: [],
       next: [seq('stream tail', { from: height, to: height })],
@@ -288,7 +291,7 @@ function stepFor(
     };
   }
   if (copy !== undefined) {
-    const state = plan.isUncommitted ? 'it is uncommitted' : 'it is unknown whether it is committed';
+    const state = plan.isUncommitted ? 'it is uncommitted' : 'it is unknown whether the block is committed';
     return {
       ...base,
       kind: 'settle',

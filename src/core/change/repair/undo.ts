@@ -52,7 +52,9 @@ export async function undoRepair(options: RepairOptions): Promise<Undone> {
   if (found === null)
     return {
       ...none,
-      why: 'the repair replaced no block that the nodes still keep; committed blocks that it copied are never removed',
+      why:
+        'the repair replaced no block that the nodes still keep; committed blocks that the repair copied ' +
+        'are never removed',
     };
   refuseBuiltUpon(last, found.block, evidence);
   if (

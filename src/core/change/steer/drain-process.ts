@@ -126,7 +126,7 @@ async function recordOf({ id, instance }: FleetMember, options: SteerOptions): P
   const now = record === undefined ? null : memberOf(record);
   if (now === null || now.instance === instance) return now;
   throw unknown(
-    `${id} was restarted before the drain was seen to finish`,
+    `${id} was restarted before this command saw the drain finish`,
     'the new process is not draining, and takes its share of the lanes',
   );
 }

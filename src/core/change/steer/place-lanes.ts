@@ -108,7 +108,7 @@ function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): Lan
     throw refused(
       'LANE_PINNED',
       `${namesText(pinned)}: pinned to another process`,
-      'a pinned lane stays in place until the pin is changed or removed',
+      'a pinned lane stays with its process until the pin is changed or removed',
       [{ ...options.command, command: 'lane pin' }],
     );
   return wish.names.map((name) => lanes.get(name)!);

@@ -25,7 +25,8 @@ export class OwnMembership {
   ) {
     const record = store.read();
     const said = record === undefined ? null : parsePost(record.text);
-    if (said === 'newer') throw formatNewer(`the roster in the store ${store.dir} is that of a newer seq`);
+    if (said === 'newer')
+      throw formatNewer(`the automatic recovery roster in the store ${store.dir} was written by a newer seq`);
     const kept = said?.cluster === cluster ? said.post : null;
     const { id, joined, round, roster } = kept ?? { id: '', joined: false, round: 0, roster: EMPTY_ROSTER };
     // A copy lacks what the original has acknowledged since, so it cannot speak for it.

@@ -192,7 +192,7 @@ export class RosterKeeper {
         if (!(error instanceof SeqError) || error.code.startsWith('STORE_')) throw error;
         log.line(
           'warn',
-          `could not update the roster of stores: ${error.message}`,
+          `could not update the roster of stores for automatic recovery: ${error.message}`,
           { code: error.code },
           `roster ${error.code}`,
         );
@@ -320,11 +320,18 @@ export class RosterKeeper {
     for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
       const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
       if (others(seen).some((post) => post.roster.gone.has(id)))
-        return log.line('info', `this sequencer's store ${id} has left the roster`, { event: 'roster' });
+        return log.line('info', `this sequencer's store ${id} has left the roster for automatic recovery`, {
+          event: 'roster',
+        });
       await pause(clock, HOST_TIMES.recovery.urgentMs);
     }
-    log.line('warn', `no other store has recorded yet that this sequencer's store ${id} has left the roster`, {
-      event: 'roster',
-    });
+    log.line(
+      'warn',
+      `no other store has recorded yet that this sequencer's store ${id} has left the roster for ` +
+        'automatic recovery',
+      {
+        event: 'roster',
+      },
+    );
   }
 }

@@ -189,8 +189,8 @@ export class Rounds {
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
       const fields = { event: 'recovery', generation: share.call.round };
       const text =
-        `recovered ${lanesText(recovered)} as generation ${share.call.round}, ` +
-        `with every block of the stores on the roster`;
+        `recovered ${lanesText(recovered)} as generation ${share.call.round}, with every block of the ` +
+        'stores on the roster for automatic recovery';
       if (recovered.length > 0) ports.log.line('info', text, fields);
       if (failure !== '')
         ports.log.line('warn', `the recovery failed and will be retried: ${failure}`, fields, 'recovery');

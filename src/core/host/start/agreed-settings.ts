@@ -26,7 +26,13 @@ export interface AgreedGiven {
 
 const COUNTS = [
   { name: 'dedupMs', key: 'keepMs', flag: 'dedup-window', what: 'de-duplication window', text: formatDuration },
-  { name: 'dedupItems', key: 'keepItems', flag: 'dedup-items', what: 'number of remembered keys', text: String },
+  {
+    name: 'dedupItems',
+    key: 'keepItems',
+    flag: 'dedup-items',
+    what: 'number of remembered keys for de-duplication',
+    text: String,
+  },
   { name: 'maxBlockBytes', key: 'maxBlockBytes', flag: 'max-block-bytes', what: 'largest block', text: formatSize },
 ] as const;
 
@@ -84,8 +90,9 @@ export function adoptedDefaults(given: AgreedGiven): string {
   const defaults = COUNTS.filter(({ key }) => given[key].origin === 'default');
   if (defaults.length === 0) return '';
   return (
-    `adopting the nodes with the defaults ${flagsOf(defaults, given)}. If the former sequencers used other ` +
-    'values, specify them, because keys that drop out of a shorter window can be sequenced again'
+    `adopting the nodes with the defaults ${flagsOf(defaults, given)}. If the former sequencers used ` +
+    'other values, specify them, because idempotency keys that drop out of a shorter de-duplication ' +
+    'window can be sequenced again'
   );
 }
 

@@ -55,8 +55,8 @@ export async function deniedNodes(cluster: FoundCluster, replies: readonly Answe
               ? [grantOn(node.url, reply.detail.grant)]
               : [
                   advice(
-                    'set them with SEQ_USERNAME and SEQ_PASSWORD_FILE, or in the context (passwordFile, ' +
-                      'passwordCommand, passwordEnv)',
+                    'set the user and password with SEQ_USERNAME and SEQ_PASSWORD_FILE, or in the context ' +
+                      '(passwordFile, passwordCommand, passwordEnv)',
                   ),
                 ],
         }),
@@ -129,7 +129,7 @@ function laneRemoved(lane: string, { id, url }: NodePort): SeqError {
   return new SeqError({
     code: 'LANE_REMOVED',
     message: `lane ${lane} was permanently removed from ${id} (${url})`,
-    why: "seq lane rm retired the lane's data on the nodes, so it can never have a leader again",
+    why: "seq lane rm retired the lane's data on the nodes, so the lane can never have a leader again",
     changed: 'nothing',
     next: [advice('select another lane with --lane (seq lane ls lists them)')],
   });

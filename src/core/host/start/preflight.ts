@@ -166,8 +166,9 @@ async function awaitsRecovery(
   const names = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name).sort();
   if (names.length === 0) return false;
   const text =
-    "the nodes have lost their data, and this sequencer's store is not on the roster; waiting until the " +
-    `cluster of ${names.join(', ')} is recovered (seq status shows what that needs)`;
+    "the nodes have lost their data, and this sequencer's store is not on the roster for automatic " +
+    `recovery; waiting until the cluster of ${names.join(', ')} is recovered (seq status shows what ` +
+    'the recovery needs)';
   log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
   return true;
 }
@@ -291,7 +292,7 @@ function quorumAnswers(
 }
 
 function silenceOf(reply: NodeReply<NodeView>): string {
-  if (reply.outcome === 'unknown') return `no answer at ${reply.step} (${reply.cause})`;
+  if (reply.outcome === 'unknown') return `no answer at the ${reply.step} step (${reply.cause})`;
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 

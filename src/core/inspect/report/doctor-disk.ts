@@ -33,11 +33,12 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
     `the disk of the store of ${one.id} has ${mib(free)} left` +
       (lastsMs < FAR_MS ? `, enough for about ${duration(lastsMs)} ${pace} (full on ${full})` : ''),
     ...(size === undefined ? [] : [`the store holds ${mib(size)}${growthText(perDay)}`]),
-    ...(stops ? [`--keep ${keep} stops it at about ${mib(Math.max(limit, size ?? 0))}`] : []),
+    ...(stops ? [`--keep ${keep} limits the store to about ${mib(Math.max(limit, size ?? 0))}`] : []),
   ];
   const fix = advice(
     severity !== 'INFO'
-      ? 'free space on that disk, move the store (--store) while the sequencer is stopped, or limit it with --keep'
+      ? 'free up space on that disk, move the store (--store) while the sequencer is stopped, or limit ' +
+          'the store with --keep'
       : stops
         ? 'nothing to do; the disk has enough space'
         : keep !== undefined

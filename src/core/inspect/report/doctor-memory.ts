@@ -78,7 +78,7 @@ export function ofForecast(nodes: readonly CheckedNode[]): DoctorFinding[] {
         severity: 'WARN',
         check: 'memory',
         node: one.node,
-        what: one.limited ? `${what}; the leader keeps fewer blocks from then on` : what,
+        what: one.limited ? `${what}; from that point on, the leader keeps fewer blocks on the nodes` : what,
         fix: one.limited
           ? redisAdmin(url, 'config', 'set', 'maxmemory', `${need}mb`)
           : advice('lower --retain-blocks or --retain-bytes of every sequencer'),

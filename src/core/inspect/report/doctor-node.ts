@@ -104,10 +104,10 @@ function ofKind({ info }: Facts, judged: Severity | undefined): Remark[] {
   const attached = Number(info['connected_slaves'] ?? 0);
   if (!replica && attached > 0) {
     const what =
-      `${attached} ${attached === 1 ? 'replica is' : 'replicas are'} attached; replicas do not ` +
-      `count towards the quorum, and ` +
-      'attaching the first or detaching the last one while no sequencer runs makes this node count as restarted';
-    found.push(remark('INFO', 'replica', what, advice('attach and detach replicas while a sequencer runs')));
+      `${attached} ${attached === 1 ? 'replica is' : 'replicas are'} attached; replicas do not count ` +
+      'towards the quorum. If the first replica is attached or the last is detached while no sequencer ' +
+      'runs, this node is treated as restarted';
+    found.push(remark('INFO', 'replica', what, advice('attach and detach replicas only while a sequencer is running')));
   }
   return found;
 }

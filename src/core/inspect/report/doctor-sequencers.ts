@@ -66,7 +66,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ),
     ...differ(
       'WARN',
-      'the sequencers differ in timing',
+      'the sequencers differ in timing settings',
       told([
         ['ttl', 'ttlMs', ' ms'],
         ['block time', 'blockTimeMs', ' ms'],
@@ -84,12 +84,12 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
       ]),
       advice(
         'restart the sequencers one by one with the same --retain-blocks and --retain-bytes, and without ' +
-          '--max-block-bytes, which seq cluster set changes',
+          '--max-block-bytes (use seq cluster set to change that limit)',
       ),
     ),
     ...differ(
       'WARN',
-      'the sequencers use different producers',
+      'the sequencers use different producers (--producer) to build blocks',
       (one) => {
         const producer = factOf(one, 'producer');
         return producer === undefined ? '' : producerText(producer);
@@ -131,14 +131,14 @@ function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
   const shown = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value.config] : []));
   const agreed = newest(...shown)?.settings.producer;
   if (agreed !== '') return [];
-  const what = 'no producer is recorded for this lane yet; the next leader records its own';
+  const what = 'no producer (--producer) is recorded for this lane yet; the next leader records its own producer';
   return [
     {
       severity: 'INFO',
       check: 'sequencers',
       node: '',
       what,
-      fix: advice('start a sequencer that has the producer of this lane'),
+      fix: advice('start a sequencer whose --producer matches the producer of this lane'),
     },
   ];
 }

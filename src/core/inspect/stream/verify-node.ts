@@ -99,15 +99,16 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `no block at ${span('height', expected, entry.height - 1)}, although the floor is ${view.floor}`,
+          `no block at ${span('height', expected, entry.height - 1)}, although the floor (highest trimmed ` +
+            `height) is ${view.floor}`,
           expected,
         );
       if (entry.height === view.floor + 1 && entry.parent !== view.floorHash) {
         this.found(
           entry.height,
           'FLOOR_LINK',
-          `entry ${id} names parent ${entry.parent.slice(0, 16)}, the block at the floor is ` +
-            `${view.floorHash.slice(0, 16)}`,
+          `entry ${id} has parent ${entry.parent.slice(0, 16)}, but the block at the floor (the last ` +
+            `trimmed block) is ${view.floorHash.slice(0, 16)}`,
         );
       }
     }
@@ -139,7 +140,7 @@ export class NodeProof {
       this.found(
         entry.height,
         'LINK',
-        `entry ${id} names parent ${entry.parent.slice(0, 16)}, entry ${last.height}-${last.epoch} is ` +
+        `entry ${id} has parent ${entry.parent.slice(0, 16)}, but entry ${last.height}-${last.epoch} is ` +
           `${last.hash.slice(0, 16)}`,
       );
     else if (entry.timestamp < last.timestamp)

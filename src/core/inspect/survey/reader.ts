@@ -55,7 +55,7 @@ const HAND_OVER_MS = 200;
 /** A command that waits scans the servers for unlisted lanes this often. */
 const SCAN_MS = 2000;
 /** The nodes do not know by which flag a sequencer that is gone had named its lanes. */
-const ONE_LANE = advice('if the sequencer ran with --lane NAME, use that again instead of --lanes PATTERN');
+const ONE_LANE = advice('if the sequencer ran with --lane NAME, use that flag again instead of --lanes PATTERN');
 
 const isRestart = (step: NextStep): boolean => isSeq(step, 'run') && isBlank(step.flags['store']);
 
@@ -116,7 +116,7 @@ export class LaneReader {
     if (cluster === '' && named.length === 0 && unlisted.length > 0 && (await this.hasNoDefaultLane()))
       return { entries, silent: [], doubt: null };
     const forgot = [...registry.answers].flatMap(([node, { remembers }]) =>
-      remembers ? [] : [{ node, why: 'it lost its data and has not received the list yet' }],
+      remembers ? [] : [{ node, why: 'it lost its data and has not received the list of lanes yet' }],
     );
     const listed = { entries, silent: [...registry.silent, ...forgot] };
     try {

@@ -191,7 +191,7 @@ function admittedNote(view: NodeView, row: NodeRow, { leader, conflicts }: RowCo
   if (lag > 0) return joinNotes(`${count(lag, 'block')} behind`, row.lockStuck);
   if (leader !== null && epoch > leader.epoch) return `its epoch ${epoch} is above the leader's ${leader.epoch}`;
   if (row.lockStuck !== '' || leader === null) return row.lockStuck;
-  if (lock === null) return 'the leader does not hold its lock';
+  if (lock === null) return "the leader does not hold this node's lock";
   if (lock.owner !== leader.owner) return `its lock is held by ${sequencerOf(lock.owner)}, not by the leader`;
   return epoch < leader.epoch ? `its epoch ${epoch} is below the leader's ${leader.epoch}` : '';
 }

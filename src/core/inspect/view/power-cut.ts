@@ -61,7 +61,7 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   const lacking = (running[0]!.lacks ?? []).filter((lane) => running.every(({ lacks }) => lacks?.includes(lane)));
   if (lacking.length > 0) {
     const lanes = namesText(lacking.map((lane) => lane || 'the default lane'));
-    return no(`a store that has left the roster may hold blocks of ${lanes} that no running store has`);
+    return no(`a store that has left the roster may hold blocks of ${lanes} that no running sequencer has`);
   }
   const held = [...roster.holds].flatMap(([lane, { untilMs }]) => (untilMs > nowMs ? lane || 'the default lane' : []));
   if (held.length > 0) return no(`a hold would keep every sequencer from leading ${namesText(held)}`);
@@ -69,8 +69,8 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   if (late.length > 0) return unknown(`no recent heartbeat from ${namesText(late)}`);
   const stores =
     running.length === 1
-      ? 'the only store on the roster is running'
-      : `all ${running.length} stores on the roster are running`;
+      ? 'the only store on the roster is online'
+      : `all ${running.length} stores on the roster are online`;
   return { recovers: true, why: stores };
 }
 

@@ -56,23 +56,24 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad, lacksSnapsho
   const isNamed = recorded.version !== undefined && recorded.version !== replayed.version;
   const version = isNamed ? ` (version ${JSON.stringify(recorded.version)})` : '';
   const restart =
-    `restart ${ids} with the earlier build of the child${version}, ` +
-    'or, if the change is meant, once with --trust-state';
+    `restart ${ids} with the earlier build of the child process${version}, or, if the change is ` +
+    'meant, once with --trust-state';
   return advice(recorded.version === replayed.version ? `${restart}; ${NOT_DETERMINISTIC}` : restart);
 }
 
 export function withoutSnapshot(ids: string): string[] {
   return [
     `start a sequencer whose store has a snapshot, or give ${ids} a --backup that has one`,
-    `only if every snapshot is lost, restart ${ids} once with --trust-state; the state is then rebuilt from ` +
-      'block 1, and differs from the one that callers have seen',
+    `only if every snapshot is lost, restart ${ids} once with --trust-state; the state is then ` +
+      'rebuilt from block 1, and differs from the state that clients have seen',
   ];
 }
 
 /** A child stays on a wrong snapshot only when it has found nothing else to begin from. */
 export function afterWrongSnapshot(ids: string): string[] {
   return [
-    `if the child loses or changes data as it loads a snapshot, restart ${ids} with the earlier build or a fixed one`,
+    `if the child process loses or changes data as it loads a snapshot, restart ${ids} with the ` +
+      'earlier build or a fixed build',
     `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a ` +
       '--backup that has one; a valid snapshot from a running sequencer (seq snapshot) also works',
   ];
@@ -93,12 +94,17 @@ export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
 /** A fleet's store may be the only one with the chains of its other lanes, so it stays in use. */
 function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
   if (lanes === undefined)
-    return [manual({ type: 'replace-store', id }, `keep the store directory of ${id}; start ${id} with an empty one`)];
+    return [
+      manual({ type: 'replace-store', id }, `keep the store directory of ${id}; start ${id} with an empty store`),
+    ];
   return [
     manual(
       { type: 'add-process', like: id },
       `start another process with the flags of ${id}, an id of its own and an empty store`,
     ),
-    advice(`once others have all lanes of ${id}: drain ${id}, keep its store directory, and give it an empty one`),
+    advice(
+      `once other processes run all lanes of ${id}: drain ${id}, keep its store directory, and give it ` +
+        'an empty store',
+    ),
   ];
 }

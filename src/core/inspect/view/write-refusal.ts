@@ -34,12 +34,14 @@ export function letWrite({ id, url, info }: NodeRow): NextStep[] {
   if (info['write_refusal'] === 'NOREPLICAS')
     return [
       redisAdmin(url, 'config', 'set', 'min-replicas-to-write', '0'),
-      advice(`or bring the replicas of ${id} back, if one of them is to take its place when it fails`),
+      advice(
+        `or bring the replicas of ${id} back, if one of those replicas is meant to replace ${id} when ` + `${id} fails`,
+      ),
     ];
   // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
   const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';
   return [
-    advice(`make room on the disk of ${id}, or repair the disk; the Redis log names the error`),
+    advice(`free up space on the disk of ${id}, or repair the disk; the Redis log shows the error`),
     redis(url, command),
   ];
 }

@@ -37,7 +37,7 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
     ),
     ...each(
       ({ behind }) => behind,
-      (ids, why) => warning('PRODUCER_BEHIND', `the child of ${ids} is behind: ${why}`, []),
+      (ids, why) => warning('PRODUCER_BEHIND', `the child process of ${ids} is behind: ${why}`, []),
     ),
   ];
 }
@@ -46,8 +46,10 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
 function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   const { recorded, replayed, isOfLoad, lacksSnapshot } = rewrite ?? {};
   if (lacksSnapshot === true) return withoutSnapshot(ids);
-  const trust = `or, if the change is meant, restart ${ids} once with --trust-state; old keys then get the new results`;
-  const earlier = `restart ${ids} with the earlier build of the child`;
+  const trust =
+    `or, if the change is meant, restart ${ids} once with --trust-state; old idempotency keys then ` +
+    'get the new results';
+  const earlier = `restart ${ids} with the earlier build of the child process`;
   if (isOfLoad === true) return [...afterWrongSnapshot(ids), trust];
   if (recorded?.version !== replayed?.version)
     return [`restart ${ids} with the build that recorded those results (the earlier build, or the leader's)`, trust];

@@ -123,7 +123,7 @@ function removedLane(facts: Facts): Finding | null {
   const { retired, configured, quorum } = facts;
   if (configured - retired.length >= quorum) return null;
   return crit('LANE_REMOVED', `the lane was permanently removed from ${list(retired)}`, retired, [
-    advice('name another lane (--lane)'),
+    advice('select another lane (--lane)'),
     seq('lane ls'),
   ]);
 }
@@ -149,7 +149,7 @@ function otherCluster(facts: Facts): Finding | null {
     'the nodes belong to different clusters; ' +
       `${list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))}`,
     [...names.values()].flat(),
-    [advice('name the nodes of one cluster only'), seq('config show')],
+    [advice('list the nodes of one cluster only'), seq('config show')],
   );
 }
 
@@ -159,7 +159,7 @@ function isMostlyLost(facts: Facts): boolean {
 }
 
 const ONE_OF_MANY: NextStep = advice(
-  'if this is an emptied member of a larger cluster, do not initialise it; name another node instead',
+  'if this node is an emptied member of a larger cluster, do not initialise it; connect to another ' + 'node instead',
 );
 
 /** Nodes that have all lost their data look exactly like new ones. */
@@ -179,7 +179,7 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
   if (answered < configured && bootstrap.length === 0 && lane === DEFAULT_LANE) return null;
   if (bootstrap.length === 0 && facts.sequencers.length > 0) return emptied(facts, empty);
   if (bootstrap.length === 0 && isListed) {
-    const reason = `${empty.length} of ${configured} nodes have lost this lane, which is still listed`;
+    const reason = `${empty.length} of ${configured} nodes have lost this lane, which is still in the list of lanes`;
     return crit('NOT_INITIALISED', reason, idsOf(empty), [
       { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE },
     ]);

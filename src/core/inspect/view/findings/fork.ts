@@ -32,7 +32,10 @@ function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Findi
     reason,
     [],
     [
-      advice('copy the stores of both sides first; the items that only the other chain has are lost when you choose'),
+      advice(
+        'copy the stores of both chains first; when you choose one chain, the items that only the other ' +
+          'chain has are lost',
+      ),
       advice('to keep the chain on the nodes', plan([])),
       advice(`to keep the chain of ${fork.store.name}, run ${where}`, plan([...new Set(stores.map(({ dir }) => dir))])),
     ],

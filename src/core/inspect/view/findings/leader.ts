@@ -129,7 +129,8 @@ function fetchTrimmed(facts: Facts): NextStep[] {
   return [
     manual(
       { type: 'start-sequencers' },
-      `start a sequencer whose store has block ${floor}; the nodes have trimmed it, and no running sequencer has it`,
+      `start a sequencer whose store has block ${floor}; the nodes have trimmed that block, and no ` +
+        'running sequencer has it',
     ),
     manual(
       { type: 'use-backup' },
@@ -147,8 +148,9 @@ function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] 
   return [
     manual(
       { type: 'use-backup', from: abandoned.id },
-      `the store DIR of ${abandoned.id} may still have them: seq backup create TARGET --store DIR, ` +
-        `then seq backup restore TARGET${which} --to-height ${floor} --store NEW, and start another sequencer on NEW`,
+      `the store DIR of ${abandoned.id} may still have these blocks: seq backup create TARGET --store ` +
+        `DIR, then seq backup restore TARGET${which} --to-height ${floor} --store NEW, and start another ` +
+        'sequencer on NEW',
     ),
   ];
 }
@@ -162,7 +164,10 @@ function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): 
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
     ...restartSteps(facts, blank('ID')),
-    advice('the lane was recovered without blocks; use a new sequencer only if no existing store has any'),
+    advice(
+      'the lane was recovered without blocks; use a new sequencer only if no existing store has blocks ' +
+        'of this lane',
+    ),
     runStep(facts, { id: blank('NEW') }),
     ...otherLanes,
   ];

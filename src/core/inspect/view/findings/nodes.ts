@@ -161,7 +161,7 @@ function unlist({ id }: NodeRow): NextStep {
   return manual({ type: 'unlist-node', id }, `remove ${id} from the context, --node or SEQ_NODE`);
 }
 
-const REFILL = 'the leader re-admits it once its admission record is deleted';
+const REFILL = 'the leader re-admits the node once its admission record is deleted';
 
 /** A copy of another node is emptied by hand. Any other data is not ours to touch: the address may be wrong. */
 function foreignFinding(facts: Facts, n: NodeRow): Finding {

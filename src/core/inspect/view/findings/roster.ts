@@ -12,11 +12,11 @@ import { LATE_MS } from '../power-cut.js';
 import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
 
 const WITHOUT_SILENT = advice(
-  `or wait ${HOST_TIMES.recovery.silentNodeMs / 1000} s; if all sequencers are running, they then recover ` +
-    'the nodes that respond',
+  `or wait ${HOST_TIMES.recovery.silentNodeMs / 1000} s; if all sequencers are running, they then ` +
+    'recover the cluster on the nodes that respond',
 );
 
-const IF_IT_LASTS = advice('if there is still no leader, this shows what is missing', {
+const IF_IT_LASTS = advice('if there is still no leader, this command shows what is missing', {
   ...seq('cluster recover', { 'dry-run': true }),
   lane: DEFAULT_LANE,
 });
@@ -44,7 +44,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
     return withNewcomers(finding, seen, options);
   const lost = isGivenUp
-    ? 'the sequencers have stopped this generation for a recovery'
+    ? 'the sequencers have stopped this generation of the chain for a recovery'
     : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
@@ -67,7 +67,12 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     ]);
   if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
-    return crit('NO_QUORUM', `${lost}, and no running sequencer has a store on the roster`, finding.nodes, [byHand]);
+    return crit(
+      'NO_QUORUM',
+      `${lost}, and no running sequencer has a store on the roster for automatic recovery`,
+      finding.nodes,
+      [byHand],
+    );
   if (later.length > 0) {
     const reason = `${lost}, and do not know the members ${placesOf(later)}, which the recovery may wait for`;
     return crit('NO_QUORUM', reason, finding.nodes, [
@@ -126,7 +131,10 @@ function withNewcomers(finding: Finding, seen: Posts, options: SummarizeOptions)
   if (absent.length === 0 && seen.founding) return finding;
   const steps = [
     ...absent.flatMap((seat) => bringBack(seat, seen, options)),
-    advice('only if every store on the roster is lost, let the running stores form a new roster'),
+    advice(
+      'only if every store on the recovery roster is lost, let the stores of the running sequencers ' +
+        'form a new roster',
+    ),
     { ...withoutThem, lane: DEFAULT_LANE },
   ];
   return { ...finding, next: [...steps, ...finding.next] };
@@ -187,7 +195,8 @@ export function withLostHosts(finding: Finding, facts: Facts, options: Summarize
     if (typeof id !== 'string' || names.includes(id) || roster.roster.gone.size === 0) return step;
     return manual(
       { type: 'start-sequencers', ids: [id] },
-      `the store of ${id} is not on the roster; if it was forgotten, start ${id} with an empty store`,
+      `the store of ${id} is not on the roster for automatic recovery; if it was forgotten (seq store ` +
+        `forget), start ${id} with an empty store`,
     );
   });
   return { ...finding, next: [...next, ...forget] };

@@ -7,8 +7,8 @@ import type { Finding } from '../cluster-view.js';
 import { crit, list, warning, type Facts } from './facts.js';
 
 const FINISH_DEPLOY =
-  'or, if the change is meant, restart each sequencer of the earlier build once with the new one and --trust-state; ' +
-  'old keys then get the new results';
+  'or, if the change is meant, restart each sequencer of the earlier build once with the new build ' +
+  'and --trust-state; old idempotency keys then get the new results';
 
 export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const disputes = sequencers.flatMap(({ id, dispute }) =>
@@ -26,15 +26,18 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const differ = `the application states first differ at height ${height} (${describeVotes([...votes.values()])})`;
   const explain = seq('explain', 'STATE_DIVERGED');
   const rebuild = (who: string) =>
-    advice(`fix the child of ${who}, remove any state that the child keeps itself, and restart that sequencer`);
+    advice(
+      `fix the child process of ${who}, remove any state that the child process keeps itself, and ` +
+        'restart that sequencer',
+    );
   const versions = new Set(sequencers.flatMap(({ child }) => child?.version ?? []));
   const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
   if (outvoted.length === disputes.length) {
     const outcome = outvoted.length === 1 ? 'is outvoted, and does not' : 'are outvoted, and do not';
     const reason = `${differ}; ${list(outvoted)} ${outcome} lead or answer queries`;
     const copy = advice(
-      `if the same build differs again, run seq snapshot, and restart ${list(outvoted)} with a new, empty --store; ` +
-        'its child process then loads the snapshot of another sequencer',
+      `if the state differs again with the same build, run seq snapshot, and restart ${list(outvoted)} ` +
+        'with a new, empty --store; its child process then loads the snapshot of another sequencer',
     );
     return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), ...ofDeploy, copy, explain)];
   }
@@ -51,7 +54,10 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
       [
         advice('start one more sequencer with an empty store; its child process applies that block and breaks the tie'),
         ...ofDeploy,
-        advice('or, if you know which state is right, restart its sequencer once with --trust-state'),
+        advice(
+          'or, if you know which state is right, restart the sequencer that has this state once with ' +
+            '--trust-state',
+        ),
         explain,
       ],
     ),

@@ -136,7 +136,9 @@ function addressFindings({ sequencers }: Facts): Finding[] {
   const at = new Map<string, string[]>();
   for (const { id, url, alive, role } of sequencers)
     if (url !== '' && alive && role !== 'stopping') at.set(url, [...(at.get(url) ?? []), id]);
-  const fix = advice('start each with --advertise http://HOST:PORT, an address that every sequencer reaches');
+  const fix = advice(
+    'start each sequencer with --advertise http://HOST:PORT, an address that every sequencer can ' + 'reach',
+  );
   return [...at]
     .filter(([, ids]) => ids.length > 1)
     .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} advertise the same address, ${url}`, [], fix));
