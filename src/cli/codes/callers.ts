@@ -19,11 +19,11 @@ export const CALLERS = {
   },
   FEED_BROKEN: {
     meaning: 'A feed of committed blocks ended unexpectedly.',
-    causes: ['the sequencer stopped, or rejected the feed'],
+    causes: ['the sequencer stopped, or rejected the request for the block feed'],
     todo: ['run the command again'],
   },
   TOO_MANY_FEEDS: {
-    meaning: 'The sequencer is already serving its maximum number of feeds.',
+    meaning: 'The sequencer is already serving its maximum number of block or item feeds.',
     causes: ['too many consumers are connected to this sequencer'],
     todo: ['read from another sequencer'],
   },
@@ -32,7 +32,7 @@ export const CALLERS = {
       'The application (the exec producer) rejected this item, so it was not committed. The error includes the ' +
       "application's reason. " +
       OTHERS,
-    causes: ['the application does not accept this item, or not in its current state'],
+    causes: ["the application never accepts this item, or does not accept it in the application's current " + 'state'],
     todo: [
       CHANGE_ITEM,
       'the corrected item may use the same key',
@@ -47,40 +47,44 @@ export const CALLERS = {
     ],
     todo: [
       'start the sequencer with `seq run --apply -- CMD`',
-      'make the child send {"type":"hello","protocol":2,"features":["query"]}',
+      'make the child process send {"type":"hello","protocol":2,"features":["query"]}',
     ],
   },
   STATE_NOT_READY: {
     meaning:
-      'This sequencer cannot answer the read yet. Either it lacks blocks that the read must see, or its child ' +
-      'process is down.',
+      'This sequencer cannot serve the read request yet. Either it lacks blocks that the response must ' +
+      'reflect, or its child process is down.',
     causes: [
       'the child process is starting, or is still applying older blocks',
-      'the link to the nodes is slow or broken, which also ends item feeds',
+      "the sequencer's network link to the nodes is slow or broken, which also ends the item feeds " + 'that it serves',
       'the requested height is not committed yet',
     ],
     todo: ['retry, or ask another sequencer', 'run `seq status` to check the sequencers'],
   },
   QUERY_FAILED: {
     meaning:
-      'The child process crashed or hung on this query, and is being restarted. Clients do not retry the query, ' +
-      'because it would do the same to every replica. After a second failure, the sequencer rejects the query ' +
-      'for one minute.',
+      'The child process crashed or hung on this query, and is being restarted. Clients do not retry ' +
+      'the query, because it would cause the same failure on every replica. After a second failure, ' +
+      'the sequencer rejects the query for one minute.',
     causes: ['the child process cannot handle this query', 'the query took more than 5 s'],
-    todo: ['change the query', 'make the child catch its errors and return them as an answer'],
+    todo: ['change the query', 'make the child process catch its errors and return them as an answer'],
   },
   ANSWER_TOO_LARGE: {
     meaning: 'The answer to the query is larger than 4 MiB, so it was discarded. The child process keeps running.',
-    causes: ['the query asks for too much of the state'],
-    todo: ['query a smaller part of the state'],
+    causes: ['the query asks for too much of the state that the application holds'],
+    todo: ['query a smaller part of the state that the application holds'],
   },
   ITEM_SET_ASIDE: {
     meaning:
-      'The exec producer failed every time it was given this item, even on its own. The sequencer now skips the ' +
-      "item so that it does not block others. The error includes the producer's reason. " +
+      'The child process that builds blocks (the exec producer) failed every time it was given this ' +
+      'item, even when the item was on its own. The sequencer now skips the item so that it does not ' +
+      "block others. The error includes the producer's reason. " +
       OTHERS,
     causes: ['the child process cannot handle this item', 'the child process has a bug'],
-    todo: [CHANGE_ITEM, 'or fix the child and restart the sequencers, which clears their list of skipped items'],
+    todo: [
+      CHANGE_ITEM,
+      'or fix the child process and restart the sequencers, which clears their list of skipped items',
+    ],
   },
   ITEM_TOO_LARGE: {
     meaning: 'The item does not fit into one block. ' + OTHERS,
@@ -106,8 +110,8 @@ export const CALLERS = {
       'The restored or recovered chain has too few old blocks to cover the de-duplication window. An item that ' +
       'is sent again under a key from a missing block would be committed twice.',
     causes: [
-      'the backup is of a trimmed store, and the restore ends below the height at which that store was first ' +
-        'backed up',
+      'the backup is of a store whose old blocks had been trimmed, and the restore ends below the ' +
+        'height that the store had at its first backup',
       'the first backup of a trimmed store was interrupted',
       'a recovery used a store that had not caught up yet',
     ],
@@ -160,14 +164,15 @@ export const CALLERS = {
   OUT_OF_ORDER: {
     meaning: 'An item was committed before an earlier item of the same input. Both are in the chain. ' + OTHERS,
     causes: [
-      'the producer rejected the earlier item, that reply was lost, and the next leader accepted the retry',
+      'the block producer rejected the earlier item, the rejection was lost, and the next leader ' +
+        'accepted the retry of that item',
       "another submission had already used the item's key",
       'a bug in seq',
     ],
     todo: [
       'run `seq stream tail --items` to see which items are in the chain',
       SUBMIT_MISSING_LINES,
-      'if neither of the first two causes applies, report it with the output of --trace',
+      'if neither of the first two causes applies, report a bug, with the output of --trace',
     ],
   },
   OUTCOME_UNKNOWN: {
@@ -177,7 +182,7 @@ export const CALLERS = {
       'the nodes neither confirmed nor rejected a change in time',
     ],
     todo: [
-      'send the item again under the same key, which is safe because it is committed only once',
+      'send the item again under the same idempotency key; it is committed only once, so this is safe',
       'for a file, run `seq submit --resume`',
       'if the item had no key, or came from a pipe without --key-prefix, look for it in the chain before you ' +
         'resend it',
@@ -185,7 +190,7 @@ export const CALLERS = {
     ],
   },
   SHORT_ANSWER: {
-    meaning: "The sequencer's response covers fewer items than were sent.",
+    meaning: "The sequencer's response has outcomes for fewer items than were sent.",
     causes: ['the sequencer stopped while it was responding', 'a proxy truncated the response'],
     todo: ['run the command again with --resume'],
   },
@@ -195,7 +200,7 @@ export const CALLERS = {
     todo: ['check that the client and the sequencers run the same release'],
   },
   NOT_LEADER: {
-    meaning: 'This sequencer is not the leader, and could not forward the request to one.',
+    meaning: 'This sequencer is not the leader, and could not forward the request to a leader.',
     causes: ['the leader is changing'],
     todo: ['send the rejected items again under the same keys; in a batch, check the outcome of each line'],
   },
@@ -244,8 +249,8 @@ export const CALLERS = {
   },
   DUPLICATE_ID: {
     meaning:
-      'Another running sequencer has the same id. The leader keeps running, or the older process if neither is ' +
-      'the leader.',
+      'Another running sequencer has the same id. If one of the two is the leader, that one keeps ' +
+      'running; otherwise the older process does.',
     causes: [
       'two sequencers were started with the same --id',
       'a machine was cloned, and the default id is the host name',
@@ -274,7 +279,10 @@ export const CALLERS = {
   HOST_REFUSED: {
     meaning:
       'The sequencer has neither a token nor TLS, so it accepts only requests whose Host header is a loopback name.',
-    causes: ["a web page's host name resolves to 127.0.0.1 (DNS rebinding)", 'a proxy forwards its own host name'],
+    causes: [
+      "a web page's host name resolves to 127.0.0.1 (DNS rebinding)",
+      'a proxy puts its own host name in the Host header',
+    ],
     todo: [
       'use 127.0.0.1 or localhost in the request',
       'or start the sequencer with --http-token-file, and send the token',
@@ -291,7 +299,7 @@ export const CALLERS = {
       'a line of a batch is not a JSON object with "data" or "base64" and an optional "key"',
       'a query is not valid JSON, or a parameter is not valid',
     ],
-    todo: ['correct the part that the error message names (docs/HTTP.md)'],
+    todo: ['correct the part of the request that the error message points out (docs/HTTP.md)'],
   },
   ENCODED_BODY: {
     meaning: 'The sequencer does not accept compressed request bodies.',
@@ -337,7 +345,10 @@ export const CALLERS = {
   },
   NOT_FOUND: {
     meaning: 'The requested object, such as a snapshot, does not exist on this sequencer.',
-    causes: ['newer snapshots have replaced it, or its state may have diverged'],
+    causes: [
+      'newer snapshots have replaced the requested snapshot, or its state may have diverged from that ' +
+        'of other sequencers',
+    ],
     todo: ['list the available snapshots with GET /v1/snapshots'],
   },
 } satisfies Record<string, Code>;

@@ -12,7 +12,7 @@ export const DATA = {
     ],
     todo: [
       'check the --store directory, and do not delete it: it may hold acknowledged blocks that exist nowhere else',
-      'if a newer release wrote it, run that release, or use its `seq store downgrade`',
+      'if a newer release wrote the store, run that release, or run `seq store downgrade` with that ' + 'release',
       'if the journal is damaged, `touch DIR/accept-journal-loss` keeps the blocks before the damage (docs/DISK.md)',
       'otherwise start with an empty store in another directory, which is filled from the nodes and other ' +
         'sequencers',
@@ -27,11 +27,11 @@ export const DATA = {
   },
   STORE_FOREIGN: {
     meaning: 'The store holds the chain of another cluster or lane.',
-    causes: ['--store names the wrong directory', 'the cluster was initialised again'],
+    causes: ['--store points to the wrong directory', 'the cluster was initialised again'],
     todo: [
       'use a separate store for each cluster and lane',
-      'if `seq cluster init` was run on nodes that had lost their data, empty them and run `seq cluster ' +
-        'recover` with this store',
+      'if `seq cluster init` was run on nodes that had lost their data, empty those nodes and run `seq ' +
+        'cluster recover` with this store',
     ],
   },
   STORE_LOCKED: {
@@ -41,21 +41,21 @@ export const DATA = {
   },
   STORE_NOT_EMPTY: {
     meaning: 'The restore was refused because the directory already contains a store.',
-    causes: ['--store names the store of an existing sequencer', 'the restore has already been done'],
+    causes: ['--store points to the store of an existing sequencer', 'the restore has already been done'],
     todo: ['restore into a new directory, because the existing store may hold blocks that the backup lacks'],
   },
   STORE_TRIMMED: {
     meaning: 'The store cannot be downgraded to release 0.1.0, which needs every block from block 1 on.',
     causes: [
-      'its sequencer ran with --keep',
-      'its sequencer started from a snapshot, or from sequencers with trimmed stores',
+      "the store's sequencer ran with --keep, which deletes old blocks",
+      "the store's sequencer started from a snapshot, or copied the chain from sequencers with trimmed " + 'stores',
     ],
     todo: ['restore a backup of the complete chain into a new directory, and downgrade that store'],
   },
   STORE_OF_FLEET: {
     meaning:
-      "A single lane of a fleet's store cannot be downgraded, because the fleet could not read that lane " +
-      'afterwards.',
+      'A store that a fleet (`seq run --lanes`) uses cannot be downgraded for a single lane, because ' +
+      'the fleet could not read that lane afterwards.',
     causes: ['the store was last used with --lanes, and --lane or the context selects one lane'],
     todo: [
       'to continue as a fleet, omit the lane; the command then checks that release 0.1.0 can read every lane',
@@ -66,12 +66,12 @@ export const DATA = {
     meaning: 'A store is larger than --keep allows, because its older blocks are still needed. Commits continue.',
     causes: [
       'the nodes still retain those blocks (--retain-blocks, --retain-bytes)',
-      'their idempotency keys are still within the de-duplication window (--dedup-window and --dedup-items of ' +
-        '`seq cluster set`)',
-      'a child process needs them, because it has no newer snapshot',
-      'they have not been backed up yet',
+      'the idempotency keys in those blocks are still within the de-duplication window (--dedup-window ' +
+        'and --dedup-items of `seq cluster set`)',
+      'a child process needs those blocks to rebuild its state, because it has no newer snapshot',
+      'those blocks have not been backed up yet',
     ],
-    todo: ['fix the cause that `seq status` names, or raise --keep (docs/DISK.md)'],
+    todo: ['fix the cause that `seq status` reports, or raise --keep (docs/DISK.md)'],
   },
   BLOCK_TRIMMED: {
     meaning:
@@ -85,13 +85,14 @@ export const DATA = {
   },
   BACKUP_BEHIND: {
     meaning:
-      'The continuous backup is not up to date. It has not succeeded for three --backup-every intervals, has ' +
-      'lost blocks that the store no longer has, or belongs to another chain. Commits continue.',
+      'The continuous backup is not up to date. It has not succeeded for three --backup-every ' +
+      'intervals, or it has lost blocks that the store no longer has either, or it belongs to another ' +
+      'chain. Commits continue.',
     causes: [
       'the backup target is not writable, or belongs to another chain',
       'the first backup of a long chain is still running',
     ],
-    todo: ['fix the cause that `seq status` and the log name; the backup then continues automatically'],
+    todo: ['fix the cause that `seq status` and the log report; the backup then continues automatically'],
   },
   BACKUP_DAMAGED: {
     meaning: 'A backup file does not match its checksum, or a range of blocks is missing from the backup.',
@@ -99,8 +100,8 @@ export const DATA = {
     todo: [
       'run `seq backup verify TARGET` to list the affected ranges and files',
       'move the damaged files out of the target, then run `seq backup create` to write the missing blocks again',
-      'to restore without a repair, use --to-height for the blocks below the damage, or --lanes for the ' +
-        'undamaged lanes',
+      'to restore without repairing the backup, use --to-height for the blocks below the damage, or ' +
+        '--lanes for the undamaged lanes',
     ],
   },
   BACKUP_FOREIGN: {
@@ -108,10 +109,10 @@ export const DATA = {
       'The backup belongs to another chain. It is from another cluster, or has different blocks at the same ' +
       'heights.',
     causes: [
-      'the target is wrong',
+      'the backup target is wrong',
       'a recovery lost blocks that the backup has, and the chain then continued with different blocks',
     ],
-    todo: ['keep that backup, and use a new target'],
+    todo: ['keep the existing backup, and write further backups to a new target'],
   },
   BACKUP_NOT_FOUND: {
     meaning: 'The target contains no backup, or the backup lacks the requested lane or height.',
@@ -132,11 +133,14 @@ export const DATA = {
       'There is not enough disk space to convert the store to another format, which needs a temporary copy of ' +
       'the chain.',
     causes: ['this is the first start on a store of release 0.1.0', '`seq store downgrade` is converting the store'],
-    todo: ['free some space and run the command again; the original is deleted once the copy is complete'],
+    todo: [
+      'free some disk space and run the command again; the old-format data is deleted once the ' +
+        'converted copy is complete',
+    ],
   },
   STORE_ON_NETWORK: {
     meaning: 'The store is on a network file system, which its database (LMDB) does not support.',
-    causes: ['--store names a directory on NFS, SMB, CephFS or a similar file system'],
+    causes: ['--store points to a directory on NFS, SMB, CephFS or a similar file system'],
     todo: ['use a directory on a local disk; a new store is filled from the nodes and other sequencers'],
   },
   LOG_LINES_LOST: {
@@ -154,7 +158,9 @@ export const DATA = {
     todo: ['check --store and --lane'],
   },
   STORE_WRITE_FAILED: {
-    meaning: 'A write to the store failed. If it was a committed block, this sequencer sent no receipts for it.',
+    meaning:
+      'A write to the store failed. If it was the write of a committed block, this sequencer sent no ' +
+      'receipts for that block.',
     causes: ['the disk is full or read-only', "the store has outgrown the process's address space limit (ulimit -v)"],
     todo: ['fix the disk or raise the limit, then restart the sequencer'],
   },
@@ -169,10 +175,10 @@ export const DATA = {
     todo: ['use `seq stream tail --follow` to wait for it'],
   },
   BELOW_FLOOR: {
-    meaning: 'The nodes have trimmed this height, and no sequencer or store supplied it.',
+    meaning: 'The nodes have trimmed the block at this height, and no sequencer or store supplied a copy.',
     causes: ['the block is older than the blocks that the nodes retain'],
     todo: [
-      'name a sequencer (--peer URL) or a store (--store DIR) that has the block',
+      'specify a sequencer (--peer URL) or a store (--store DIR) that has the block',
       'or start from the first retained height, which the error message gives',
     ],
   },
@@ -180,27 +186,27 @@ export const DATA = {
     meaning: 'The block is committed, but no node returned it in time, or its data could not be split into items.',
     causes: ['the nodes are slow or unreachable, or their copies are damaged', 'a newer release wrote the block'],
     todo: [
-      'if no node returned it, run the command again or raise --node-timeout',
+      'if no node returned the block, run the command again or raise --node-timeout',
       'otherwise read blocks instead of items, or use the release that wrote the block',
     ],
   },
   ARCHIVE_CHANGED: {
-    meaning: 'A feed or store returned different blocks when it was read a second time.',
-    causes: ['it was replaced or stopped while it was being read'],
+    meaning: 'A block feed or a store returned different blocks when it was read a second time.',
+    causes: ['the sequencer or store was replaced or stopped while it was being read'],
     todo: ['run the command again'],
   },
   NO_BLOCK: {
     meaning: 'The sequencer has no block at this height.',
     causes: [
       'the block is not committed yet',
-      'the position is from another cluster or lane, or was lost in a recovery',
+      'the requested position is from another cluster or lane, or its block was lost in a recovery',
     ],
     todo: ['get the newest committed height with GET /v1/head or `seq stream tail`'],
   },
   CURSOR_LOST: {
     meaning:
-      "The block that the consumer's cursor points to is not in the chain. Continuing from it would skip new " +
-      'items and keep the effects of lost ones.',
+      "The block that the consumer's cursor points to is not in the chain. If the consumer continued " +
+      'from this cursor, it would skip new items and keep the effects of items that were lost.',
     causes: ['a recovery or a restore dropped that block', 'the cursor is from another cluster or lane'],
     todo: [
       'run `seq history` to look for a recovery',
@@ -246,7 +252,7 @@ export const DATA = {
   },
   BOOTSTRAP_BROKEN_OFF: {
     meaning: 'The initialisation of the cluster did not finish.',
-    causes: ['a node became unreachable during it', 'Ctrl-C was pressed'],
+    causes: ['a node became unreachable during the initialisation', 'Ctrl-C was pressed'],
     todo: ['run `seq cluster init` again to finish it'],
   },
   NO_PEER: {
@@ -255,27 +261,27 @@ export const DATA = {
       'the store ends below the blocks that the nodes retain',
       'the store is empty, and the nodes no longer have the start of the chain',
     ],
-    todo: ['add --peer URL, naming a sequencer that has the blocks'],
+    todo: ['add --peer URL with the address of a sequencer that has the blocks'],
   },
   RECOVERY_BROKEN_OFF: {
     meaning:
       'The recovery did not finish. The nodes that it had started to rebuild have no vote until it is completed.',
-    causes: ['a node became unreachable during it', 'Ctrl-C was pressed'],
+    causes: ['a node became unreachable during the recovery', 'Ctrl-C was pressed'],
     todo: ['run `seq cluster recover` again, which makes a new plan from the current state'],
   },
   NOTHING_TO_RECOVER_FROM: {
     meaning: 'The recovery found no valid chain on any node or in any store that it could read.',
     causes: ['every node lost its data, and no sequencer is running'],
     todo: [
-      'start a sequencer with its store, or name a running one with --peer URL',
-      'name the store of a stopped sequencer with --store DIR',
+      'start a sequencer with its store, or pass the address of a running sequencer with --peer URL',
+      'pass the store of a stopped sequencer with --store DIR',
       "only if no store and no backup has a lane's chain, start it again from empty with `seq lane add NAME --anew`",
     ],
   },
   CLUSTER_RECOVERED: {
     meaning:
-      'The sequencer exited because the cluster was recovered while it was running. A process from before the ' +
-      'recovery must not write to the new generation.',
+      'The sequencer exited because the cluster was recovered while it was running. A process from ' +
+      'before the recovery must not write to the recovered cluster (the new generation).',
     causes: ['an operator ran `seq cluster recover`'],
     todo: ['restart the sequencer with the same store, which is unchanged'],
   },
@@ -286,8 +292,8 @@ export const DATA = {
   },
   BUNDLE_VERSION: {
     meaning: 'The bundle has a format version that this release cannot read.',
-    causes: ['another release wrote it'],
-    todo: ['use the release that wrote it; `head -c 100 FILE` shows its version'],
+    causes: ['another release wrote the bundle'],
+    todo: ["use the release that wrote the bundle; `head -c 100 FILE` shows the bundle's version"],
   },
   BUNDLE_DAMAGED: {
     meaning:
@@ -297,7 +303,7 @@ export const DATA = {
     todo: ['copy the file again', 'or create a new bundle with `seq stream export`'],
   },
   BUNDLE_TOO_LARGE: {
-    meaning: 'The bundle exceeds the size limits for reading.',
+    meaning: 'The bundle file is larger than the limits that apply when a bundle is read.',
     causes: ['the streams or the blocks are very large', 'the file is not a bundle'],
     todo: [
       'export a shorter range with `seq stream export --from HEIGHT --to HEIGHT`',

@@ -16,7 +16,7 @@ export const FUEL = {
   },
   DIALECT_NOT_READ: {
     meaning:
-      'This command is not available with --dialect fuel, because fuel-core does not store the data that it reads.',
+      'This command is not available with --dialect fuel, because it reads data that fuel-core does ' + 'not store.',
     causes: ['the command is not one of status, stream inspect, stream verify, stream diff and check'],
     todo: [STATUS],
   },
@@ -31,37 +31,44 @@ export const FUEL = {
   },
   REPAIRABLE: {
     meaning:
-      'The block at this height is on fewer than a quorum of nodes, but it can still reach a quorum on the ' +
-      'nodes that have no block there.',
+      'The block at this height is on fewer than a quorum of nodes, but it can still reach a quorum if ' +
+      'it is also stored on the nodes that have no block at that height.',
     causes: ['a leader died while it was publishing the block', 'the write is still in progress'],
-    todo: ['if there is a leader, no action is needed: it repairs the height', INSPECT],
+    todo: ['if there is a leader, no action is needed: the leader repairs that height', INSPECT],
   },
   WINNABLE_CONFLICT: {
     meaning: 'The nodes hold different blocks at one height, and one of those blocks can still reach a quorum.',
     causes: ['two leaders each wrote to some of the nodes', 'the same block was signed twice'],
-    todo: ['if there is a leader, no action is needed: it repairs the height', INSPECT],
+    todo: ['if there is a leader, no action is needed: the leader repairs that height', INSPECT],
   },
   UNWINNABLE_CONFLICT: {
     meaning:
-      'The nodes hold different blocks at one height, and either none of them can reach a quorum or two of them ' +
-      'have. Block production is stopped until an operator decides.',
+      'The nodes hold different blocks at one height, and either none of those blocks can reach a ' +
+      'quorum, or two of them have each reached one. Block production is stopped until an operator ' +
+      'chooses a block.',
     causes: [
       'a repair wrote to the last node that had no block at that height',
       'two leaders wrote at the same height',
       'the same block was signed twice',
     ],
-    todo: [INSPECT_HEIGHT, "agree with the chain's operators on which block to keep, and repair it with their tools"],
+    todo: [
+      INSPECT_HEIGHT,
+      "agree with the chain's operators on which block to keep, and repair that height with their tools",
+    ],
   },
   SHADOWED: {
     meaning:
-      'A block is committed at this height, but one node holds a different block with a higher epoch. A leader ' +
-      'that reconciles by epoch may prefer the wrong block.',
+      'A block is committed at this height, but one node holds a different block with a higher epoch. ' +
+      'A leader that chooses between blocks by their epoch may choose the wrong block.',
     causes: ['failed elections reached only that node, and raised its epoch', 'a leader wrote to that node only'],
     todo: [INSPECT_HEIGHT, 'keep reconciling leaders away from that node until it is repaired'],
   },
   DUPLICATE: {
     meaning: 'One node holds two different entries at the same height. The node still counts as only one vote.',
-    causes: ['a scan of an unordered stream stopped early', 'the height is missing from the height index'],
+    causes: [
+      'the scan for an existing entry at that height stopped early, because the stream is not in ' + 'height order',
+      'the height is missing from the height index',
+    ],
     todo: [INSPECT_HEIGHT],
   },
   INDEX_MISMATCH: {
@@ -106,14 +113,14 @@ export const FUEL = {
     causes: [
       'nodes are down or unreachable',
       'a node accepts connections but never responds',
-      'the quorum budget requires more nodes than are available',
+      'the quorum budget (extra nodes required beyond a majority) needs more nodes than are available',
     ],
     todo: [STATUS, 'bring the unreachable nodes back'],
   },
   FUEL_NO_ENTRIES_AT_NEXT_HEIGHT: {
     meaning:
-      'fuel-core logged "Backlog unresolved at height H". It found entries above the next height, but none at ' +
-      'that height.',
+      'fuel-core logged "Backlog unresolved at height H". It found no entry at the next height that it ' +
+      'needs, although there are entries at later heights.',
     causes: [
       'the height was trimmed from every stream, because this fuel-core instance is too far behind',
       'the only copies are on nodes that did not respond',
@@ -133,14 +140,21 @@ export const FUEL = {
     meaning:
       'fuel-core logged "Backlog unresolved at height H". Its repair of that height failed with an error, and ' +
       'the outcome is unknown.',
-    causes: ['a connection was lost', 'a request timed out', 'a single FENCING_ERROR aborted the whole repair'],
+    causes: [
+      'a connection was lost',
+      'a request timed out',
+      'a FENCING_ERROR from a single node aborted the whole repair',
+    ],
     todo: [STATUS, INSPECT_HEIGHT],
   },
   FUEL_NO_WINNING_CANDIDATE: {
     meaning:
       'fuel-core logged "Backlog unresolved at height H". There are several blocks at that height, and none can ' +
       'reach a quorum.',
-    causes: ['the nodes have an unwinnable conflict'],
+    causes: [
+      'the nodes have an unwinnable conflict: they hold different blocks, and too few nodes are left ' +
+        'for any block to reach a quorum',
+    ],
     todo: [INSPECT_HEIGHT, 'seq explain UNWINNABLE_CONFLICT'],
   },
   FUEL_BACKLOG_UNRESOLVED: {
@@ -165,7 +179,10 @@ export const FUEL = {
     meaning:
       'fuel-core logged "fencing token is not initialized". It tried to publish a block before an election had ' +
       'given it an epoch.',
-    causes: ['it acquired the lease without a promotion', 'it lost leadership before it published the block'],
+    causes: [
+      'fuel-core acquired the lease without the promotion step, which assigns the epoch',
+      'fuel-core lost leadership before it published the block',
+    ],
     todo: [STATUS],
   },
   FUEL_LOCK_LOST: {
@@ -190,7 +207,10 @@ export const FUEL = {
     meaning:
       'fuel-core logged "Timed out while connecting to redis leader-lock node". A node did not complete the ' +
       'connection handshake in time.',
-    causes: ['the server is hanging or overloaded', 'the address is wrong, or only one side uses TLS'],
+    causes: [
+      'the server is hanging or overloaded',
+      'the address is wrong, or only one side of the connection uses TLS',
+    ],
     todo: [STATUS, 'redis-cli -u URL ping'],
   },
 } satisfies Record<string, Code>;

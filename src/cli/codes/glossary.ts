@@ -30,9 +30,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'membership, member, configuration',
-      'The list of nodes that belong to the cluster, with their addresses. It is stored on the nodes, together ' +
-        'with the agreed settings, and only `seq cluster resize` and `seq node replace` edit the list. The --node ' +
-        'flags only say where to connect first.',
+      'The list of nodes that belong to the cluster, with their addresses. It is stored on the nodes, ' +
+        'together with the cluster-wide (agreed) settings, and only `seq cluster resize` and `seq node ' +
+        'replace` edit the list. The --node flags only say where to connect first.',
       'seq node list',
     ),
     term(
@@ -61,8 +61,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'fleet',
-      'A group of `seq run --lanes` processes. Each one runs many lanes, leads a share of them and follows the ' +
-        'rest.',
+      'A group of `seq run --lanes` processes. Each process runs many lanes: it leads some of them, ' +
+        'and is a follower in the rest.',
       'docs/LANES.md',
     ),
     term(
@@ -73,8 +73,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'pin, pinned, placement, place, unpin',
-      'An assignment of a lane to one fleet process. `seq lane balance` keeps a pin, but undoes a `seq lane ' +
-        'move`. The PLACE column shows both.',
+      'An assignment of a lane to one fleet process, which is to lead that lane. `seq lane balance` ' +
+        'leaves a pinned lane where it is, but undoes a `seq lane move`. The PLACE column shows both ' +
+        'pins and moves.',
       'seq lane pin --help',
     ),
     term(
@@ -141,9 +142,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'head, head hash, tip',
-      'The newest block on a node or in a store. The HEAD column shows its height. The head of a node may still ' +
-        'be uncommitted. In `seq stream verify`, the violation HEAD means that this block is not the one that the ' +
-        'node recorded.',
+      'The newest block on a node or in a store. The HEAD column shows its height. The head of a node ' +
+        'may still be uncommitted. In `seq stream verify`, the violation HEAD means that the newest ' +
+        "block in a node's stream differs from the head that the node has on record.",
     ),
     term(
       'floor',
@@ -204,8 +205,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'feed, cursor',
-      'A feed is an HTTP stream of committed blocks or items from a sequencer. A cursor identifies one item in ' +
-        'it, so that a consumer can resume after that item.',
+      'A feed is an HTTP stream of committed blocks or items from a sequencer. A cursor identifies one ' +
+        'item in a feed, so that a consumer can resume after that item.',
       'docs/HTTP.md',
     ),
     term(
@@ -216,8 +217,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'compaction, compact, prune, segment, round',
-      'Each backup run (a round) adds small files. `seq backup prune` compacts them into larger segment files, ' +
-        'and with --keep it also deletes old blocks. For the size of a store or a node, see retention.',
+      'Each backup run (a round) adds small files. `seq backup prune` compacts them into larger ' +
+        'segment files, and with --keep it also deletes old blocks. To limit the size of a store or a ' +
+        'node instead, see retention.',
       'docs/BACKUP.md',
     ),
     term(
@@ -258,16 +260,16 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'fence, fencing token, fencing',
-      'The fencing token for external systems, such as a database. It grows with each new term of a lane or ' +
-        'holder of a lock, even across recoveries, so the system can reject an earlier holder. A leader is fenced ' +
-        'when the nodes reject its writes.',
+      'A token that lets an external system, such as a database, reject a former leader or lock ' +
+        'holder. The fencing token increases with each new term of a lane and each new holder of a lock, ' +
+        'even across recoveries. A leader is fenced when the nodes reject its writes.',
       'docs/LOCKS.md',
     ),
     term(
       'election, promotion, promote, claim, candidate',
-      'The way in which a follower (the candidate) becomes leader. It acquires the lock on a quorum of nodes ' +
-        '(promotion), raises them to a new epoch (claim), and commits any block that the previous leader may have ' +
-        'committed.',
+      'The way in which a follower (the candidate) becomes leader. The candidate acquires the lock on ' +
+        'a quorum of nodes (promotion), raises the epoch on those nodes (claim), and commits any block ' +
+        'that the previous leader may have committed.',
       'seq history',
     ),
     term(
@@ -350,14 +352,14 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'quarantined, quarantine',
-      'The leader ignores a node whose data contradicts what the leader knows, until its term ends or a repair ' +
-        'includes that node.',
+      'A node whose data contradicts what the leader knows is ignored by that leader, until the ' +
+        "leader's term ends or a repair includes the node.",
       'seq repair plan',
     ),
     term(
       'set aside, aside',
-      "A node's stream was renamed instead of deleted, before the node was filled again. The old stream is kept " +
-        'for a day as evidence.',
+      "A node's stream is set aside when it is renamed, instead of deleted, before a new stream is " +
+        'built on that node. The old stream is kept for a day as evidence.',
       'seq stream orphans',
     ),
     term(
@@ -375,14 +377,15 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'automatic recovery, auto-recover, power cut, power failure',
-      'A recovery that the sequencers carry out themselves, once every store on the roster is running. `seq ' +
-        'status` reports whether the cluster would come back from a power cut in this way.',
+      'A recovery that the sequencers carry out themselves, once every store on the roster (the list ' +
+        "of the cluster's stores) has a running sequencer. `seq status` reports whether the cluster " +
+        'would recover automatically from a power cut.',
       'docs/RECOVERY.md',
     ),
     term(
       'roster',
-      'The list of all sequencer stores of a cluster. Automatic recovery waits for every store on it, because ' +
-        'any of them may hold the newest acknowledged block.',
+      'The list of all sequencer stores of a cluster. Automatic recovery waits for every store on it, ' +
+        'because any of those stores may hold the newest acknowledged block.',
       'seq store forget --dry-run',
     ),
     term(
@@ -440,8 +443,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'outvoted',
-      'A replica is outvoted when a majority of the replicas report another state digest for the same block. It ' +
-        'then neither leads nor answers queries.',
+      "A replica (one sequencer's copy of the application state) is outvoted when a majority of the " +
+        "replicas report another state digest for the same block. The replica's sequencer then neither " +
+        'leads nor answers queries.',
       'seq explain STATE_DIVERGED',
     ),
   ],

@@ -24,7 +24,7 @@ export const LAB = {
   },
   LAB_STATE_MALFORMED: {
     meaning: "This release cannot read the lab's state file.",
-    causes: ['another release wrote it', 'it was edited by hand'],
+    causes: ['another release wrote the file', 'it was edited by hand'],
     todo: ["stop the lab's processes, delete its directory, and run `seq lab up`"],
   },
   BAD_LAB_SIZE: {
@@ -49,7 +49,7 @@ export const LAB = {
   },
   PROCESS_ENDED: {
     meaning: 'A lab process exited during startup.',
-    causes: ['its log has the reason'],
+    causes: ["the process's log has the reason"],
     todo: ['run `seq lab logs NAME`'],
   },
   STILL_RUNNING: {
@@ -60,7 +60,7 @@ export const LAB = {
   CANNOT_START: {
     meaning: 'A process could not be started.',
     causes: ['the program is missing, or is not executable'],
-    todo: ['check the program that the error message names'],
+    todo: ['check the program mentioned in the error message'],
   },
   REDIS_SERVER_MISSING: {
     meaning: 'The lab needs redis-server or valkey-server, and neither is on PATH.',
@@ -75,17 +75,17 @@ export const LAB = {
   NO_FREE_PORT: {
     meaning: 'The lab found no free port on the loopback interface.',
     causes: ['too many ports are in use'],
-    todo: ['stop some of the programs that listen on them'],
+    todo: ['stop some of the programs that listen on local ports'],
   },
   NO_DEMO_FILE: {
     meaning: 'The demo found no text file to use as its input.',
-    causes: ['this machine has none of the default files'],
-    todo: ['name a file with `seq lab demo FILE`'],
+    causes: ['this machine has none of the text files that the demo uses by default'],
+    todo: ['specify a file with `seq lab demo FILE`'],
   },
   UNFIT_DEMO_FILE: {
     meaning: 'This file cannot be used as the input of the demo.',
     causes: ['it is too small, or does not consist of text lines'],
-    todo: ['name another file with `seq lab demo FILE`'],
+    todo: ['specify another file with `seq lab demo FILE`'],
   },
   NO_FAILOVER_SEEN: {
     meaning:
@@ -112,7 +112,11 @@ export const LAB = {
   },
   ANOMALIES: {
     meaning: 'The chaos test failed. A response was wrong, or the cluster did not recover in time.',
-    causes: ['a bug in seq', 'if only "heals in time" failed, the machine may be too busy for such a short lease'],
+    causes: [
+      'a bug in seq',
+      'if only the check "heals in time" failed, the machine may be too busy for the short lease that ' +
+        'the test uses',
+    ],
     todo: [
       'read the evidence in the output, and the files that were kept',
       'repeat the run with `seq chaos --seed SEED --keep`',

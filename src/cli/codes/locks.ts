@@ -6,7 +6,10 @@ export const LOCKS = {
     meaning:
       'The lock name is not valid. A name has 1 to 128 characters from A-Z, a-z, 0-9 and . _ : / -, and begins ' +
       'with a letter or digit.',
-    causes: ['the name contains a space or another character', 'the name comes from an empty shell variable'],
+    causes: [
+      'the name contains a space or another character that is not allowed',
+      'the name comes from an empty shell variable',
+    ],
     todo: ['choose a valid name'],
   },
   LOCK_BUSY: {
@@ -39,9 +42,10 @@ export const LOCKS = {
   },
   LOCKS_PAUSED: {
     meaning:
-      'New locks are temporarily refused, because the nodes may have lost the record of a lock that is still ' +
-      'held. The pause ends within one minute, which is the maximum lease.',
+      'New locks are temporarily refused, because the nodes may have lost the record of a lock that is ' +
+      'still held. This waiting period ends within one minute, which is the longest lease that a lock ' +
+      'can have.',
     causes: ['the cluster was recovered', 'several nodes were re-admitted or removed in quick succession'],
-    todo: ['wait; `seq lock` does so automatically unless --no-wait is given'],
+    todo: ['wait; `seq lock` waits automatically unless --no-wait is given'],
   },
 } satisfies Record<string, Code>;

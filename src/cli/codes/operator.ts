@@ -3,8 +3,8 @@ import type { Code } from './code.js';
 
 export const OPERATOR = {
   PLAN_STALE: {
-    meaning: 'The digest given to --confirm does not match the current plan. Nothing was changed.',
-    causes: ['the cluster changed after the plan was shown', 'the digest is mistyped'],
+    meaning: 'The plan digest given to --confirm does not match the current plan. Nothing was changed.',
+    causes: ['the cluster changed after the plan was shown', 'the plan digest is mistyped'],
     todo: ['run the command with --dry-run, and review the new plan'],
   },
   CANDIDATE_NOT_FOUND: {
@@ -17,8 +17,8 @@ export const OPERATOR = {
       'The named sequencer cannot take over now, for the reason in the error message. The current leader keeps ' +
       'its lease.',
     causes: [
-      'its store is behind',
-      'its producer is not ready',
+      'its store is behind the committed chain',
+      'its block producer is not ready',
       'it runs with a different node list',
       'its heartbeats have stopped',
     ],
@@ -44,7 +44,7 @@ export const OPERATOR = {
     meaning:
       'The lane was registered, but no node has any of its data. It is not recreated automatically, because an ' +
       'empty lane with the same name would be a second chain.',
-    causes: ['the nodes lost their data, and the recovery had no store of this lane'],
+    causes: ['the nodes lost their data, and no store of this lane was available to the recovery'],
     todo: [
       'run `seq cluster recover --store DIR --dry-run` with the store of a process that ran the lane',
       'only if no store has the lane, run `seq lane add LANE --anew`, which starts a new chain with its own ' +
@@ -64,7 +64,8 @@ export const OPERATOR = {
     todo: [
       'bring back any unreachable nodes that still have their data',
       'run `seq cluster recover`, which can also restore the registry from a store (--store DIR)',
-      "until then `seq lane ls` does not work, but the logs of the fleet's processes name their lanes",
+      'until the registry is restored, `seq lane ls` does not work, but the logs of the `seq run ' +
+        '--lanes` processes list their lanes',
       'or run `seq lane add --from-file lanes.txt --list-was-lost`, which rebuilds the registry from what the ' +
         'nodes still have plus the lanes in the file; do not list a removed lane, because stores may still hold ' +
         'its chain',
@@ -86,7 +87,7 @@ export const OPERATOR = {
   },
   LANE_OTHER_CLUSTER: {
     meaning: 'A lane with this name already exists on these servers, but it has a different cluster id.',
-    causes: ['it was created by `seq cluster init --lane`, which creates a separate cluster'],
+    causes: ['the existing lane is a separate cluster, because it was created by `seq cluster init --lane`'],
     todo: ['run that lane on its own with `seq run --lane`', 'or choose another name'],
   },
   DRAINING: {
@@ -99,7 +100,7 @@ export const OPERATOR = {
       'the drain is stuck, because no other process can lead one of its lanes',
     ],
     todo: [
-      'wait for it with `seq lane drain ID --wait`',
+      'wait for the drain to finish with `seq lane drain ID --wait`',
       'if it is stuck, start another process, or cancel it with `seq lane drain ID --undo`',
     ],
   },
@@ -115,20 +116,21 @@ export const OPERATOR = {
   },
   LANE_MOVED: {
     meaning:
-      'This process is being drained, and another process now leads the lane. No item of the request was accepted.',
+      'This process is being drained (it is handing over its lanes before it exits), and another ' +
+      'process now leads the lane. No item of the request was accepted.',
     causes: ['an operator ran `seq lane drain`', 'the process received SIGTERM'],
     todo: ['send the same request to the address in the response, or to another process'],
   },
   LANE_PINNED: {
     meaning: 'The lane was not moved, because it is pinned to another process.',
     causes: ['an operator ran `seq lane pin`'],
-    todo: ['pin it to the new process with `seq lane pin`, or remove the pin with `seq lane unpin`'],
+    todo: ['pin the lane to the new process with `seq lane pin`, or remove the pin with `seq lane unpin`'],
   },
   LANES_NOT_MOVED: {
     meaning: 'Some lanes did not move to their new process before the timeout. The fleet keeps trying to move them.',
     causes: [
       'the new process is still catching up, or has stopped',
-      'the lane is on hold, or one of its nodes is being re-admitted',
+      'the lane is on hold (`seq hold`), or one of its nodes is being re-admitted',
       'the lane changed its leader recently, which delays the next move',
     ],
     todo: ['run `seq lane ls` to see the current leaders', 'run the same command again to keep waiting'],
@@ -141,13 +143,13 @@ export const OPERATOR = {
   ONE_AT_A_TIME: {
     meaning: 'Another node is being changed. Only one node can be changed at a time.',
     causes: ['a re-admission or a replacement is in progress'],
-    todo: ['wait for it with `seq node admit`, then run the command again'],
+    todo: ['wait for that change to finish with `seq node admit`, then run the command again'],
   },
   LANES_LEFT: {
     meaning:
-      'The change would remove a server from the default lane while other lanes still use it. Lanes are ' +
-      "discovered through the default lane's nodes, so a lane that shares no server with it could not be found, " +
-      'and its name could be reused by mistake.',
+      'The change would remove a server from the default lane while other lanes still use that server. ' +
+      "Lanes are discovered through the default lane's nodes. A lane that shares no server with the " +
+      'default lane could not be found, and its name could be reused by mistake.',
     causes: [
       'the command was run without --lanes',
       'a lane was added in the meantime',
@@ -164,7 +166,10 @@ export const OPERATOR = {
     meaning:
       'The change would put a quorum of this lane on servers that the default lane does not use. The lane might ' +
       "then not be found, because lanes are discovered through the default lane's nodes.",
-    causes: ['a second node of this lane is being moved, but the first move was not applied to the other lanes'],
+    causes: [
+      "a second node of this lane is being moved to another server, but the first node's move was not " +
+        'applied to the other lanes',
+    ],
     todo: [
       "apply each change to all lanes with --lanes '*' before you make the next one",
       'to skip this check, add --leave-lanes',
@@ -225,12 +230,13 @@ export const OPERATOR = {
       'place. If it is only cut off by the network, it could keep voting and cause a split-brain.',
     causes: [
       'the old server is switched off or unreachable',
-      'the node list names an empty server or a copy instead of the member',
+      "the node list has the address of an empty server, or of a copy, instead of the member's address",
       "the member's recorded address cannot be reached from this host",
     ],
     todo: [
       'bring the old server back, or use the address that the cluster has recorded for it',
-      'or make sure that it is permanently stopped, and confirm that with --old-server-is-gone',
+      'or check the old server to make sure that it is permanently stopped, and confirm that with ' +
+        '--old-server-is-gone',
     ],
   },
   QUORUM_AT_RISK: {
@@ -238,7 +244,7 @@ export const OPERATOR = {
     causes: ['another node is unreachable, is not admitted, or is still being re-admitted'],
     todo: [
       'run `seq status` to check the other nodes',
-      'wait for them with `seq node admit`, then run the command again',
+      'wait for those nodes to be re-admitted with `seq node admit`, then run the command again',
     ],
   },
   REQUEST_UNANSWERED: {
@@ -264,7 +270,10 @@ export const OPERATOR = {
       'the named sequencer failed while taking over',
       'the named sequencer did not take over within the time reserved for it',
     ],
-    todo: ['run `seq status` to check that it is ready', 'then run `seq stepdown --to ID` again'],
+    todo: [
+      'check the sequencer that you chose with `seq status`, to see that it is ready',
+      'then run `seq stepdown --to ID` again',
+    ],
   },
   LEADER_ANSWERS: {
     meaning: 'The lease was not revoked, because the leader is still writing.',
@@ -272,7 +281,7 @@ export const OPERATOR = {
     todo: ['run `seq stepdown` without --revoke'],
   },
   PARTIAL: {
-    meaning: 'The change was only partly applied. The output lists the nodes or lanes that have it.',
+    meaning: 'The change was only partly applied. The output lists the nodes or lanes to which it was applied.',
     causes: ['some nodes are unreachable or not admitted', 'the leader changed during the operation'],
     todo: ['run `seq status` to find the cause', 'then run the command again to finish the change'],
   },
@@ -304,7 +313,11 @@ export const OPERATOR = {
   },
   DIFFERENT: {
     meaning: "The node's stream differs from the committed chain, or from the other node in the comparison.",
-    causes: ['the node is lagging', "the node's newest block is an orphan", 'the stream was edited by hand'],
+    causes: [
+      'the node is lagging',
+      "the node's newest block is an orphan block (an uncommitted block left by an old leader)",
+      'the stream was edited by hand',
+    ],
     todo: [
       'run `seq stream inspect` to see which blocks differ',
       'run `seq stream verify` to check for damaged entries',
@@ -312,8 +325,9 @@ export const OPERATOR = {
   },
   STRAY: {
     meaning:
-      "A node's stream has unexpected entries: above its recorded head, a second one at the head, or at or " +
-      'below its floor. They are never read as blocks, and the node has no vote.',
+      "A node's stream has unexpected entries: an entry above the node's recorded head, a second entry " +
+      "at the head, or an entry at or below the node's floor (its highest trimmed height). These " +
+      'entries are never read as blocks, and the node has no vote.',
     causes: ['the entries were added by hand', 'another program writes to the same Redis key'],
     todo: [
       'stop whatever writes those entries',
@@ -374,7 +388,7 @@ export const OPERATOR = {
   REPAIR_NEEDED: {
     meaning: 'A node lacks committed blocks, holds different blocks, or has lost its data.',
     causes: ['the node was unreachable', 'its stream was edited by hand', 'its data was only partly restored'],
-    todo: ['run `seq repair plan` to see what would change', 'run `seq repair` to apply it'],
+    todo: ['run `seq repair plan` to see what would change', 'run `seq repair` to apply that plan'],
   },
   UNDECIDABLE: {
     meaning: 'The repair skips a node because its stream could not be read.',
@@ -420,8 +434,8 @@ export const OPERATOR = {
   },
   STORE_SILENT: {
     meaning:
-      "The repair could not read a sequencer's store. That store may hold, as committed, the block that the " +
-      'repair would discard.',
+      "The repair could not read a sequencer's store. That store may hold the block that the repair " +
+      'would discard, and may have recorded it as committed.',
     causes: [
       'the sequencer is stopped or hanging',
       'the sequencer has no HTTP address',
@@ -429,11 +443,12 @@ export const OPERATOR = {
     ],
     todo: [
       'start the sequencer, or give access to its store with --store DIR, --peer URL or --http-token-file FILE',
-      'only if you know what that store holds, skip it with --without-store ID',
+      'only if you know what that store holds, skip the store with --without-store ID',
     ],
   },
   UNDO_REFUSED: {
-    meaning: 'The repair cannot be undone, because a client may already rely on the block that it committed.',
+    meaning:
+      'The repair cannot be undone, because a client may already rely on the block that the repair ' + 'committed.',
     causes: [
       'there is a leader, or there has been one since the repair',
       'a node did not respond',

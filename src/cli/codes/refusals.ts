@@ -4,7 +4,9 @@ import type { Code } from './code.js';
 
 export const REFUSALS: Record<RefusalReason, Code> = {
   LOCK_HELD: {
-    meaning: 'The leader lock on this node belongs to another term, so no other sequencer can acquire it.',
+    meaning:
+      'The leader lock on this node is held by a sequencer for a different term, so no other sequencer ' +
+      'can acquire the lock.',
     causes: ['a leader is running normally', 'a leader died, and its lease has not expired yet'],
     todo: [
       'no action is needed: the lock becomes free after the TTL shown, unless it is renewed',
@@ -14,7 +16,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   HELD: {
     meaning: 'An operator has put elections on hold. No sequencer can become leader until the hold ends.',
     causes: ['an operator ran `seq hold`'],
-    todo: ['run `seq status` to see who set the hold, and why', 'run `seq resume` to lift it'],
+    todo: ['run `seq status` to see who set the hold, and why', 'run `seq resume` to allow elections again'],
   },
   HANDOVER: {
     meaning:
@@ -24,8 +26,9 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   CONFIG_STALE: {
     meaning:
-      'The node rejected a request because it has a newer cluster membership than the sequencer that sent it. ' +
-      'In rare cases, the node has a different membership with the same version number, which no leader wrote.',
+      'The node rejected a request because the node has a newer cluster membership than the sequencer ' +
+      'that sent the request. In rare cases, the node has a different membership with the same version ' +
+      'number, which no leader wrote.',
     causes: [
       'another leader re-admitted or replaced a node',
       'a request arrived late',
@@ -33,14 +36,15 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     ],
     todo: [
       'for a newer membership, no action is needed: the sequencer adopts it and retries',
-      'for a different membership of the same version, `seq status` names the node and the command that fixes it',
+      'if the membership differs but has the same version, `seq status` shows the affected node and ' +
+        'the command that fixes it',
       'run `seq history` to see recent membership changes',
     ],
   },
   NOT_MEMBER: {
     meaning:
-      'The node rejected a request because another server, or a later admission of this server, now votes under ' +
-      'its node id. Two servers must never count as one node.',
+      'The node rejected a request because its node id now belongs to another server, or to this ' +
+      'server under a later admission. Two servers must never count as one node.',
     causes: [
       'two servers respond for one node id, because of an old address, a Sentinel failover or an edited context',
       'the node was re-admitted at another address in the meantime',
@@ -57,8 +61,9 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   FENCING_ERROR: {
     meaning:
-      "The node rejected a write because the sender is no longer its leader. The node's lock has expired or has " +
-      "another holder, its epoch is higher than the sender's, or another term has claimed the same epoch.",
+      "The node rejected a write because the sender is no longer the leader on this node. The node's " +
+      "lock has expired or has another holder, the node's epoch is higher than the sender's, or " +
+      'another term has claimed the same epoch.',
     causes: [
       'the lease expired during a pause or a network delay, and another sequencer was elected',
       'the epoch was raised by hand',
@@ -71,23 +76,23 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   HEIGHT_EXISTS: {
     meaning:
-      'The node rejected a block because it already has a different block at that height. The rejection names ' +
-      'that block, and does not count as a vote.',
+      'The node rejected a block because the node already has a different block at that height. The ' +
+      'rejection identifies the existing block, and does not count as a vote.',
     causes: ['an earlier leader wrote a block to this node, but did not reach a quorum'],
     todo: [
-      'if there is a leader, no action is needed: it resolves the height automatically',
+      'if there is a leader, no action is needed: the leader resolves the conflict at that height ' + 'automatically',
       'run `seq stream inspect` to compare the nodes',
     ],
   },
   GAP: {
-    meaning: 'The node rejected a block because it lacks one or more of the blocks before it.',
+    meaning: 'The node rejected a block because the node lacks one or more of the blocks before that block.',
     causes: ['the node was unreachable for a while', 'the node was slow'],
     todo: ['no action is needed: the leader backfills the node', 'run `seq check lag` to see how far behind it is'],
   },
   PARENT_MISMATCH: {
     meaning:
-      'The node rejected a block because its newest block is not the parent of that block. Its newest block is ' +
-      'an orphan.',
+      "The node rejected a block because the block's parent is not the node's newest block. The node " +
+      'has an orphan block (an uncommitted block left by an old leader) as its newest block.',
     causes: ['an earlier leader wrote a block to this node that was never committed'],
     todo: [
       'if there is a leader, no action is needed: it replaces the orphan block',
@@ -96,14 +101,14 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   TRIMMED: {
     meaning: 'The node has already deleted the block at this height, because it keeps only recent blocks.',
-    causes: ["the height is at or below the node's floor"],
-    todo: ["read the block from a sequencer's feed or store"],
+    causes: ["the height is at or below the node's floor (the highest height that it has deleted)"],
+    todo: ["read the block from a sequencer's block feed or store"],
   },
   CONFLICT: {
     meaning: 'Two different blocks exist at one height in a way that the protocol never produces.',
     causes: [
       'a stream entry was edited by hand',
-      'a node lost data without being detected, and kept its vote',
+      'a node lost data without the loss being detected, and kept its vote',
       'a bug in seq',
     ],
     todo: [
@@ -145,7 +150,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     meaning: 'A node, store or sequencer has a different cluster id, generation or node id than expected.',
     causes: [
       'an address is wrong',
-      'the context or client still names the generation from before `seq cluster recover`',
+      'the context or client still uses the cluster id (generation) from before `seq cluster recover`',
       'two node addresses are swapped in the configuration',
     ],
     todo: [
@@ -159,7 +164,9 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     todo: ['no action is needed: the leader starts the re-admission again'],
   },
   STALE_NONCE: {
-    meaning: 'The node rejected a request from a re-admission that has already ended or was replaced.',
+    meaning:
+      'The node rejected a request from a re-admission that has already ended, or that a newer ' +
+      're-admission has replaced.',
     causes: ['the request arrived late', 'another leader started the re-admission again'],
     todo: ['no action is needed'],
   },
@@ -192,8 +199,9 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   BUSY: {
     meaning:
-      'From a node, this means that Redis is blocked by a long-running script. From a sequencer, it means that ' +
-      'its request queue is full. In a batch, the items before the first rejected one may be in the chain.',
+      'From a node, this code means that Redis is blocked by a long-running script. From a sequencer, ' +
+      "it means that the sequencer's request queue is full. In a batch, the items before the first " +
+      'rejected one may be in the chain.',
     causes: ['another Redis client is running a long script', 'items are submitted faster than they can be committed'],
     todo: [
       'wait for the Retry-After time, then send the rejected items again under the same keys',
@@ -217,7 +225,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   OOM: {
     meaning: 'The Redis server rejects writes because it is out of memory (it has reached maxmemory).',
-    causes: ['maxmemory is smaller than the retained blocks', 'the server also holds other data'],
+    causes: ['maxmemory is smaller than the total size of the retained blocks', 'the server also holds other data'],
     todo: ['raise maxmemory on the server, or lower --retain-bytes on the sequencers'],
   },
   UNSUPPORTED: {
@@ -233,7 +241,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     meaning: 'The Redis user lacks permission for a command, key or channel that is needed.',
     causes: ["the user's ACL is too restrictive"],
     todo: [
-      'run `seq status`, which names the missing permission and the command that grants it',
+      'run `seq status`, which shows the missing permission and the command that grants it',
       'run `seq doctor --acl` to print the complete ACL rule',
     ],
   },

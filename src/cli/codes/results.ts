@@ -18,8 +18,8 @@ export const RESULTS = {
   },
   RESULT_IN_DOUBT: {
     meaning:
-      "The item is committed, but its result is withheld, because this replica's state differs from another " +
-      "replica's or from the recorded history.",
+      'The item is committed, but its result is withheld, because the application state on this ' +
+      "sequencer differs from another sequencer's, or from the recorded state history.",
     causes: ['the replicas have diverged (see STATE_DIVERGED)'],
     todo: [ASK_AGAIN, 'run `seq status` to see which replicas differ'],
   },
@@ -27,13 +27,16 @@ export const RESULTS = {
     meaning:
       'The item is committed, but its result is withheld, because the child process replayed its block with a ' +
       'different outcome than was recorded.',
-    causes: ['a new build of the child applies new logic to old items', 'the child process is not deterministic'],
+    causes: [
+      'a new build of the child process applies new logic to old items',
+      'the child process is not deterministic',
+    ],
     todo: ['go back to the earlier build, or accept the change with `seq run --trust-state`'],
   },
   RESULT_NOT_KEPT: {
     meaning: 'The item is committed, but this sequencer does not have its result.',
     causes: [
-      'its child process started from a snapshot that was taken after the item',
+      "this sequencer's child process started from a snapshot that was taken after the item was applied",
       'the result was evicted, because a process keeps only the newest 128 MiB of results',
     ],
     todo: [QUERY],
@@ -45,20 +48,20 @@ export const RESULTS = {
   },
   RESULT_NOT_GIVEN: {
     meaning: 'The item is committed, but the child process acknowledged its block without results.',
-    causes: ['the child\'s ack message has no "results" field'],
-    todo: ['make the child return one result for each item (docs/EXEC.md)'],
+    causes: ['the child process\'s ack message has no "results" field'],
+    todo: ['make the child process return one result for each item (docs/EXEC.md)'],
   },
   RESULT_MALFORMED: {
     meaning:
       'The item is committed, but the child process returned invalid results for its block. They must be a JSON ' +
       'array with one result for each item.',
     causes: ['the child process has a bug', "a result contains a value that is not JSON, such as Python's NaN"],
-    todo: ["fix the child; the sequencer's log names the block"],
+    todo: ["fix the child process; a message in the sequencer's log names the block that had the invalid " + 'results'],
   },
   RESULT_TOO_LARGE: {
     meaning:
       'The item is committed, but its result exceeds 64 KiB, or the results of its block exceed 16 MiB in total.',
     causes: ['the child process returns a large part of its state as a result', 'one block has many large results'],
-    todo: [QUERY, 'make the child return smaller results, or submit fewer such items at once'],
+    todo: [QUERY, 'make the child process return smaller results, or submit fewer such items at once'],
   },
 } satisfies Record<ResultCode, Code>;

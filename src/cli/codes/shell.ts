@@ -34,7 +34,7 @@ export const SHELL = {
   },
   BAD_LANE: {
     meaning: 'The lane name or pattern is not valid. A name has 1 to 32 characters from a-z, 0-9 and the hyphen.',
-    causes: ['it contains capital letters or other characters'],
+    causes: ['the name contains capital letters or other invalid characters'],
     todo: ['choose a valid name'],
   },
   BAD_CONFIG: {
@@ -44,8 +44,9 @@ export const SHELL = {
   },
   CREDENTIALS_DIFFER: {
     meaning:
-      "The service definition cannot be generated, because a node's Sentinels have their own credentials. A " +
-      'generated service takes its credentials from environment variables, and there are none for Sentinels.',
+      "The service definition cannot be generated, because a node's Sentinels have their own " +
+      'credentials. A generated service takes its credentials from environment variables, and no such ' +
+      'variable exists for Sentinel credentials.',
     causes: ['a node in the context has a sentinel entry with credentials'],
     todo: ['start `seq run` with SEQ_CONFIG set to a config file that has those credentials'],
   },
@@ -65,9 +66,9 @@ export const SHELL = {
       'same de-duplication window, number of remembered keys, maximum block size and producer.',
     causes: [
       'a flag, SEQ_* variable or context was copied from another cluster',
-      'a flag was meant for `seq cluster init`',
-      'the sequencer uses the batch producer and the lane uses exec, or the reverse, possibly because an ' +
-        'operator changed it',
+      'a flag that was meant for `seq cluster init` was given to the sequencer',
+      'the sequencer uses the batch producer and the lane is set to the exec producer, or the reverse, ' +
+        "possibly because an operator changed the lane's setting",
     ],
     todo: [
       "remove the setting, so that the sequencer uses the cluster's value",
@@ -112,19 +113,19 @@ export const SHELL = {
   SECRET_UNREADABLE: {
     meaning: 'The password could not be read from its file, command or environment variable.',
     causes: ['the file is not readable', 'the variable is not set'],
-    todo: ['check the password source that the error message names'],
+    todo: ['check the password source mentioned in the error message'],
   },
   CERTIFICATE_EXPIRED: {
     meaning:
-      'A TLS certificate that a sequencer uses has expired. Open connections still work, but every new one fails, ' +
-      'so the next reconnect can stop the cluster.',
+      'A TLS certificate that a sequencer uses has expired. Open connections still work, but every new ' +
+      'connection fails, so the next reconnect can stop the cluster.',
     causes: [
       'the certificate was not renewed',
       'Redis has not loaded the renewed file',
       'the clock of this host is wrong',
     ],
     todo: [
-      'replace the certificate that the finding names, and do not restart anything before then',
+      'replace the certificate mentioned in the finding, and do not restart anything before you have ' + 'replaced it',
       'make Redis load its new file with CONFIG SET tls-cert-file; a sequencer reloads its own files automatically',
     ],
   },
@@ -132,12 +133,12 @@ export const SHELL = {
     meaning:
       'A TLS certificate that a sequencer uses is in the last fifth of its lifetime, and expires within 30 days.',
     causes: ['the automatic renewal has failed', 'Redis has not loaded the renewed file'],
-    todo: ['replace the certificate that `seq doctor` names, as docs/SECURITY.md describes'],
+    todo: ['replace the certificate that `seq doctor` reports, as docs/SECURITY.md describes'],
   },
   CERTIFICATE_UNREADABLE: {
     meaning: 'A TLS certificate or key file could not be read.',
     causes: ['the path is wrong', 'this user may not read the file'],
-    todo: ['check the file that the error message names'],
+    todo: ['check the file mentioned in the error message'],
   },
   FILE_EXISTS: {
     meaning: 'The output file already exists, and is never overwritten.',
@@ -152,7 +153,7 @@ export const SHELL = {
   SYSTEM_ERROR: {
     meaning: 'An operating system call failed.',
     causes: ['a permission is missing', 'the disk is full', 'a resource limit was reached'],
-    todo: ['fix the system error that the message names'],
+    todo: ['fix the system error that the message reports'],
   },
   OUTPUT_FAILED: {
     meaning: 'The output could not be written.',
@@ -160,7 +161,8 @@ export const SHELL = {
     todo: ['free some space, or write the output elsewhere'],
   },
   DEADLINE: {
-    meaning: 'The command did not finish within --timeout. The error message names the step that it had reached.',
+    meaning:
+      'The command did not finish within --timeout. The error message says which step the command had ' + 'reached.',
     causes: ['some nodes did not respond', 'the timeout is too short'],
     todo: ['run `seq status` to check the cluster', 'run the command again with a longer --timeout'],
   },
@@ -178,8 +180,11 @@ export const SHELL = {
   },
   CONFIRMATION_NEEDED: {
     meaning: 'This change needs confirmation. Nothing has been changed yet.',
-    causes: ['there is no terminal on which to prompt', 'the digest given does not match the plan'],
-    todo: ['add the flag that the error message names'],
+    causes: [
+      'there is no terminal on which to prompt',
+      'the plan digest given with --confirm does not match the current plan',
+    ],
+    todo: ['add the confirmation flag that the error message shows'],
   },
   DECLINED: {
     meaning: 'The confirmation prompt was not answered with yes, so nothing was changed.',
@@ -230,7 +235,7 @@ export const SHELL = {
     causes: [
       'the password is missing or wrong',
       'the Redis user lacks a permission',
-      "one side does not trust the other's TLS certificate",
+      "the client or the server does not trust the other's TLS certificate",
     ],
     todo: [
       'check SEQ_USERNAME and SEQ_PASSWORD_FILE, or the credentials in the context',
@@ -249,7 +254,9 @@ export const SHELL = {
     todo: ['check the server and the network path to it', 'for a distant node, raise --node-timeout'],
   },
   WAIT_TIMED_OUT: {
-    meaning: 'The command timed out while waiting for something to happen. The error message says what.',
+    meaning:
+      'The command timed out while waiting for something to happen. The error message says what it was ' +
+      'waiting for.',
     causes: ['a lab process did not become ready'],
     todo: ["run `seq lab logs NAME` to read that process's log", 'run `seq status` to check the cluster'],
   },
@@ -278,8 +285,9 @@ export const SHELL = {
       'The sequencer id is not valid. An id has 1 to 64 letters, digits, dots, hyphens or underscores, and ' +
       'begins with a letter or digit.',
     causes: [
-      '--id contains another character',
-      '--id is not set, and the host name (the default id) contains another character',
+      '--id contains another character than those that an id allows',
+      '--id is not set, and the host name (the default id) contains another character than those that ' +
+        'an id allows',
     ],
     todo: ['set a valid id with --id NAME'],
   },

@@ -6,8 +6,9 @@ import type { Code } from './code.js';
 
 export const TERMS = {
   PROMOTION_LOST: {
-    meaning: 'The sequencer lost an election, because fewer than a quorum of nodes gave it their lock.',
-    causes: ['another sequencer was faster', 'some nodes did not respond'],
+    meaning:
+      'The sequencer lost an election, because it acquired the leader lock on fewer than a quorum of ' + 'nodes.',
+    causes: ['another sequencer acquired the locks first', 'some nodes did not respond'],
     todo: ['no action is needed: the sequencer retries'],
   },
   RECONFIGURED: {
@@ -15,7 +16,10 @@ export const TERMS = {
       'The term ended because a node has a newer cluster membership. The sequencer adopts that membership and ' +
       'retries.',
     causes: ['another leader re-admitted a node in the meantime', 'another leader carried out `seq node replace`'],
-    todo: ['no action is needed now; if a node was replaced, update its address before the next start'],
+    todo: [
+      "no action is needed now; if a node was replaced, update that node's address before you next " +
+        'start the sequencer',
+    ],
   },
   CLAIM_LOST: {
     meaning:
@@ -36,13 +40,20 @@ export const TERMS = {
   },
   LEASE_EXPIRED: {
     meaning: 'The leader stepped down because it could not renew its lease on a quorum of nodes in time.',
-    causes: ['nodes were slow or unreachable', 'the process was paused', 'the producer was slow to build a block'],
+    causes: [
+      'nodes were slow or unreachable',
+      'the process was paused',
+      'the block producer was slow to build a block',
+    ],
     todo: ['run `seq check nodes` to find slow or unreachable nodes', 'if it repeats, raise --ttl'],
   },
   BEHIND: {
     meaning: 'The sequencer cannot lead yet, because its store lacks committed blocks. It must catch up first.',
-    causes: ['it was offline for so long that the nodes have trimmed the blocks it needs'],
-    todo: ['if it does not catch up, restart it with --peer URL, naming a sequencer that has the blocks'],
+    causes: ['the nodes trimmed the blocks that the sequencer needs while it was offline'],
+    todo: [
+      'if the sequencer does not catch up, restart it with --peer URL, giving the address of another ' +
+        'sequencer that has the blocks',
+    ],
   },
   CHOICE_OVERTAKEN: {
     meaning:
@@ -65,15 +76,16 @@ export const TERMS = {
     ],
   },
   BAD_PROPOSAL: {
-    meaning: 'The term ended because the proposed block does not follow the newest committed block.',
-    causes: ['the producer replied too late', 'a bug in seq'],
+    meaning:
+      'The term ended because the proposed block does not follow directly after the newest committed ' + 'block.',
+    causes: ['the block producer returned the block too late', 'a bug in seq'],
     todo: ["read the sequencer's log", 'run `seq history` to see whether it repeats'],
   },
   RENEW: {
     meaning: 'The leader started a new term under a higher epoch, without giving up the lease.',
     causes: [
       "a node's epoch was higher than the leader's, so that node rejected its writes",
-      'the leader changed the membership or the agreed settings',
+      'the leader changed the membership or the cluster-wide settings',
     ],
     todo: ['no action is needed'],
   },
@@ -83,7 +95,7 @@ export const TERMS = {
       'they had acknowledged.',
     causes: ['the nodes lost data', 'the nodes were restored from an old dump'],
     todo: [
-      'no repair is needed: this sequencer, as leader, writes the blocks back',
+      'no repair is needed: as leader, this sequencer writes the blocks back to the nodes',
       'find out why the nodes lost data',
     ],
   },
@@ -105,8 +117,9 @@ export const TERMS = {
   },
   READS_CUT: {
     meaning:
-      'The connection to a node was closed in the middle of a reply. The sequencer retries with fewer blocks ' +
-      'per read. If a single block is still too large, it cannot be read from this node.',
+      'The connection to a node was closed in the middle of a reply. The sequencer retries with fewer ' +
+      'blocks per read. If even a reply with a single block is too large, that block cannot be read ' +
+      'from this node.',
     causes: ['client-output-buffer-limit is too low on the Redis server', 'a proxy limits the size of replies'],
     todo: [
       "run `seq doctor` to check the server's settings",
@@ -131,7 +144,7 @@ export const TERMS = {
     causes: ['the newest stream entry was edited or corrupted on so many nodes that no quorum of valid copies is left'],
     todo: [
       'run `seq stream verify` to find the damaged entries',
-      "start a sequencer whose store has that block, because it does not need the nodes' copies",
+      "start a sequencer whose store has that block, because such a sequencer does not need the nodes' " + 'copies',
       'otherwise run `seq cluster recover --dry-run`',
     ],
   },
@@ -149,10 +162,10 @@ export const TERMS = {
     meaning:
       'The sequencer failed to lead three or more times in a row for the same persistent reason. It now waits ' +
       'longer between attempts, up to 5 s or two lease periods.',
-    causes: ['the producer fails immediately', 'the newest block is damaged on too many nodes'],
+    causes: ['the block producer fails immediately', 'the newest block is damaged on too many nodes'],
     todo: [
       'run `seq status -o wide` to see the reason',
-      'fix that reason; after a change on the nodes, the sequencer retries at once',
+      'fix the problem given as the reason; the sequencer retries at once when something changes on ' + 'the nodes',
     ],
   },
   DAMAGED_ENTRY: {
@@ -188,10 +201,13 @@ export const TERMS = {
   },
   PRODUCER_FAILED: {
     meaning:
-      'The child process exited, stopped responding or sent invalid output. If its sequencer is the leader, it ' +
-      'steps down so that another one can take over.',
+      'The child process exited, stopped responding or sent invalid output. If its sequencer is the ' +
+      'leader, that sequencer steps down so that another one can take over.',
     causes: ['the child process crashed', 'the child process does not follow the exec protocol (docs/EXEC.md)'],
-    todo: ["read the child's stderr in the sequencer's log", 'fix the child, then restart the sequencer'],
+    todo: [
+      "read the child process's stderr in the sequencer's log",
+      'fix the child process, then restart the sequencer',
+    ],
   },
   NO_SUCCESSOR: {
     meaning: 'No other sequencer can take over as leader.',
@@ -206,13 +222,15 @@ export const TERMS = {
     todo: ['retry the request'],
   },
   BLOCK_TOO_LARGE: {
-    meaning: "The leader stepped down because its producer built a block above the lane's maximum block size.",
+    meaning:
+      "The leader stepped down because its block producer built a block larger than the lane's maximum " +
+      'block size.',
     causes: ['the producer ignores the size limit'],
     todo: ['fix the producer', RAISE_BLOCK_LIMIT],
   },
   RENEWAL_FAILED: {
     meaning: 'The leader stepped down because it could not renew its term under a higher epoch.',
-    causes: ['another sequencer was faster', 'some nodes did not respond'],
+    causes: ['another sequencer raised the epoch first', 'some nodes did not respond'],
     todo: ['no action is needed: the sequencer continues as a follower', 'run `seq history` to see who took over'],
   },
   CATCH_UP_FAILED: {
@@ -237,11 +255,11 @@ export const TERMS = {
   SIGHUP: {
     meaning: 'The sequencer received SIGHUP and had lost its terminal. It stepped down, released its lease and exited.',
     causes: ['its terminal was closed'],
-    todo: ['run it under a service manager, or with nohup'],
+    todo: ['run the sequencer under a service manager, or with nohup'],
   },
   STOPPED: {
     meaning: 'The sequencer was stopped, and released its lease.',
-    causes: ['the process that runs the sequencer stopped it, for example during a shutdown or before a recovery'],
+    causes: ['the enclosing process stopped the sequencer, for example during a shutdown or before a recovery'],
     todo: ['no action is needed'],
   },
   REQUESTED: {
@@ -255,7 +273,9 @@ export const TERMS = {
     todo: ['no action is needed', 'run `seq repair verify` to confirm the result'],
   },
   PRODUCER_REVOKED: {
-    meaning: 'A block that was requested from the producer is no longer needed, because the term has ended.',
+    meaning:
+      'A block that the sequencer requested from its block producer is no longer needed, because the ' +
+      'term has ended.',
     causes: ['the sequencer lost the lease while the block was being built'],
     todo: ['no action is needed'],
   },

@@ -10,43 +10,49 @@ export const VERDICTS = {
   },
   WARN: {
     meaning: 'The cluster commits blocks, but something needs attention before the next failure.',
-    causes: ['the line after the verdict gives the reason'],
+    causes: ['the reason is on the line below the verdict (WARN) in the output'],
     todo: ['run the command on the `next:` line'],
   },
   CRIT: {
     meaning: 'The cluster cannot commit blocks, or a safety guarantee is broken.',
-    causes: ['the line after the verdict gives the reason'],
+    causes: ['the reason is on the line below the verdict (CRIT) in the output'],
     todo: ['run the command on the `next:` line'],
   },
   UNKNOWN: {
-    meaning: 'Too few nodes responded to decide. This does not mean that the cluster is down or empty.',
+    meaning:
+      'Too few nodes responded to determine the state of the cluster. This does not mean that the ' +
+      'cluster is down or empty.',
     causes: ['nodes or the network are down', 'the node timeout is too short'],
     todo: ['restore the connection to the nodes that did not respond', 'raise --node-timeout'],
   },
   STATE_DIVERGED: {
     meaning:
-      'The child processes of two sequencers reported different state digests after the same block. The chain ' +
-      'is intact. A replica that is outvoted by a majority does not lead, answer queries or offer its ' +
-      'snapshots. Without a majority, the leader continues and the others do not take over. This code is also ' +
-      'used when a child process replays a block and gets another digest or other results than were recorded. ' +
-      'It then returns no results for those blocks, and if it reports a version, it neither leads nor answers ' +
-      'queries.',
+      'The child processes of two sequencers reported different state digests after the same block. ' +
+      'The chain is intact. A replica that is outvoted by a majority of the replicas does not lead, ' +
+      'answer queries or offer its snapshots. Without a majority for any state digest, the leader ' +
+      'continues and the other sequencers do not take over. This code is also used when a child ' +
+      'process replays a block and gets another digest or other results than were recorded. Its ' +
+      'sequencer then returns no results for those blocks. If that child process reports a version, ' +
+      'its sequencer also neither leads nor answers queries.',
     causes: [
       'the child process reads a clock, draws random numbers, or depends on the iteration order of a map',
       'two versions of the child process compute different states or digests',
       'disk or memory corruption',
     ],
     todo: [
-      'run `seq status` to see the first height that differs, and the digests',
-      'fix the child process of the wrong replica, remove any state that it keeps itself, and restart its ' +
-        'sequencer',
-      'without a majority, start one more sequencer with an empty store; its child process breaks the tie',
-      'or restart the sequencer that has the right state once with --trust-state, which outvotes the others',
+      'run `seq status` to see the first height at which the state differs, and the state digests',
+      'on the sequencer with the wrong state, fix the child process, remove any state that the child ' +
+        'process saves on its own, and restart the sequencer',
+      'without a majority for any state digest, start one more sequencer with an empty store; its ' +
+        'child process breaks the tie',
+      'or restart the sequencer that has the right state once with --trust-state, so that its state ' +
+        "overrules the others'",
       'if a deployment changed the outcome of old blocks, go back to the earlier build, and test the next one ' +
         'with `seq replay`',
-      'if that change is intended, restart each sequencer once with --trust-state, which replaces its records',
-      'if a rebuilt state differs again, give that sequencer an empty store, so that it loads a snapshot of the ' +
-        'others',
+      'if the new outcome of old blocks is intended, restart each sequencer once with --trust-state, ' +
+        'which replaces its recorded state history',
+      "if a sequencer's state differs again after it was rebuilt, give that sequencer an empty store, " +
+        "so that it loads a snapshot of another sequencer's state",
     ],
   },
   REPLAY_DIFFERS: {
@@ -54,9 +60,9 @@ export const VERDICTS = {
       'During `seq replay`, the child process returned another digest or other results for a block than were ' +
       'recorded.',
     causes: [
-      'new logic that also applies to old items',
-      'a digest that covers a new field, or is computed in another way',
-      'the child reads a clock, draws random numbers, or depends on the order of a map',
+      'the new build has new logic that also applies to old items',
+      'the new build reports a digest that covers a new field of the state, or is computed in another ' + 'way',
+      'the child process reads a clock, draws random numbers, or depends on the iteration order of a ' + 'map',
     ],
     todo: [
       'replay the build that wrote the record; if that differs too, it is not deterministic',
@@ -67,19 +73,26 @@ export const VERDICTS = {
     meaning:
       'During `seq replay`, the child process exited, reported a failure, missed a deadline or wrote an invalid ' +
       'line.',
-    causes: ['an item or a snapshot that the child cannot handle', 'a command that cannot be started'],
+    causes: [
+      'an item or a snapshot that the child process cannot handle',
+      'a command (after --) that cannot be started',
+    ],
     todo: [
       "read the child process's output on stderr",
       'make the child process return an error result for that item, or decline that snapshot, and replay again',
-      'if the trial snapshot failed, check how the child process saves and loads its state, and the space in ' +
-        'TMPDIR',
+      'if the trial snapshot failed (a test at the end of the replay), check how the child process ' +
+        'saves and loads its state, and the free space in TMPDIR',
     ],
   },
   PRODUCER_BEHIND: {
     meaning:
       'A child process applies blocks more slowly than they are committed. Its sequencer is skipped in a ' +
       'handover, and leads only if no other sequencer can. On a leader, receipts wait for the child process.',
-    causes: ['a slow or busy host', 'items that take long to apply', 'a child that blocks while it writes a snapshot'],
+    causes: [
+      'a slow or busy host',
+      'items that take long to apply',
+      'a child process that stops applying blocks while it writes a snapshot',
+    ],
     todo: [
       'wait until the child process has caught up',
       'if it stays behind, give that host more CPU, or submit fewer items',
@@ -87,16 +100,17 @@ export const VERDICTS = {
   },
   SNAPSHOT_DAMAGED: {
     meaning:
-      'A snapshot of the application state does not match its digests, or belongs to another chain. It is not ' +
-      'loaded. An older snapshot is used instead, or one from another sequencer or the backup.',
+      'A snapshot of the application state does not match its checksums, or belongs to another chain. ' +
+      'It is not loaded. An older snapshot is used instead, or one from another sequencer or the ' +
+      'backup.',
     causes: [
       'disk corruption',
       'the child process wrote into the snapshot directory that it was given to load',
       'a recovery lost blocks',
     ],
     todo: [
-      'run `seq snapshot` to take a new one',
-      'the damaged snapshot is kept in the directory set-aside, next to the others',
+      'run `seq snapshot` to take a new snapshot',
+      'the damaged snapshot is kept in a directory named set-aside, next to the other snapshots',
     ],
   },
   SNAPSHOT_FAILED: {
@@ -104,13 +118,13 @@ export const VERDICTS = {
     causes: [
       'the child process is down or behind',
       'the disk is full',
-      'the child process wrote a symbolic link',
+      'the child process wrote a symbolic link into the snapshot',
       'another sequencer does not respond',
       'one build of the child process cannot read what another build wrote',
       'the child process loses or changes data when it saves or loads a snapshot',
     ],
     todo: [
-      'fix the cause that the message names, and run `seq snapshot`',
+      'fix the cause that the message reports, and run `seq snapshot`',
       'if no snapshot loads and the chain is trimmed, start the build that wrote the snapshots',
     ],
   },
@@ -148,7 +162,7 @@ export const VERDICTS = {
   },
   LEADER_STALLED: {
     meaning: 'The leader holds the lease, but cannot produce blocks.',
-    causes: ['its producer is not ready', 'its store cannot be written'],
+    causes: ["the leader's block producer is not ready", 'its store cannot be written'],
     todo: ['run `seq stepdown`, so that another sequencer leads', "read the leader's log"],
   },
   LEADER_SILENT: {
@@ -164,8 +178,8 @@ export const VERDICTS = {
     ],
   },
   LEASE_CLOSING: {
-    meaning: 'The leader is late in renewing its lease. It loses the lease unless it renews it soon.',
-    causes: ['it is paused or overloaded', 'it cannot reach a quorum in time', 'its producer is slow'],
+    meaning: 'The leader is late in renewing its lease, and will lose the lease unless a renewal succeeds ' + 'soon.',
+    causes: ['it is paused or overloaded', 'it cannot reach a quorum in time', 'its block producer is slow'],
     todo: ['run `seq status --watch` to see whether it recovers', 'do not restart a node now'],
   },
   FORKED: {
@@ -177,40 +191,42 @@ export const VERDICTS = {
         'returned with different blocks',
     ],
     todo: [
-      'copy the stores of both sides, and do not empty or forget any of them yet',
-      'seq status prints one recovery for each chain; run the one for the chain that you keep (docs/RECOVERY.md)',
-      'then give the sequencers of the other side empty stores, and have clients resubmit the lost items',
+      'copy the stores of both chains, and do not yet empty any of them or run `seq store forget`',
+      'seq status prints one recovery command for each chain; run the command for the chain that you ' +
+        'keep (docs/RECOVERY.md)',
+      'then give empty stores to the sequencers of the other chain, and have clients resubmit the lost ' + 'items',
     ],
   },
   TWO_LEADERS: {
     meaning:
-      'Two sequencers lead different nodes of one cluster, each with its own membership. This is a split brain. ' +
-      'Each leader writes a chain and acknowledges items.',
+      'Two sequencers lead different sets of nodes of one cluster, each with its own membership. This ' +
+      'is a split brain. Each leader writes a chain and acknowledges items.',
     causes: [
       'two sequencers were started with --adopt-nodes and different lists of nodes',
       'the membership was edited by hand',
     ],
     todo: [
-      'stop the sequencer that the message names, and every client that submits to it',
+      'stop the sequencer mentioned in the message, and every client that submits to it',
       'run `seq stream diff` on each list of nodes to find the items that are only in the wrong chain, and ' +
         'submit them again',
-      'empty the servers of the wrong list (FLUSHALL) before you use them again',
+      'empty the Redis servers that hold the wrong chain (FLUSHALL) before you use them again',
     ],
   },
   NODES_SET_BACK: {
     meaning:
-      'The nodes were rolled back without a restart. A sequencer has a committed block that no node holds any ' +
-      'more. Nothing is lost if that sequencer leads, because it writes the block back. While it runs, ' +
-      'sequencers that lack the block do not take over.',
+      'The nodes were rolled back without a restart. A sequencer has a committed block that no node ' +
+      'holds any more. Nothing is lost if that sequencer leads, because it writes the block back to ' +
+      'the nodes. As long as it runs, sequencers that lack the block do not take over.',
     causes: [
       'virtual machine snapshots of a quorum of nodes were resumed',
       'DEBUG RELOAD was run, or all keys were restored from an old copy after FLUSHALL',
-      'a recovery left out a store, which came back before the next block was committed',
+      'a store was left out of a recovery, and its sequencer came back before the next block was ' + 'committed',
     ],
     todo: [
-      'nothing, if that sequencer becomes the leader within seconds',
+      'do nothing if the sequencer that has the block becomes the leader within seconds',
       'if another sequencer leads, run `seq stepdown --to ID`',
-      'if it is not ready, `seq status -o wide` shows why',
+      'if the sequencer that has the block does not take over because it is not ready, `seq status -o ' +
+        'wide` shows why',
       'if its store is lost, stop it; the others then continue without those blocks',
     ],
   },
@@ -225,8 +241,8 @@ export const VERDICTS = {
     meaning: 'There is a leader, but no other sequencer could take over.',
     causes: [
       'the other sequencers crashed or were stopped',
-      'they are not ready, because their stores are behind',
-      'only sequencers with --lanes run the default lane, and they accept no items there',
+      'the other sequencers are not ready, because their stores are behind',
+      'the default lane is run only by sequencers started with --lanes, which accept no items for that ' + 'lane',
     ],
     todo: ['start another sequencer with `seq run`', 'run `seq status -o wide` to see why a sequencer is not ready'],
   },
@@ -237,7 +253,7 @@ export const VERDICTS = {
     causes: ['an old leader wrote a block to this node, but did not reach a quorum', 'the stream was edited by hand'],
     todo: [
       'run `seq stream inspect` to see the first divergent height',
-      'if there is a leader that reaches the node, wait; it replaces the block',
+      'if there is a leader that can reach the node, wait; the leader replaces the block',
       'otherwise run `seq repair`',
       'see docs/DIVERGENCE.md',
     ],
@@ -288,8 +304,8 @@ export const VERDICTS = {
     meaning: 'A node may have lost data, so it has no vote until it is re-admitted.',
     causes: ['it restarted', 'its data is gone or damaged', 'it is new'],
     todo: [
-      'if there is a leader, wait; it re-admits the node unless it runs with --no-readmit or cannot reach the ' +
-        'node',
+      'if there is a leader, wait; the leader re-admits the node, unless it runs with --no-readmit or ' +
+        'cannot reach the node',
       'run `seq node admit --on ID` to wait for the re-admission',
       'if there is no leader, run `seq repair`',
     ],
@@ -300,32 +316,34 @@ export const VERDICTS = {
     todo: [
       'run `seq config show --origin` to see where the address comes from',
       'if the server holds a copy of another node of this cluster, `seq status` prints the commands that fix it',
-      'if the server is meant to be this node and nobody needs its data, empty it (FLUSHALL); the leader then ' +
-        'admits it',
+      'if the server is meant to be this node and nobody needs its data, empty the server (FLUSHALL); ' +
+        'the leader then admits it',
     ],
   },
   NOT_MEMBER: {
     meaning:
-      'A listed node is not a member of the cluster. The membership is stored on the nodes, and a list of ' +
-      'addresses does not change it.',
+      'A node given in --node, SEQ_NODE or the context is not a member of the cluster. The membership ' +
+      'is stored on the nodes, and a list of addresses does not change it.',
     causes: [
-      'the list belongs to another cluster, or is out of date',
-      'a server was added to the list, but not to the cluster',
-      'the node was removed from the cluster, but not from the list; seq run continues without it',
+      'the node list belongs to another cluster, or is out of date',
+      'a server was added to the node list, but not to the cluster',
+      'the node was removed from the cluster, but not from the node list; seq run continues without ' + 'that node',
     ],
     todo: ['run `seq status` to see the members', 'remove the node from --node, SEQ_NODE or the context'],
   },
   NODE_LAGGING: {
     meaning: 'A node lacks committed blocks.',
     causes: [
-      'it was unreachable, and the leader is backfilling it',
+      'the leader is backfilling the node, because it was unreachable',
       'it is slow',
-      'the leader cannot reach it, although this command can (a firewall, DNS, TLS or a password)',
+      'the leader cannot reach the node, although this command can (because of a firewall, DNS, TLS or ' +
+        'a password)',
       'the last leader stopped before the node had caught up',
     ],
     todo: [
       'if the leader is backfilling the node, run `seq wait --for healthy`',
-      "if the leader cannot reach it, run `redis-cli -u URL ping` on the leader's host and fix the connection",
+      "if the leader cannot reach the node, run `redis-cli -u URL ping` on the leader's host and fix " +
+        'the connection',
       'if there is no leader, run `seq repair`',
       'see docs/DIVERGENCE.md',
     ],
@@ -363,12 +381,12 @@ export const VERDICTS = {
     todo: [
       'if there is no quorum, follow the steps of `seq status` first',
       'run `seq repair`, which commits the block',
-      'or start a sequencer; the next leader settles it',
+      'or start a sequencer; the next leader commits or replaces the block',
     ],
   },
   SAME_ADDRESS: {
     meaning: 'Several sequencers advertise the same address, so forwarded requests may reach the wrong one.',
-    causes: ['--advertise was copied from another host', '--advertise names a load balancer'],
+    causes: ['--advertise was copied from another host', '--advertise is the address of a load balancer'],
     todo: [
       'run `seq status -o wide` to see the addresses',
       'start each sequencer with its own --advertise http://HOST:PORT',
@@ -387,7 +405,7 @@ export const VERDICTS = {
   },
   CONFIG_DRIFT: {
     meaning: 'Sequencers of one cluster run with different node lists or limits.',
-    causes: ['the configuration was changed on only some of them'],
+    causes: ['the configuration was changed on only some of the sequencers'],
     todo: ['run `seq status -o wide` to compare them', 'restart the sequencers one at a time with the same settings'],
   },
   NODE_ADDRESS: {
@@ -395,10 +413,11 @@ export const VERDICTS = {
       'Two addresses are known for a node, and one of them leads to a different server. The message says which ' +
       'address is used, and why.',
     causes: [
-      'the list names a replica, another server, a replaced server, or an address that does not respond',
+      'the node list has the address of a replica, of another server or of a replaced server, or an ' +
+        'address that does not respond',
       'the address in the membership is unreachable from this host',
     ],
-    todo: ['run `seq node list`', 'use the address that the message names'],
+    todo: ['run `seq node list`', 'use the address given in the message'],
   },
   CLOCK_OFF: {
     meaning:
@@ -409,8 +428,8 @@ export const VERDICTS = {
   },
   RETENTION_NARROWED: {
     meaning:
-      'The leader keeps fewer blocks on the nodes than configured, because they are low on memory. Nothing is ' +
-      "lost, because the sequencers' stores have every block.",
+      'The leader keeps fewer blocks on the nodes than configured, because the nodes are low on ' +
+      "memory. Nothing is lost, because the sequencers' stores have every block.",
     causes: ['maxmemory is below the size of the retained blocks', 'other applications use the same servers'],
     todo: [
       'run `seq doctor` to see the memory of each node',
@@ -419,24 +438,25 @@ export const VERDICTS = {
   },
   RETENTION_CLOSING: {
     meaning: 'A follower is so far behind that the nodes will soon have trimmed the blocks it needs next.',
-    causes: ['its disk or network is too slow for the load', 'it was paused', 'few blocks are retained'],
+    causes: ['its disk or network is too slow for the load', 'it was paused', 'the nodes retain too few blocks'],
     todo: [
       'seq status -o wide',
-      'check its disk and its log',
+      "check the follower's disk and log",
       'raise --retain-blocks and --retain-bytes of every sequencer',
     ],
   },
   STORE_ABSENT: {
     meaning:
-      'A store in the roster is not running, or the roster is empty. The cluster would not recover ' +
-      'automatically from a power cut.',
+      'A store on the automatic recovery roster is not running (no sequencer is using it), or the ' +
+      'roster is empty. The cluster would not recover automatically from a power cut.',
     causes: [
-      'its sequencer was taken out of service',
+      "the store's sequencer was taken out of service",
       'the store was emptied, copied or restored from a backup',
       'the cluster is used only for locks',
     ],
     todo: [
-      'start its sequencer with that store; if the cluster is used only for locks, start any sequencer',
+      "start the store's sequencer again with that store; if the cluster is used only for locks, start " +
+        'any sequencer',
       'only if the store is gone for good, run `seq store forget STORE`',
     ],
   },
@@ -444,14 +464,20 @@ export const VERDICTS = {
     meaning:
       "The nodes have trimmed blocks that a follower's store lacks. The follower fetches them from another " +
       'sequencer, and cannot lead until it has caught up.',
-    causes: ['it was down for a long time', 'it is new', 'it was too slow for the load'],
+    causes: [
+      'the follower fell behind because it was down for a long time',
+      'it is new',
+      'the follower fell behind because it was too slow for the load',
+    ],
     todo: [
       'wait, if another sequencer runs with --http and has the blocks',
-      'use --peer URL to name a sequencer that sends no heartbeats to these nodes',
+      'if the sequencer that has the blocks sends no heartbeats to these nodes, give the follower its ' +
+        'address with --peer URL',
       'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds ' + 'them',
-      'without such a backup, save its blocks with `seq backup create TARGET --store DIR`, and restart it with ' +
-        '--keep',
-      'if you give it an empty store under automatic recovery, remove the old one with `seq store forget`',
+      'for a follower without such a backup, save its blocks with `seq backup create TARGET --store ' +
+        'DIR`, and restart the follower with --keep',
+      'if you give the follower an empty store and automatic recovery is on, remove its old store from ' +
+        'the roster with `seq store forget`',
     ],
   },
   ITEM_FOUND: {
@@ -480,26 +506,31 @@ export const VERDICTS = {
   },
   ITEM_UNKNOWN: {
     meaning: 'No sequencer that responded has the item in its chain, but some sequencers did not respond.',
-    causes: ['a sequencer is down', 'its address or token is wrong', 'its store is damaged there'],
-    todo: ['run `seq status`', 'run `seq trace` again with --http URL of the missing sequencer'],
+    causes: ['a sequencer is down', 'the address or token used for a sequencer is wrong', 'its store is damaged there'],
+    todo: [
+      'run `seq status`',
+      'run `seq trace` again with --http URL, giving the address of the sequencer that did not respond',
+    ],
   },
   EMPTY: {
     meaning: 'The node responds, but holds no seq data.',
     causes: ['the server is new', 'the server has lost its data'],
     todo: [
       'for a new cluster, run `seq cluster init`',
-      'otherwise run `seq status`, which shows who re-admits the node',
+      'otherwise run `seq status`, which shows how the node will be re-admitted',
     ],
   },
   COMMITTED: {
-    meaning: 'A quorum of nodes holds the block from the same epoch, or a valid later block names it as its parent.',
+    meaning:
+      'A quorum of nodes holds the block from the same epoch, or the block is the parent of a valid ' + 'later block.',
     causes: [],
     todo: ['nothing'],
   },
   PENDING: {
     meaning:
-      'The newest block was found on fewer than a quorum of admitted nodes. It may still be committed, or may ' +
-      'already be, if a node that accepted it is unreachable or has lost data.',
+      'The newest block was found on fewer than a quorum of admitted nodes. The block may be committed ' +
+      'later. It may also be committed already, if a node that accepted it is unreachable or has lost ' +
+      'data.',
     causes: ['a write is in progress, or the leader failed during one'],
     todo: ['wait for a leader to commit or replace it; if there is no leader, run `seq repair`'],
   },
@@ -510,22 +541,22 @@ export const VERDICTS = {
   },
   ORPHAN: {
     meaning:
-      'An uncommitted block at a height where a different block is committed. The leader or `seq repair` ' +
-      'replaces it, and the node keeps it as evidence.',
+      'An uncommitted block at a height where a different block is committed. The leader or `seq ' +
+      'repair` replaces the uncommitted block, and the node keeps a copy of it as evidence.',
     causes: ['an old leader wrote it, but did not reach a quorum'],
     todo: ['if there is no leader, run `seq repair`', 'run `seq stream orphans` to list replaced blocks'],
   },
   DAMAGED: {
     meaning:
-      "A block's hash, parent link or fields do not match its content. For a node, it means that its stream and " +
-      'its admission record disagree.',
+      "A block's hash, parent link or fields do not match its content. If a node is shown as damaged, " +
+      'its stream and its admission record disagree.',
     causes: ['the stream was edited by hand', 'memory or file corruption', 'Redis evicted keys', 'a partial restore'],
-    todo: ['run `seq stream verify` to list the damage', 'run `seq repair` to rebuild the node from the others'],
+    todo: ['run `seq stream verify` to list the damage', 'run `seq repair` to rebuild the node from the other nodes'],
   },
   MISSING: {
     meaning: 'The node has a hole in its stream. It lacks a block, but holds blocks below and above it.',
     causes: ['entries were deleted by hand', 'a partial restore'],
-    todo: ['run `seq stream verify` to list the holes', 'run `seq repair` to rebuild the node from the others'],
+    todo: ['run `seq stream verify` to list the holes', 'run `seq repair` to rebuild the node from the other nodes'],
   },
   WIPED: {
     meaning: 'The node has no admission record, so it may have lost its data.',

@@ -139,14 +139,18 @@ export const WORDS: Record<string, Term[]> = {
         'configured differently.',
       'seq doctor',
     ),
-    term('claimant', 'The sequencer whose term last raised the epoch of this node.', 'seq epoch show'),
+    term('claimant', 'The sequencer that last raised the epoch of this node, for a term as leader.', 'seq epoch show'),
     term(
       'standing',
-      "How the epoch of this node compares with the leader's, or without a leader with the epoch that the other " +
-        'nodes have reached: same, below, above, unknown or left out.',
+      "How the epoch of this node compares with the leader's epoch: same, below, above, unknown or " +
+        'left out. Without a leader, it is compared with the epoch that the other nodes have reached.',
       'seq epoch show',
     ),
-    term('writer', 'The sequencer in whose term this copy of a block was written to the node.', 'seq stream inspect'),
+    term(
+      'writer',
+      'The sequencer during whose term as leader this copy of a block was written to the node.',
+      'seq stream inspect',
+    ),
     term('copies', 'The number of admitted nodes that hold this block, out of all member nodes.', 'seq stream inspect'),
     term(
       'class',
@@ -159,10 +163,11 @@ export const WORDS: Record<string, Term[]> = {
     term('age', 'The time since the block was created.', 'seq stream inspect'),
     term(
       'A@7, notation, legend, marks, agreement, @, ?, !, _, ., -',
-      'In a table of blocks by node, each letter stands for one block, so different letters in a row are ' +
-        'different blocks. A@7 is block A as written in epoch 7, where that differs from the epoch of the row. A ' +
-        'lower-case letter is on a node that has no vote. The other marks are `.` (no block), `-` (trimmed), `_` ' +
-        '(a hole in the stream), `!` (damaged) and `?` (no response).',
+      'In a table of blocks by node, each letter stands for one block, so different letters in a row ' +
+        'are different blocks. A@7 is block A as written in epoch 7; the @7 is shown only if it differs ' +
+        'from the epoch of the row. A lower-case letter marks a block on a node that has no vote. The ' +
+        'other marks are `.` (no block), `-` (trimmed), `_` (a hole in the stream), `!` (damaged) and ' +
+        '`?` (no response).',
       'seq stream inspect',
     ),
     term(
@@ -173,13 +178,15 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'gap',
-      'In `seq history`, the time without commits before a term, from the previous block to its first block.',
+      'In `seq history`, the time without commits before a term, from the last block before that term ' +
+        'to its first block.',
       'seq history',
     ),
     term(
       'ended, began, lasted, ≤, ≥',
-      'In `seq history`, BEGAN is the time of the first block of a term, LASTED is the time from there to its last ' +
-        'block, and ENDED says why the term ended. If a term has no complete record, ≤ and ≥ mark bounds.',
+      'In `seq history`, BEGAN is the time of the first block of a term, LASTED is the time from its ' +
+        'first block to its last, and ENDED says why the term ended. If a term has no complete record, ≤ ' +
+        'and ≥ mark values that are only upper or lower bounds.',
       'seq history',
     ),
     term(
@@ -268,7 +275,8 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'rebase',
-      'To set aside the stream of a node that is too far behind for a backfill, and copy the retained blocks to it.',
+      'To set aside (rename and keep) the stream of a node that is too far behind for a backfill, and ' +
+        'copy the retained blocks to that node.',
       'seq repair plan',
     ),
     term(
@@ -280,21 +288,21 @@ export const WORDS: Record<string, Term[]> = {
     term('fill', 'To copy committed blocks to a node that lacks them, in a repair or a recovery.', 'seq repair plan'),
     term(
       'writes, removes, removed',
-      'In a repair plan, WRITES says which blocks a step copies to the node. REMOVES says what it takes out of ' +
-        'the stream, and where that is kept.',
+      'In a repair plan, WRITES says which blocks a step copies to the node. REMOVES says which blocks ' +
+        "the step removes from the node's stream, and where they are kept.",
       'seq repair plan -o wide',
     ),
     term('forgotten', 'The node has lost its data, or may have, so it must be re-admitted.', 'seq repair plan'),
     term(
       'outnumbered',
-      "The node's stream is damaged, but the repair cannot replace it, because fewer than a quorum of the other " +
-        'nodes are trustworthy.',
+      "The node's stream is damaged, but the repair cannot replace the stream, because fewer than a " +
+        'quorum of the other nodes have data that can be trusted.',
       'seq stream verify',
     ),
     term(
       'by-hand',
-      'The node has an epoch or a membership that no leader can have written, so the repair skips it. `seq ' +
-        'status` prints the command that deletes the value.',
+      'The node has an epoch or a membership that no leader can have written, so the repair skips the ' +
+        'node. `seq status` prints the command that deletes the invalid value.',
       'seq status',
     ),
     term(
