@@ -13,6 +13,7 @@ interface Said {
   reasonCode: string;
   result: string;
   next: string[];
+  advice: string[];
 }
 
 function operatorOn(stage: Stage) {
@@ -75,7 +76,8 @@ async function story(stage: Stage, lane: string | null): Promise<unknown[]> {
   const emptied = await verdicts('NO_QUORUM');
   seen.push(emptied.told);
   const plan = await follow(emptied.status.next[0]!);
-  await follow(plan.next.at(-1)!);
+  // A command that accepts a possible loss is advice, so the operator has to choose it.
+  await follow(/seq cluster recover .*--accept-possible-loss.*/.exec(plan.advice.at(-1)!)![0]);
   await sequencer.stop();
   const again = await start();
   expect(await submit(again.address)).toEqual(receipt);

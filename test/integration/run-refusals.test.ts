@@ -84,7 +84,7 @@ function expectRefused(ran: Ran, exit: number, code: string, says: RegExp): void
 describe('run: refused, and why', () => {
   test('run: the address of one node of three is a foreign server → said; the node is asked where the cluster has it', async () => {
     const [r1, r2] = lab.nodeFlags as [string, string];
-    const says = new RegExp(`r3 .*${foreign.url}`);
+    const says = new RegExp(`for r3, because the server at ${foreign.url} `);
     const ran = await run([...nodes(r1, r2, `r3=${foreign.url}`), '--log-level', 'debug'], {
       during: (child) => until(child, /"event":"stored"/, 'SIGTERM'),
     });
