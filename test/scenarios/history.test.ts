@@ -209,7 +209,7 @@ test('history: a leader crashes before its start record → one row, whose leade
 });
 
 test.each([
-  [null, 'recovery', 'recovery to generation 2'],
+  [null, 'recovery', 'unknown, then recovery to generation 2'],
   ['STOPPED', 'recovery', 'recovery to generation 2'],
   ['SIGTERM', 'shutdown', 'shutdown (SIGTERM), then recovery to generation 2'],
 ] as const)('history: a recovery follows a term (recorded end: %s) → %s', async (code, endCause, ended) => {

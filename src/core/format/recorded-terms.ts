@@ -113,8 +113,10 @@ export function describeTermEnd(end: TermEndRecord | undefined, recoveredTo?: st
   const own = describeEndRecord(end);
   if (recoveredTo === undefined) return own;
   const recovery = `recovery to generation ${generationOf(recoveredTo)}`;
+  // Without an end record, the leader may have crashed long before the recovery.
+  if (end === undefined) return { cause: 'recovery', text: `unknown, then ${recovery}` };
   // A recovery stops the lane of a running leader, which records STOPPED.
-  if (end === undefined || end.code === 'STOPPED') return { cause: 'recovery', text: recovery };
+  if (end.code === 'STOPPED') return { cause: 'recovery', text: recovery };
   return { cause: own.cause, text: `${own.text}, then ${recovery}` };
 }
 

@@ -69,7 +69,7 @@ function headline(v: HeightVerdict): string {
       return `${at}: ${block} is committed and on ${v.copies} of ${v.n} nodes`;
     case 'pending':
     case 'undetermined': {
-      if (v.hash === null) return `${at}: unknown, because too few nodes responded`;
+      if (v.hash === null) return `${at}: unknown, because too few admitted nodes responded`;
       const epochs =
         v.epochs.length > 1 ? `; copies from different epochs (${v.epochs.join(', ')}) do not count together` : '';
       const state = v.mayBeCommitted || v.epochs.length > 1 ? 'not known to be committed' : 'uncommitted';
@@ -106,6 +106,6 @@ function besides(v: HeightVerdict): string[] {
   if (v.trimmed.length > 0 && v.verdict !== 'trimmed')
     out.push(`${listed(v.trimmed)} ${v.trimmed.length === 1 ? 'has' : 'have'} trimmed it`);
   if (v.leftOut.length > 0) out.push(`${listed(v.leftOut)} ${v.leftOut.length === 1 ? 'is' : 'are'} not admitted`);
-  if (v.unknown.length > 0) out.push(`${listed(v.unknown)} could not be read`);
+  if (v.unknown.length > 0) out.push(`it is unknown what ${listed(v.unknown)} accepted`);
   return out;
 }

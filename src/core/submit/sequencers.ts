@@ -255,7 +255,7 @@ function isStranger(answer: StatusAnswer): boolean {
 
 /** One clause for each address. */
 export function whyNobody(answers: readonly StatusAnswer[]): string {
-  if (answers.length === 0) return 'no sequencer advertises an HTTP address';
+  if (answers.length === 0) return 'no sequencer advertises an HTTP address (a sequencer needs --http to accept items)';
   const clauses = answers.map((answer) => `${answer.url}: ${answer.answered ? describe(answer.status) : answer.why}`);
   return [...new Set(clauses)].join('; ');
 }

@@ -54,7 +54,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
           ? 'unknown'
           : `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`,
       ],
-      ['margin', view.reasonCode === 'NODE_DENIED' ? 'unknown' : marginText(margin, view.quorum)],
+      ['margin', isMarginUnknown(view) ? 'unknown' : marginText(margin, view.quorum)],
       ['restart', restartSafety(view).why],
       ['power cut', powerCutText(view.powerCut)],
       ...(format ? [['format', formatText(format.level, format.sequencers)] as [string, string]] : []),
@@ -240,4 +240,9 @@ function sequencerRow(s: SequencerRow, leader: string | undefined) {
 
 export function seconds(ms: number): string {
   return `${(Math.max(0, ms) / 1000).toFixed(1)}s`;
+}
+
+/** During a recovery, admitted nodes may belong to a generation that can no longer commit. */
+function isMarginUnknown({ reasonCode, margin }: ClusterView): boolean {
+  return reasonCode === 'NODE_DENIED' || (reasonCode === 'NO_QUORUM' && margin >= 0);
 }

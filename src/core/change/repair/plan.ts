@@ -232,7 +232,7 @@ function stepFor(
     writes:
       goal.height > floor.height
         ? `${blocksFrom(floor.height + 1)}, then re-admission`
-        : 're-admission only (there are no blocks yet)',
+        : 're-admission only (no retained block is known to be committed)',
   };
   if (!plan.counts) {
     const detail = `${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}`;

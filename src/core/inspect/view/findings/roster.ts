@@ -89,7 +89,8 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     return crit('NO_QUORUM', reason, finding.nodes, [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
   }
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
-  const doing = isToldLost ? 'are recovering them' : 'will recover them if they are running';
+  const subject = isGivenUp ? 'the chain' : 'them';
+  const doing = isToldLost ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
   const trying = failure === undefined ? doing : `are retrying the recovery, which failed (${failure})`;
   return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
     seq('wait', { for: 'leader', timeout: '1m' }),
