@@ -177,7 +177,7 @@ describe('lanes that are removed', () => {
     async (command) => {
       const args = [...command.split(' '), '--lane', 'one', ...lab.nodeFlags.flatMap((flag) => ['--node', flag])];
       const { stdout, stderr } = await runSeq(home, [...args, '--node-timeout', '1s']);
-      expect(stdout + stderr).toContain('the lane was removed');
+      expect(stdout + stderr).toContain('the lane was permanently removed');
       expect(stdout + stderr).not.toContain('another cluster');
     },
   );
