@@ -291,7 +291,9 @@ test('upgrade: a backup of layout 1 is continued in layout 2 → one chain, and 
   await writer.save(target, lanes.grow(5).source(), watcher);
   expect([await rangesIn(target, lanes), await damagesIn(target)]).toEqual([['1-35', '1-35'], []]);
   for (const name of target.names(ROUND)) target.files.delete(name);
-  expect(await damagesIn(target)).toMatchObject([{ why: expect.stringContaining('seq-backup-2 is missing') }]);
+  expect(await damagesIn(target)).toMatchObject([
+    { why: expect.stringContaining('seq-backup-2, which holds the newest blocks, is missing') },
+  ]);
   await expect(restored(target)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
 });
 
