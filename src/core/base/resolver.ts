@@ -86,11 +86,13 @@ export class Resolver {
   async prepare(hosts: readonly string[], signal?: AbortSignal): Promise<void> {
     const names = [...new Set(hosts)].filter((host) => host !== '' && isIP(host) === 0);
     const startedAt = performance.now();
-    const lookups = names.map((host) => this.#entryOf(host).addresses ?? this.refresh(host).catch(() => undefined));
+    const lookups = names.map(
+      async (host) => this.#entryOf(host).addresses ?? this.refresh(host).catch(() => undefined),
+    );
     let left = Math.floor(names.length / 2) + 1;
     if (names.length === 0) return;
     const majority = new Promise<void>((resolve) => {
-      for (const lookup of lookups) void Promise.resolve(lookup).then(() => --left === 0 && resolve());
+      for (const lookup of lookups) void lookup.then(() => --left === 0 && resolve());
     });
     await within(FIRST_LOOKUP_TIMEOUT_MS, majority, signal);
     const tookMs = performance.now() - startedAt;
