@@ -194,13 +194,17 @@ const undo: Scene = (row, signal) =>
     await writer.put(y, nodes.slice(1, 2));
     await release(writer);
     await writer.leave();
-    const choose = ['--choose-block', y.hash.slice(0, 16)];
+    // The scripted writer has no store, but the commands cannot know that.
+    const lost = ['--without-store', 'seq-a'];
+    const choose = ['--choose-block', y.hash.slice(0, 16), ...lost];
     const repaired = await b.confirmed(['repair', 'apply', ...choose], ['repair', 'plan', ...choose]);
     expect([repaired.code, repaired.error]).toEqual([0, null]);
     expect(await identicalHead(b)).toBe(`${y.height} ${y.hash}`);
-    const plan = await b.seq(['repair', 'undo', '--dry-run']);
-    await b.breakOff(['repair', 'undo', '--replace-committed', '--confirm', plan.data['digest'] as unknown as string]);
-    const done = await b.confirmed(['repair', 'undo', '--replace-committed'], ['repair', 'undo', '--dry-run']);
+    const dryRun = ['repair', 'undo', '--dry-run', ...lost];
+    const replace = ['repair', 'undo', '--replace-committed', ...lost];
+    const plan = await b.seq(dryRun);
+    await b.breakOff([...replace, '--confirm', plan.data['digest'] as unknown as string]);
+    const done = await b.confirmed(replace, dryRun);
     expect([done.code, done.error]).toEqual([0, null]);
     expect((await b.seq(['repair', 'verify'])).code).toBe(0);
     expect(await identicalHead(b)).toBe(`${x.height} ${x.hash}`);
