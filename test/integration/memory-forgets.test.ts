@@ -40,13 +40,13 @@ const MISHAPS: [
     'FLUSHALL',
     'EMPTY',
     'pristine',
-    /no key/,
+    /the node is empty/,
     (lab) =>
       meddle(lab, 'r2', async (redis) => {
         await redis.flushall();
       }),
   ],
-  ['killed and started without its data', 'EMPTY', 'pristine', /no key/, wiped],
+  ['killed and started without its data', 'EMPTY', 'pristine', /the node is empty/, wiped],
   [
     'killed and started with all its data',
     'OUT',

@@ -41,7 +41,7 @@ describe('memory: full', () => {
           try {
             expect(await narrowed()).toMatchObject({
               verdict: 'WARN',
-              reason: expect.stringMatching(/keep|kept.*maxmemory/),
+              reason: expect.stringMatching(/retain only .*maxmemory/),
             });
             await lab.waitFor(
               'a judge to say it too',

@@ -223,7 +223,7 @@ describe('memory: speed', () => {
               return one.event === 'node' && one.node === 'r2' ? [one] : [];
             });
             const found = [
-              said.findLast(({ why }) => why?.endsWith('begun')),
+              said.findLast(({ why }) => why?.endsWith('started')),
               said.findLast(({ state }) => state === 'claimed'),
             ] as const;
             return found[0] && found[1] ? ([found[0], found[1]] as const) : undefined;

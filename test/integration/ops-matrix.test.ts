@@ -103,7 +103,7 @@ describe('matrix', () => {
         ],
       },
     ]);
-    expect((await seq('stream', 'verify')).data).toMatchObject({ verdict: 'OK', total: 0 });
+    expect((await seq('stream', 'verify')).data).toMatchObject({ verdict: 'WARN', total: 0 });
     const codes = await Promise.all(
       ['table', 'plain', 'csv', 'ndjson'].map(
         async (format) =>
@@ -140,7 +140,7 @@ describe('matrix', () => {
       ]).toEqual([0, ['pending ?AB', 'committed ?AA']]);
       expect((data['heights'] as unknown as { note: string }[])[0]!.note).toContain('is not known to be committed');
       expect((await seq('stream', 'verify')).data).toMatchObject({
-        verdict: 'OK',
+        verdict: 'WARN',
         nodes: [{ id: 'r1', verified: false }, { verified: true }, { verified: true }],
       });
     },

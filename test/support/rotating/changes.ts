@@ -45,7 +45,8 @@ async function moveName(site: Site, how: 'failover' | 'sighup'): Promise<void> {
   site.servers[id] = next;
   if (how === 'failover') {
     old.cli('replicaof', next.address, '6379');
-    for (const url of URLS) expect(await site.metric(url, OK)).toBe(0);
+    // A scrape may be answered from the previous reading of the nodes. The name moves only after both have noticed.
+    for (const url of URLS) await eventually(async () => expect(await site.metric(url, OK)).toBe(0));
   }
   site.dns.records.set(`${id}.test`, next.address);
   const movedAt = performance.now();
