@@ -401,7 +401,10 @@ test("a standby's child is behind → it is not ready and comes last, but leads 
   await lane.restart('b', { ...V1, blockMs: 1000 });
   for (let item = 0; item < 50; item++) await lane.add(1);
   await lane.pass(3000);
-  expect([lane.isReady('b'), await lane.findings()]).toEqual([false, [expect.stringMatching(/child of b is behind/)]]);
+  expect([lane.isReady('b'), await lane.findings()]).toEqual([
+    false,
+    [expect.stringMatching(/child process of b is behind/)],
+  ]);
   await lane.stop('a');
   await lane.until(() => lane.leader !== undefined);
   expect(lane.leader!.id).toBe('c');
