@@ -202,7 +202,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     severity: 'warning',
     page: 'A divergent node',
     next: seq('stream verify'),
-    summary: 'seq check stream found a consistency violation in the blocks on a node.',
+    summary: 'The stream check found a consistency violation in the blocks on a node.',
     expr: 'max by (cluster) (seq_check_status{check="stream"}) > 0 < 3',
     for: '0s',
   },
