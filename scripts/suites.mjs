@@ -152,7 +152,6 @@ export const LONG = {
   'test/integration/ledger-lane.test.ts': DETAILS,
   'test/integration/one-host.test.ts': DETAILS,
   'test/integration/store.test.ts': DETAILS,
-  'test/integration/store-journal.test.ts': DETAILS,
   'test/integration/store-migration.test.ts': DETAILS,
   'test/integration/submit-command.test.ts': DETAILS,
   'test/integration/tail.test.ts': DETAILS,
