@@ -101,5 +101,5 @@ test('store damaged: the leader fills an emptied node → with right blocks, rep
   await untilIdentical(lab);
   expect(stored('seq-a', 'damaged', kept)).not.toEqual([]);
   const [repaired] = stored('seq-a', 'repaired', kept);
-  expect(repaired!['why']).toMatch(/came from r[12]$/);
+  expect(repaired!['why']).toMatch(/was fetched from r[12]$/);
 });
