@@ -2,11 +2,15 @@
 import { expect, test } from 'vitest';
 import type { ChildEvents } from '../../src/core/base/child-process.js';
 import { atOnce } from '../../src/core/base/interruptible.js';
+import { makeBlock } from '../../src/core/format/block.js';
+import { encodeItems } from '../../src/core/format/items.js';
+import { applyProducer } from '../../src/core/produce/apply.js';
 import { ChildHost } from '../../src/core/produce/child-host.js';
 import { execProducer } from '../../src/core/produce/exec.js';
 import type { LoadProgress } from '../../src/core/produce/load-progress.js';
 import { SimClock } from '../sim/sim-clock.js';
 import { ChainMaker } from '../support/blocks.js';
+import { MemoryStore } from '../support/memory-store.js';
 
 const REPLIES = { open: 'opened', committed: 'ack', produce: 'block', query: 'answer', snapshot: 'snapshotted' };
 type Times = Partial<Record<keyof typeof REPLIES, number>>;
@@ -47,7 +51,7 @@ function fleet(count: number, times: Times, backlog = 0) {
     return clock.now() - from;
   };
   const isReady = () => lanes.every((lane) => lane.ready().ready);
-  return { clock, lanes, progress, failures, timed, isReady };
+  return { clock, host, lanes, progress, failures, timed, isReady };
 }
 
 test('100 lanes load for 600 ms each → ready after their sum, with progress and without a failure', async () => {
@@ -88,3 +92,23 @@ test.each(['during', 'after'])(
     expect([(await made).taken, isReady(), lanes[0]!.machine.replica.report().failure]).toEqual([0, true, undefined]);
   },
 );
+
+test('16 slow queries of a lane are ahead of its block → the sequencer does not step down', async () => {
+  const times = { query: 1 };
+  const { clock, host, timed } = fleet(0, times);
+  const chain = new MemoryStore({ cluster: 'c1', lane: 'l0', clock });
+  const lane = applyProducer({ host, clock, chain, maxBlockBytes: 4096, identity: { cluster: 'c1.1', lane: 'l0' } });
+  const failures: string[] = [];
+  lane.onFailure((why) => failures.push(why));
+  const ask = (count: number) => Promise.all(Array.from({ length: count }, () => lane.machine.query('1', 0, 60_000)));
+  await clock.runUntil(1000);
+  await timed(ask(100));
+  times.query = 2000;
+  void ask(16);
+  const data = encodeItems([{ data: Buffer.from('a') }]);
+  const block = { ...makeBlock({ height: 1, parent: chain.head().hash, timestamp: 1000, data }), epoch: 1 };
+  await timed(chain.append(block));
+  void lane.committed(block);
+  expect(await timed(lane.machine.results([{ height: 1, index: 0 }], 60_000))).toBeGreaterThan(30_000);
+  expect(failures).toEqual([]);
+});

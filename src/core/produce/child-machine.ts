@@ -356,14 +356,18 @@ export class ChildMachine implements StateMachine {
       case 'block':
         return this.maker ? this.maker.made(message) : this.fail(`it sent block ${message.height} without a request`);
       case 'answer':
-        if (!this.queries.answered(message.id, message.json))
-          this.fail(`it answered query ${message.id}, which it was not sent`);
-        return;
+        return this.answered(message.id, message.json);
       case 'digested':
         return this.digested(message.state);
       case 'snapshotted':
         return this.replica.snapshotted(message.state);
     }
+  }
+
+  private answered(id: number, json: string | null): void {
+    // Readers must not be able to end a term, so a block's wait counts from the last answer that was ahead of it.
+    if (this.queries.isAheadOf(id, this.feed.owed?.height ?? 0)) this.watchDelay();
+    if (!this.queries.answered(id, json)) this.fail(`it answered query ${id}, which it was not sent`);
   }
 
   private declined(): void {

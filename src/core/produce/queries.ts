@@ -97,6 +97,11 @@ export class Queries {
     this.sendNext();
   }
 
+  /** This unanswered query was sent before the block. */
+  isAheadOf(id: number, height: Height): boolean {
+    return (this.sent.get(id)?.behind ?? Infinity) < height;
+  }
+
   /** False when no query has this id. `json` is null for a line that was too long to be read. */
   answered(id: number, json: string | null): boolean {
     const query = this.sent.get(id);
