@@ -194,6 +194,7 @@ test(
         const answer = JSON.stringify(await seq(lab, 'status', '--lanes', 'lone'));
         return answer.includes('ran with --lane NAME') || undefined;
       });
+      await until('the end of its presence', async () => (await inLone()).sequencers.length === 0 || undefined);
       const { warnings } = await until('a store that is away', async () => {
         const answer = await seq(lab, 'store', 'forget', 'seq-l', '--dry-run');
         return answer.ok ? answer : undefined;

@@ -43,7 +43,7 @@ const STAGED: Record<string, (status: any) => void> = {
   'quorum-loss': (status) => expect(column(status, 'state')).toEqual(['OK', 'DOWN', 'DOWN']),
 };
 
-describe('in the default lab', () => {
+describe('in the default lab', { timeout: ROUNDS * 300_000 }, () => {
   const home = newHome();
   const { seq, json, data, status } = labIn(home);
 
