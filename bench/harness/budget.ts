@@ -77,7 +77,7 @@ export function exitOf(outcomes: readonly Outcome[], judgements: readonly Judgem
 
 /**
  * Returns the baseline with these outcomes' new ratios, and without those that their benches no longer have. A value
- * that it holds stays: otherwise every run that writes the page would accept what has got worse.
+ * that it holds stays: otherwise every run that writes its results would accept what has got worse.
  */
 export function renew(baseline: Baseline | null, outcomes: readonly Outcome[], machine: string, at: string): Baseline {
   const whole = outcomes.filter(({ failure }) => failure === null);

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { exitOf, judge, renew, type Baseline } from './budget.js';
 import { machineOf } from './machine.js';
-import { markdownOf, sectionsOf, summaryText } from './report.js';
+import { summaryText } from './report.js';
 import type { Bench, Outcome } from './words.js';
 
 /** What a program sees comes first, then the cheap benches. The report has the same order. */
@@ -45,19 +45,17 @@ const ORDER = [
   'rent',
 ];
 const CHECK_LIMIT_S = 1500;
-/** The other cases of these benches give no ratio, so a check leaves them out, unless it writes the page. */
+/** The other cases of these benches give no ratio, so a check leaves them out, unless it writes its results. */
 const CHECKED_CASES: Record<string, string> = { items: 'reading', disk: 'commit', startup: 'start' };
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
-const REPORT = 'docs/BENCHMARKS.md';
-const MARKER = '<!-- Everything below is written by `npm run bench -- --write`. -->';
 const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TEXT] [--json] [--write]
   NAME      ${ORDER.join(', ')} (all of them)
   --check   the short form of the benches in ${BASELINE}; exits 1 when a ratio is worse than its budget
   --short   the short form without the verdict
   --only    only cases with TEXT in their name, e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
-  --write   puts the results into ${REPORT} and ${LATEST} (benches that did not run keep theirs),
+  --write   puts the results into ${LATEST} (benches that did not run keep theirs),
             and ratios that it lacks into ${BASELINE}
   npm run bench -- watch live|soak [N]   what the live screen costs
 `;
@@ -224,11 +222,6 @@ function write(): void {
   writeFileSync(LATEST, `${JSON.stringify({ machine, outcomes: merged }, null, 1)}\n`);
   const measuredOn = `${machine['processors']}, node ${machine['node']}, redis ${machine['redis']}`;
   writeFileSync(BASELINE, `${JSON.stringify(renew(baseline, whole, measuredOn, at), null, 2)}\n`);
-  const page = existsSync(REPORT) ? readFileSync(REPORT, 'utf8') : '';
-  const head = page.includes(MARKER) ? page.slice(0, page.indexOf(MARKER)) : `${page.trimEnd()}\n\n`;
-  const kept = sectionsOf(page.slice(head.length));
-  for (const { name } of whole) kept.delete(name);
-  writeFileSync(REPORT, `${head}${MARKER}\n\n${markdownOf(merged, machine, kept)}`);
   if (whole.some(({ name }) => name === 'client')) execFileSync(process.execPath, ['scripts/peers-chart.mjs']);
-  say(`written: ${REPORT}, ${LATEST}, ${BASELINE} (${whole.map(({ name }) => name).join(', ') || 'nothing new'})\n`);
+  say(`written: ${LATEST}, ${BASELINE} (${whole.map(({ name }) => name).join(', ') || 'nothing new'})\n`);
 }

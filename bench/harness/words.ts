@@ -59,7 +59,7 @@ export interface Outcome {
   seconds: number;
   loadBefore: number;
   loadAfter: number;
-  /** The release and the processors. `--write` adds it, because the benches of one page may be of several runs. */
+  /** The release and the processors. `--write` adds it, because the benches of one file may be of several runs. */
   measuredOn?: string;
   tables: Table[];
   ratios: Ratio[];

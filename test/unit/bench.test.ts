@@ -2,7 +2,7 @@
 // runs here.
 import { describe, expect, test } from 'vitest';
 import { exitOf, judge, meets, renew, type Baseline } from '../../bench/harness/budget.js';
-import { digits, markdownOf, sectionsOf, summaryText } from '../../bench/harness/report.js';
+import { digits, summaryText } from '../../bench/harness/report.js';
 import { interleave } from '../../bench/harness/rounds.js';
 import { quantile, ratioOfRounds, ratioOfTails, rowOf } from '../../bench/harness/statistics.js';
 import { atLeast, atMost, type Goal, type Outcome } from '../../bench/harness/words.js';
@@ -195,32 +195,11 @@ describe('bench report', () => {
 
   test('bench: a report → every ratio with its goal, what was skipped and what broke', () => {
     const outcomes = [
-      outcome('x', [['x.a', 3, atMost(1)]], { skipped: ['no etcd here'], measuredOn: 'Release 0.2.0 on 2 × EPYC' }),
+      outcome('x', [['x.a', 3, atMost(1)]], { skipped: ['no etcd here'] }),
       outcome('y', [], { failure: 'boom\nstack' }),
     ];
-    const page = markdownOf(outcomes, { node: 'v1' });
-    for (const part of [
-      '| x.a: x.a | 3.00 | 3.00 … 3.00 | ≤ 1 | MISSED |',
-      '## Missed goals\n\n| bench and figure | release | measured | goal |\n|---|--:|--:|--:|\n| x: x.a | 0.2.0 | 3.00 × | ≤ 1 |\n\n',
-      'Not measured: no etcd here',
-      'The bench broke: boom',
-      '| node | v1 |',
-    ])
-      expect(page).toContain(part);
     const text = summaryText(outcomes, judge(outcomes, baselineOf({ 'x.a': 1 })));
+    expect(text).toMatch(/x\.a: x\.a +3\.00 +3\.00 … 3\.00 +≤ 1 +MISSED/);
     for (const part of ['worse', 'skipped  x: no etcd here', 'BROKEN   y: boom']) expect(text).toContain(part);
-  });
-
-  test('bench: one bench is written anew → what was added to the page about the others stays', () => {
-    const before = [outcome('x', [['x.a', 1, null]]), outcome('y-z', [['y-z.a', 2, null]])];
-    const added = '- A remark.\n\n## w: only on the page\n\nIts figure.\n';
-    const kept = sectionsOf(`${markdownOf(before, {})}\n${added}`);
-    expect([...kept.keys()]).toEqual(['x', 'y-z', 'w']);
-    kept.delete('x');
-    const after = [outcome('x', [['x.a', 5, null]], { measuredOn: 'Release 9 on a toaster' }), before[1]!];
-    const page = markdownOf(after, {}, kept);
-    expect(page).toBe(`${markdownOf(after, {})}\n${added}`);
-    expect(page).toContain('## x: x\n\nRelease 9 on a toaster, short form, ');
-    expect(page).toContain('| x.a: x.a | 5.00 |');
   });
 });
