@@ -129,8 +129,8 @@ export function commandReference({ commands: byId }, topics) {
   return [
     '# Commands',
     '',
-    'Generated from `oclif.manifest.json` by `npm run build`; do not edit. [OPERATING.md](OPERATING.md) describes ' +
-      'what all commands share: exit codes, output formats, settings and confirmations.',
+    'Generated from `oclif.manifest.json` by `npm run build`; do not edit. [SCRIPTING.md](SCRIPTING.md) describes ' +
+      'what all commands share: exit codes, output formats and confirmations.',
     '',
     '| command | does |',
     '|---|---|',

@@ -1,4 +1,4 @@
-// The runbooks of docs/DEPLOYING.md, as an operator runs them: the lines are read from the page and run on hosts of
+// docs/DEBIAN.md and ROTATION.md, as an operator runs them: the lines are read from the pages and run on hosts of
 // their own, with TLS. What came out is asked from outside.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,9 @@ interface Block {
 
 /** The blocks of a section, in order, each with the host that it is for. */
 function blocksOf(title: string): Block[] {
-  const page = readFileSync(join(root, 'docs/DEPLOYING.md'), 'utf8').split(/^##+ /m);
+  const page = ['DEBIAN.md', 'ROTATION.md'].flatMap((file) =>
+    readFileSync(join(root, 'docs', file), 'utf8').split(/^##+ /m),
+  );
   const section = page.find((one) => one.startsWith(`${title}\n`))!;
   return [...section.matchAll(/\*\*On ([^*:]+):?\*\*(?:(?!```)[\s\S])*```sh\n([\s\S]*?)```|```sh\n/g)].map(
     ([, where, text]) => {
@@ -37,7 +39,7 @@ const home = newHome();
 const local = { ...environment(home), ...PATIENT };
 const bare = 'From a bare Debian host to a member of a TLS cluster';
 
-describe.skipIf(!mayDeploy)('the runbooks of DEPLOYING.md', () => {
+describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and ROTATION.md', () => {
   let hosts: DebianHosts;
   const files = join(home, 'seq-files');
   const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 100 });

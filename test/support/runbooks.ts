@@ -1,4 +1,4 @@
-// Do the pages of docs/RUNBOOKS.md work? Each page is read from the Markdown, and the lab is brought into the state
+// Do the runbooks of the manual work? Each page is read from the Markdown, and the lab is brought into the state
 // that the page is about. Then its lines are run as they stand. A comment in the page says what to expect (`# exits 1,
 // shows r3`). Without a comment, the line must exit 0.
 import { readFileSync } from 'node:fs';
@@ -32,7 +32,8 @@ const titleOf = (section: string) => section.split('\n', 1)[0];
 const ofRecovery = new Map(sectionsOf('RECOVERY.md').map((section) => [titleOf(section), section]));
 
 // RUNBOOKS.md keeps the headings that alerts link to, and RECOVERY.md has the text of some.
-const allPages: Page[] = sectionsOf('RUNBOOKS.md')
+const allPages: Page[] = ['RUNBOOKS.md', 'MAINTENANCE.md']
+  .flatMap(sectionsOf)
   .map((section) => ofRecovery.get(titleOf(section)) ?? section)
   .map((section) => {
     const [title = '', ...rest] = section.split('\n');
@@ -56,7 +57,6 @@ const allPages: Page[] = sectionsOf('RUNBOOKS.md')
 export const fleetPage = allPages.find(({ title }) => title === 'Add and remove machines')!;
 /** They start sequencers of their own (test/integration/disk-runbooks.test.ts). */
 export const diskPages = allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n'));
-export const pages = allPages.filter((page) => page !== fleetPage && !diskPages.includes(page));
 
 const home = newHome();
 // A slow test machine must not make nodes appear dead. (This is only for the commands here: sequencers have their own
@@ -251,6 +251,11 @@ export const STATES: Record<string, () => Promise<unknown>> = {
     addresses.set('redis://NEW:PORT', newServer.url);
   },
 };
+
+/** The pages that share one lab, in the order of STATES. */
+export const pages = allPages
+  .filter((page) => page !== fleetPage && !diskPages.includes(page))
+  .sort((a, b) => Object.keys(STATES).indexOf(a.title) - Object.keys(STATES).indexOf(b.title));
 
 /** What must have happened before a block can be run. A person would see it happen. */
 const BEFORE: Record<string, () => Promise<unknown>> = {

@@ -6,7 +6,7 @@ const INTRODUCTION = `# Settings
 <!-- Generated from src/cli/support/settings-table.ts by: npx vitest run test/unit/settings.test.ts -u -->
 
 A setting takes its value from the first of these that has one: flag, environment variable, context, config file, default.
-\`seq config show --origin\` shows where each value comes from. [OPERATING.md](OPERATING.md#settings-contexts-secrets) describes the config file and secrets.
+\`seq config show --origin\` shows where each value comes from. [CONFIGURATION.md](CONFIGURATION.md#settings-contexts-secrets) describes the config file and secrets.
 
 "Config key" is the name under \`settings\`, at the top level of the config file or in a context. "Service" marks the settings that
 \`seq service print\` copies from the environment and the config file to the service that it prints.

@@ -259,7 +259,7 @@ export const WORDS: Record<string, Term[]> = {
       'A `next` line is a suggested step. In JSON, `next` holds commands that run as printed, and `advice` ' +
         'holds steps that need your judgement or a value from you. In an error, `changed` says whether the ' +
         'command changed nothing, some things, or an unknown amount.',
-      'docs/OPERATING.md',
+      'docs/SCRIPTING.md',
     ),
   ],
   'Repair steps': [
