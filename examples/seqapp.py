@@ -17,8 +17,8 @@ STATE_FILE = "state.json"
 ORDER_FILE = "order.json"
 # On average, a block pays for hashing at most this much of the state.
 HASHED_PER_BLOCK = 32 * 1024
-LOSSY = "load does not give back the state that save was given"
-NEEDS_APPLY = "the kit applies items but does not produce blocks; run it with --apply, on a lane of batches"
+LOSSY = "the function load does not return the same state that the function save was given"
+NEEDS_APPLY = "this child process applies items but does not produce blocks; run it with --apply, on a batch lane"
 
 _to_seq = os.fdopen(os.dup(1), "w")
 _encode = json.JSONEncoder(allow_nan=False, separators=(",", ":")).encode
@@ -39,7 +39,7 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
     """Serves every lane that `seq` opens, and returns when stdin ends."""
     _print_to_stderr()
     if version is not None and (type(version) is not str or len(version.encode()) > 64):
-        raise TypeError("serve() needs a text of up to 64 bytes as version")
+        raise TypeError("serve() needs a string of up to 64 bytes as version")
     if save and not load:
         raise TypeError("serve() needs load beside save")
     if not save:
@@ -156,16 +156,16 @@ def _read_snapshot(snapshot, load):
         # seqctl/app may add tables.json, which matters only in JavaScript.
         (file,) = (one for one in folder.iterdir() if one.name not in ("tables.json", ORDER_FILE))
         if file.name != STATE_FILE and not load:
-            raise ValueError(f"its file {file.name} needs a function load")
+            raise ValueError(f"the snapshot file {file.name} can only be read with a load function")
         saved = json.loads(file.read_bytes()) if file.suffix == ".json" else file.read_bytes()
         state = load(saved, snapshot.get("version")) if load else saved
         if state is None:
-            raise ValueError("it gives no state")
+            raise ValueError("loading the snapshot returned no state")
         if (folder / ORDER_FILE).exists():
             _restore_order(state, json.loads((folder / ORDER_FILE).read_bytes()))
         return state
     except Exception as error:
-        print(f"the snapshot at block {snapshot['height']} is declined: {error!r}")
+        print(f"the snapshot at block {snapshot['height']} was not loaded: {error!r}")
         return None
 
 
@@ -207,7 +207,7 @@ def _parts_of(value):
 def _require_json(value, name):
     """JSON turns a tuple into a list, a Counter into a dict and the key 1 into "1" without a word."""
     if fault := _fault_in(value):
-        raise TypeError(f"{name}{fault}, which JSON cannot hold: let save and load convert it")
+        raise TypeError(f"{name}{fault}, which JSON cannot represent; convert the value in save and load")
 
 
 def _fault_in(value):

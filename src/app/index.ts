@@ -59,7 +59,7 @@ function check(app: Application<object, unknown>): void {
   }
   const { version = '' } = app;
   if (typeof version !== 'string' || Buffer.byteLength(version) > MOST_VERSION_BYTES)
-    throw new TypeError(`serve() needs a text of up to ${MOST_VERSION_BYTES} bytes as "version"`);
+    throw new TypeError(`serve() needs a string of up to ${MOST_VERSION_BYTES} bytes as "version"`);
   const state: unknown = app.initial('');
   if (typeof state !== 'object' || state === null)
     throw new TypeError('"initial" must return an object, because "apply" changes the state in place');

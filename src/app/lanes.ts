@@ -32,7 +32,9 @@ interface Lane {
   digests: Digests;
 }
 
-const NEEDS_APPLY = 'the kit applies items but does not produce blocks; run it with --apply, on a lane of batches';
+const NEEDS_APPLY =
+  'this child process (built with serve()) applies items but does not produce blocks; run it with ' +
+  '--apply, on a lane that uses the batch producer';
 /** The same words on every Node version, because results are compared with history. */
 const NOT_JSON = '{"error":"the value is not JSON"}';
 

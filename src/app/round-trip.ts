@@ -1,7 +1,7 @@
 // What `save` and `load` can change without changing the digest: the type of a part, such as a bigint that comes back
 // as a string, and the order of an object's keys. Either lets a restarted replica give other results. Another type is
 // an error. Another order is usual and mostly harmless, as for the fields of a record, so it is noted and restored.
-export const LOSSY = '"load" does not give back the state that "save" was given';
+export const LOSSY = 'the function "load" does not return the same state that the function "save" was given';
 
 /** The keys of one object in their order, if that was lost, and the same for its parts. */
 export interface Order {

@@ -46,18 +46,19 @@ export async function readSnapshot(
   try {
     const files = readdirSync(path);
     const [file, ...others] = files.filter((name) => name !== TABLES_FILE && name !== ORDER_FILE);
-    if (file === undefined || others.length > 0) throw new Error('it is not one file');
-    if (file !== STATE_FILE && !app.load) throw new Error(`its file ${file} needs a function "load"`);
+    if (file === undefined || others.length > 0) throw new Error('the snapshot does not consist of a single file');
+    if (file !== STATE_FILE && !app.load)
+      throw new Error(`the snapshot file ${file} can only be read with a "load" function`);
     const bytes = readFileSync(join(path, file));
     const saved: unknown = file.endsWith('.json') ? JSON.parse(bytes.toString()) : bytes;
     if (files.includes(TABLES_FILE)) restoreTables(saved, join(path, TABLES_FILE));
     const state = app.load ? await app.load(saved, version) : withPrototypesOf(app.initial(lane), saved);
-    if (!isObject(state)) throw new Error('it gives no state');
+    if (!isObject(state)) throw new Error('loading the snapshot returned no state');
     if (files.includes(ORDER_FILE))
       restoreOrder(state, JSON.parse(readFileSync(join(path, ORDER_FILE), 'utf8')) as Order);
     return state;
   } catch (error) {
-    tell(`the snapshot at block ${height} is declined: ${String(error)}`);
+    tell(`the snapshot at block ${height} was not loaded: ${String(error)}`);
     return undefined;
   }
 }
@@ -94,7 +95,9 @@ function withPrototypesOf(initial: unknown, loaded: unknown): unknown {
 export function requireJson(value: unknown, name: string): void {
   const fault = faultIn(value);
   if (fault !== undefined)
-    throw new TypeError(`${name}${fault}, which JSON cannot hold: let "save" and "load" convert it`);
+    throw new TypeError(
+      `${name}${fault}, which JSON cannot represent; convert the value in the functions "save" and ` + '"load"',
+    );
 }
 
 function faultIn(value: unknown): string | undefined {

@@ -23,7 +23,7 @@ export async function withUnawaited<Value>(work: () => Promise<Value>): Promise<
     const value = await work().finally(() => nextTurn());
     if (reasons.length === 0) return value;
     const [cause] = reasons;
-    throw new Error(`a promise without "await" was rejected: ${String(cause)}`, { cause });
+    throw new Error(`a promise that was never awaited was rejected: ${String(cause)}`, { cause });
   } finally {
     rejections = undefined;
   }

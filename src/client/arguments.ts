@@ -183,7 +183,10 @@ export function blockRangeOf(options: unknown): Range {
   if (typeof hash !== 'string' || !/^[0-9a-f]{64}$/.test(hash))
     throw usage('after.hash is not a hash of 64 hex digits', example);
   if (from !== undefined && from !== height + 1)
-    throw usage(`from (${from}) does not follow after (block ${height})`, 'pass only one of the two');
+    throw usage(
+      `from (${from}) is not the height that follows the block in the option after (block ${height})`,
+      'pass either `from` or `after`, not both',
+    );
   return { ...range, after: { height, hash }, seen: height };
 }
 
@@ -213,7 +216,10 @@ function emptyOrDetached(data: Uint8Array | ArrayBufferLike, number: number): Ui
   try {
     return new Uint8Array(data as Uint8Array);
   } catch {
-    throw usage(`item ${number}: its buffer is detached`, 'submit the bytes before you transfer them');
+    throw usage(
+      `item ${number}: its ArrayBuffer is detached (it was transferred)`,
+      'submit the bytes before you transfer their ArrayBuffer',
+    );
   }
 }
 

@@ -162,7 +162,8 @@ function aboveHead({ seen, after }: Range, head: Height): SeqError {
   return new SeqError({
     code: 'NO_BLOCK',
     message:
-      `${seen > 0 ? `after refers to block ${seen}` : `from is ${after.height + 1}`}, ` + `but the head is at ${head}`,
+      `${seen > 0 ? `after refers to block ${seen}` : `from is ${after.height + 1}`}, but the newest ` +
+      `block is at height ${head}`,
     why:
       'the start position may belong to another cluster or lane, or a cluster recovery may have ' +
       'discarded its block',

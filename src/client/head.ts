@@ -195,7 +195,7 @@ async function askHead(
 function notConfirmed(giveUpMs: number, why: string): SeqError {
   return new SeqError({
     code: 'NOT_CONFIRMED',
-    message: `the committed head could not be confirmed for ${giveUpMs} ms`,
+    message: `the newest committed block could not be confirmed for ${giveUpMs} ms`,
     why,
     changed: 'nothing',
     next: [],
@@ -206,8 +206,8 @@ function notConfirmed(giveUpMs: number, why: string): SeqError {
 function interrupted(reason: unknown): SeqError {
   return new SeqError({
     code: 'INTERRUPTED',
-    message: 'the call was cancelled before the head was confirmed',
-    why: reason instanceof Error ? reason.message : 'the caller cancelled it',
+    message: 'the call was cancelled before the newest committed block was confirmed',
+    why: reason instanceof Error ? reason.message : 'the caller cancelled the call',
     cause: reason,
     changed: 'nothing',
     next: [],

@@ -23,12 +23,13 @@ export default class Chaos extends SeqCommand {
       'connection. It never touches another lab or cluster.',
     'Clients submit and readers read throughout. Faults come in rounds. After each round all faults are ' +
       'healed, and the cluster must converge within a time limit.',
-    'At the end, every answer that a client or reader got is checked against the chain: one block per height, ' +
-      'items exactly once where their receipts say and in order, rising epochs, ' +
-      'identical nodes, and one append-only log.',
-    'A seed repeats the faults, not the timing of the machine. On a busy machine use a longer --ttl. ' +
-      'Faults and clients slow down with a longer lease, and --node-timeout defaults to two fifths of ' +
-      '--ttl.',
+    'At the end, every response that a client or reader received is checked against the chain. There ' +
+      'must be one block per height, each item must appear exactly once, in order and at the position ' +
+      'in its receipt, epochs must rise, the nodes must be identical, and the chain must only have ' +
+      'grown.',
+    'The same --seed repeats the same faults, but their exact timing depends on the machine. On a ' +
+      'busy machine use a longer --ttl. Faults and clients slow down with a longer lease, and ' +
+      '--node-timeout defaults to two fifths of --ttl.',
     '',
     'Redis servers lose their data one at a time, so a quorum always keeps its data. A wiped server ' +
       'counts toward that quorum again only after it is re-admitted. Only the fault power-cut, which ' +
@@ -51,7 +52,7 @@ export default class Chaos extends SeqCommand {
       multiple: true,
       multipleNonGreedy: true,
       helpValue: 'A,B',
-      description: 'the faults to inject (default: all); none runs only clients and readers',
+      description: 'the faults to inject (default: all); "none" runs only clients and readers',
     }),
     nodes: positiveFlag({ description: 'number of Redis servers (default: 3)' }),
     sequencers: positiveFlag({ description: 'number of sequencers (default: 3)' }),

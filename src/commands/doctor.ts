@@ -20,10 +20,10 @@ import type { NodeProbe } from '../core/nodes/node-probe.js';
 export default class Doctor extends SeqCommand {
   static override summary = 'Check the Redis servers and the sequencers for risky settings, and print the fixes';
   static override description = [
-    'Reports everything that `seq status` finds, and also checks persistence, eviction, memory, disk space, ' +
-      'permissions, clocks and latency. Nothing is changed; permissions are tested with ACL DRYRUN. ' +
-      '-o wide shows the ' +
-      'fix beside each finding, including INFO findings. --lanes adds the findings of many lanes, each kind once.',
+    'Reports everything that `seq status` finds, and also checks persistence, eviction, memory, disk ' +
+      'space, permissions, clocks and latency. Nothing is changed; permissions are tested with ACL ' +
+      'DRYRUN. -o wide shows the fix beside each finding, including INFO findings. --lanes also checks ' +
+      'the matching lanes, and lists each kind of finding once.',
     '--acl prints the ACL rule that gives a user exactly the permissions that seq needs, and works without a server. ' +
       'In an ACL file, replace "ACL SETUSER" with "user".',
   ].join('\n');

@@ -11,12 +11,13 @@ import { cleaner } from '../core/base/redact.js';
 export default class HistoryCommand extends SeqCommand {
   static override summary = 'Show past leaders, why each term ended, and the changes that operators made';
   static override description =
-    'Each row is a term, the time in which one sequencer led under one epoch. HEIGHTS are the blocks that it ' +
-    'produced, and GAP is the time between the previous block and its first one. Leaders record their terms on the ' +
-    'nodes and in their stores. The default lane keeps 256 terms, and a named lane 48. Terms without a record, such ' +
-    'as those of releases before 0.4.0, are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
-    'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the ' +
-    'newest terms and changes of many lanes.';
+    'Each row is a term, the time in which one sequencer led under one epoch. HEIGHTS are the blocks ' +
+    'that it produced, and GAP is the time between the previous block and its first one. Leaders ' +
+    'record their terms on the nodes and in their stores. The newest 256 terms are kept for the ' +
+    'default lane, and the newest 48 for a named lane. Terms without a record, such as those of ' +
+    'releases before 0.4.0, are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
+    'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the newest terms and ' +
+    'changes of many lanes.';
   static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
   static override deadline = false;
   static override flags = {

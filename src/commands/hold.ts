@@ -10,8 +10,9 @@ import { holdPromotion } from '../core/change/operate/hold.js';
 export default class Hold extends ChangeCommand {
   static override summary = 'Pause failover for a limited time, for example during maintenance';
   static override description =
-    'The current leader keeps producing blocks. If it fails, no other sequencer takes over until the hold ends. ' +
-    'The hold ends after --for, or with `seq resume`. Running the command again replaces the hold and its duration.';
+    'The current leader keeps producing blocks. If it fails, no other sequencer takes over until ' +
+    'this pause of failover (the hold) ends. The pause ends after the duration in --for, or with ' +
+    '`seq resume`. Running the command again replaces the pause and its duration.';
   static override examples = [
     '<%= config.bin %> hold --for 10m --reason "moving r2"',
     '<%= config.bin %> hold --for 1h --reason "flapping, under investigation" --expect-leader seq-a',
@@ -20,19 +21,20 @@ export default class Hold extends ChangeCommand {
     'dry-run': ACT_FLAGS['dry-run'],
     'expect-leader': ACT_FLAGS['expect-leader'],
     'expect-epoch': ACT_FLAGS['expect-epoch'],
-    for: durationFlag({ required: true, description: 'how long the hold lasts' }),
+    for: durationFlag({ required: true, description: 'how long failover stays paused' }),
     reason: Flags.string({
       required: true,
       helpGroup: 'CHANGE',
       helpValue: 'TEXT',
-      description: 'reason for the hold, shown by seq status',
+      description: 'reason for pausing failover, shown by seq status',
     }),
   };
   protected readonly kind = 'hold';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(Hold);
-    if (flags.for === 0) throw usageError('--for must be greater than 0', [advice('to end a hold, run seq resume')]);
+    if (flags.for === 0)
+      throw usageError('--for must be greater than 0', [advice('to allow failover again, run seq resume')]);
     const cluster = await this.cluster();
     const done = await holdPromotion({ ...this.changeOptions(flags, cluster), forMs: flags.for });
     return holdResult(done, Boolean(flags['dry-run']), this.asGiven, flags.for);

@@ -92,7 +92,7 @@ export default class Lock extends SeqCommand {
     };
     this.step(`waiting for lock ${name}`);
     const held = await waitForLock(request);
-    this.step(`running the command with fence ${held.lease.fence}`);
+    this.step(`running the command with fencing token ${held.lease.fence}`);
     const end = await runLocked(held, this.words, request);
     if (end.outcome === 'lost') throw lockLost(name, held.lease.fence, held.lease.refusals);
     if (!end.released)
@@ -106,7 +106,8 @@ export default class Lock extends SeqCommand {
 
 /** As a shell does it: a line, and 127 for a command that is not found, else 126. */
 function notStarted(command: string, { code, message }: NodeJS.ErrnoException): number {
-  const why = code === 'ENOENT' ? 'it was not found' : code === 'EACCES' ? 'it is not executable' : message;
+  const why =
+    code === 'ENOENT' ? 'the command was not found' : code === 'EACCES' ? 'the command is not executable' : message;
   writeErr(`${printable(`seq lock cannot run ${command}: ${why}`)}\n`);
   return code === 'ENOENT' ? 127 : 126;
 }

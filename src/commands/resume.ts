@@ -5,10 +5,10 @@ import type { Result } from '../cli/present/result.js';
 import { resumePromotion } from '../core/change/operate/hold.js';
 
 export default class Resume extends ChangeCommand {
-  static override summary = 'End a hold, so that failover works again';
+  static override summary = 'End the failover pause that seq hold has set';
   static override description =
     'Ends the failover pause that `seq hold` has set, and shows who set it and why. The command also ' +
-    'succeeds if there is no hold.';
+    'succeeds if failover is not paused.';
   static override examples = ['<%= config.bin %> resume -c lab'];
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],

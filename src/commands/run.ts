@@ -32,7 +32,8 @@ export default class Run extends SeqCommand {
     'trust-state': Flags.boolean({
       helpGroup: 'APPLICATION',
       description:
-        "after STATE_DIVERGED: accept this application's state and replace the recorded state history " + '(once)',
+        "after STATE_DIVERGED: treat this sequencer's application state as correct, and overwrite the " +
+        'recorded state history (use once)',
     }),
   };
   static override strict = false;

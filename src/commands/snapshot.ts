@@ -32,7 +32,7 @@ export default class Snapshot extends SeqCommand {
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       exclusive: ['lane'],
-      description: 'take a snapshot of every matching lane of a fleet',
+      description: 'take a snapshot in every matching lane (for sequencers that run with --lanes)',
     }),
     ...CALLER_FLAGS,
   };

@@ -18,9 +18,8 @@ export default class Status extends SeqCommand {
   static override description = [
     'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
       'verdict always covers the whole cluster.',
-    'On a terminal, the lines `restart`, `automatic recovery` and `format` and the ' +
-      'column FLOOR appear only when they need ' +
-      'attention. -o wide always shows them.',
+    'On a terminal, the lines `restart`, `automatic recovery` and `format` and the column FLOOR ' +
+      '(highest trimmed height) appear only when they need attention. -o wide always shows them.',
     '--lanes evaluates many lanes and lists the worst first. Without it, the default lane is shown, and the verdict ' +
       'is OK only if every other lane can commit too.',
     'Exits with 0 whenever at least one node responds, even if the verdict is CRIT, and with 69 otherwise. Use ' +

@@ -18,9 +18,9 @@ export default class Stepdown extends ChangeCommand {
       'certain sequencer leads, use --expect-leader.',
     'The command refuses a successor that is unknown or not ready. --timeout (10s) applies to the handover, and ' +
       'does not include the time at the confirmation prompt.',
-    '--revoke is for a leader that hangs. It deletes the locks of that term without asking the leader, after ' +
-      'checking that the leader has stopped writing. It first deletes locks that never expire or outlast a lease ' +
-      '(LOCK_STUCK), even if there is no leader.',
+    '--revoke is for a leader that hangs. It deletes the locks of that term without asking the ' +
+      'leader, after checking that the leader has stopped writing. Even if there is no leader, it ' +
+      'deletes stuck locks, which never expire or last longer than a lease (LOCK_STUCK).',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stepdown -c lab',

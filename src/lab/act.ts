@@ -56,7 +56,7 @@ export async function labStart(directory: string, name: string, abort?: AbortSig
       throw new SeqError({
         code: 'PROCESS_PAUSED',
         message: `${name} cannot be started because it is paused`,
-        why: 'it was frozen with SIGSTOP and is still alive',
+        why: 'the process was frozen with SIGSTOP and is still alive',
         changed: 'nothing',
         next: [seq('lab unpause', name)],
       });
@@ -157,7 +157,7 @@ function alreadyDead(record: ProcessRecord): SeqError {
   return new SeqError({
     code: 'PROCESS_DEAD',
     message: `${record.name} is not running`,
-    why: record.identity === null ? 'it has never been started' : `process ${record.identity.pid} has exited`,
+    why: record.identity === null ? 'the process has never been started' : `process ${record.identity.pid} has exited`,
     changed: 'nothing',
     next: [seq('lab start', record.name), seq('lab status')],
   });

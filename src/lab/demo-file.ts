@@ -54,13 +54,16 @@ export function chooseDemoFile(named: string | undefined): DemoFile {
 
 function readNamed(path: string): DemoFile {
   const stat = statSync(path);
-  if (!stat.isFile()) throw unfit(path, 'it is not a regular file');
+  if (!stat.isFile()) throw unfit(path, 'the path is not a regular file');
   if (stat.size > MOST_BYTES)
-    throw unfit(path, `it has ${stat.size} bytes, and the demo accepts at most ${MOST_BYTES}`);
+    throw unfit(path, `the file has ${stat.size} bytes, and the demo accepts at most ${MOST_BYTES}`);
   const bytes = readFileSync(path);
   const lines = linesOf(bytes);
   if (lines.length < FEWEST_LINES)
-    throw unfit(path, `it has ${lines.length} ${lines.length === 1 ? 'line' : 'lines'}, and the demo needs at least 2`);
+    throw unfit(
+      path,
+      `the file has ${lines.length} ${lines.length === 1 ? 'line' : 'lines'}, and the demo needs at ` + 'least 2',
+    );
   return { path, bytes, lines };
 }
 

@@ -217,7 +217,7 @@ function firstAfterKill(
   seen: { feed: Feed; blocks: readonly FeedBlock[]; last: number; kill: Kill },
 ): Promise<FeedBlock> {
   const { feed, blocks, last, kill } = seen;
-  const what = `block ${last}, and a block under a new leader, in the feed of ${watcher.name}`;
+  const what = `${watcher.name} to serve block ${last} and a block from a new leader`;
   return waitUntil({ what, timeoutMs: waitMs, everyMs: 5, signal }, () => {
     refuseBroken(feed);
     if ((blocks.at(-1)?.height ?? 0) < last) return undefined;

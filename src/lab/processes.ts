@@ -52,7 +52,8 @@ export async function spawnDetached(spec: ProcessSpec): Promise<ProcessIdentity>
     if (startToken === null)
       throw cannotStart(
         spec,
-        `it exited immediately, and its log ends with: ${lastLines(spec.logFile, 5).join(' | ') || '(empty)'}`,
+        'the process exited immediately, and its log ends with: ' +
+          `${lastLines(spec.logFile, 5).join(' | ') || '(empty)'}`,
       );
     return { pid: child.pid, startToken };
   } finally {
@@ -110,7 +111,7 @@ export async function stopProcess(identity: ProcessIdentity, graceMs: number): P
   throw new SeqError({
     code: 'STILL_RUNNING',
     message: `process ${identity.pid} is still running 5 s after SIGKILL`,
-    why: 'it is blocked in the kernel (state D), usually on disk I/O',
+    why: 'the process is blocked in the kernel (state D), usually on disk I/O',
     changed: 'some',
     next: [program('ps', '-o', 'pid,stat,wchan,args', '-p', identity.pid)],
   });

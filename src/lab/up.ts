@@ -175,7 +175,9 @@ function agree(there: LabState | null, wanted: Partial<LabSettings>): LabState {
     throw new SeqError({
       code: 'LAB_DIFFERS',
       message: `the ${there.kept ? 'kept' : 'running'} lab has different settings: ` + differences.join('; '),
-      why: 'an existing lab can only gain sequencers, or lanes if it was started with --lanes',
+      why:
+        'the only possible changes to an existing lab are more sequencers, and more lanes if it was ' +
+        'started with --lanes',
       changed: 'nothing',
       next: there.kept
         ? [seq('lab up'), advice('or remove the kept data with seq lab down')]

@@ -102,7 +102,7 @@ const NEEDS_NO_LEADER: Change = {
   kind: 'leader',
   level: 'info',
   subject: '',
-  text: 'there is no leader, and the locks of seq lock do not need one',
+  text: 'there is no leader, but seq lock works without one',
 };
 
 function leaderChange({ leader, epoch }: Pick<ClusterEvent, 'leader' | 'epoch'>, isKnown: boolean): Change {

@@ -273,7 +273,7 @@ function holds(before: ClusterView, after: ClusterView): Change[] {
       { level: 'warn', kind: 'hold', subject: '', text: `${after.hold.by} has paused failover (${after.hold.reason})` },
     ];
   if (before.hold !== null && after.hold === null)
-    return [{ level: 'info', kind: 'hold', subject: '', text: 'the hold has ended, so failover works again' }];
+    return [{ level: 'info', kind: 'hold', subject: '', text: 'the failover pause (seq hold) has ended' }];
   return [];
 }
 

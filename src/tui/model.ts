@@ -141,7 +141,7 @@ function renamed(state: WatchState, input: Extract<WatchInput, { type: 'nodes' }
     later === ''
       ? `the membership has changed${added.length > 0 ? `, new: ${added.join(', ')}` : ''}` +
         (gone.length > 0 ? `, removed: ${gone.join(', ')}` : '')
-      : `the cluster was recovered: following ${later}`;
+      : `the cluster was recovered; now watching ${later}`;
   const event = { level: later === '' ? 'info' : 'warn', kind: 'membership', subject: '', text } as const;
   return {
     ...state,

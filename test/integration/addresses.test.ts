@@ -89,7 +89,7 @@ test('… and has lost its data → an empty server is taken at the address of t
   const b = await start('b', { r1, r2, r3: old });
   await leads(b);
   const said = await until('it to be said', async () => b.log.find((line) => line.includes('NODE_ADDRESS')));
-  for (const words of [old.url, agreed.url, 're-admitted once the node list names it']) expect(said).toContain(words);
+  for (const words of [old.url, agreed.url, 're-admitted, put its address in --node']) expect(said).toContain(words);
   await until('some more blocks', async () => ((await view(r1)).head > 20 ? true : undefined));
   expect((await view(r3)).admission).toBe('pristine');
   await end(b);

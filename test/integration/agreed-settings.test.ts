@@ -112,7 +112,7 @@ test('a batch sequencer on a lane of exec → refused by name; adopted once, and
   const batch = await run([]);
   expect(batch.code, batch.stderr).toBe(78);
   expect(batch.stderr.replace(/\s+/g, ' ')).toContain(
-    'the producer of this lane is exec (seq/exec/1), and batch (seq/items/1) by what this sequencer was started with',
+    'the block producer of this lane is exec (seq/exec/1), but this sequencer is set to batch (seq/items/1) by its command line',
   );
   expect(batch.stderr).toContain('--adopt-producer');
   const a = await start('a', nodes, ['--adopt-producer']);

@@ -89,7 +89,7 @@ test(
       const head = Number((await seq(lab, 'status')).data.committed.height);
       await until('the tail to go on', async () => heights().length > head || undefined);
       expect(heights()).toEqual(heights().map((_, at) => at + 1));
-      await shows(events, /the cluster was recovered: following/);
+      await shows(events, /the cluster was recovered; now watching/);
 
       expect((await seq(lab, 'cluster', 'set', '--auto-recover', 'off', '--yes')).error).toBeNull();
       await cutPower(lab);
@@ -133,7 +133,7 @@ test(
       expect(JSON.stringify(offered.doubts)).toMatch(/of seq-b .* was not read/);
       const confirm = ['--accept-possible-loss', '--confirm', offered.digest];
       expect((await seq(lab, 'cluster', 'recover', ...confirm)).warnings).toContainEqual(
-        expect.stringMatching(/off the roster/),
+        expect.stringMatching(/automatic recovery no longer waits for/),
       );
       await until(
         'the sequencers to end',
@@ -167,7 +167,7 @@ test(
     withLab({ ...AUTO, sequencers: 1 }, async (lab) => {
       await lab.waitForHeight(await lab.waitForLeader(), 3);
       await lab.wipe('seq-a');
-      await statusWith(lab, /not on the roster yet.*seq store forget/);
+      await statusWith(lab, /not registered for automatic recovery yet.*seq store forget/);
       expect(await lab.leader()).toBeNull();
       expect(await lab.status('seq-a')).toMatchObject({ height: 0 });
       expect((await seq(lab, 'store', 'forget', 'seq-x', '--yes')).error.code).toBe('STORE_NOT_FOUND');
@@ -224,12 +224,12 @@ test(
       expect(await set('on')).toBeNull();
       await lab.kill('seq-a');
       await lab.startProcess('seq-b');
-      await statusWith(lab, /not on the roster yet/);
+      await statusWith(lab, /not registered for automatic recovery yet/);
       expect(await lab.leader()).toBeNull();
 
       const from = lab.logEnd('seq-b');
       await lab.startProcess('seq-a');
-      await lab.waitForLog('seq-b', /is on the roster/, { timeoutMs: 120_000, from });
+      await lab.waitForLog('seq-b', /store is registered/, { timeoutMs: 120_000, from });
       // Only seq-b knew the first store of seq-a.
       await statusWith(lab, /STORE_ABSENT/);
       expect((await seq(lab, 'store', 'forget', 'seq-a', '--yes')).data.forgets).toHaveLength(1);
@@ -249,7 +249,7 @@ test(
       const refusal = async () => (await seq(lab, 'lane', 'drain', 'seq-b', '--dry-run')).error;
       await expect.poll(refusal, { timeout: 60_000 }).toBeNull();
       expect((await seq(lab, 'lane', 'drain', 'seq-b', '--yes')).error).toBeNull();
-      await lab.waitForLog('seq-b', /has left the roster/, { timeoutMs: 120_000 });
+      await lab.waitForLog('seq-b', /store \S+ is no longer registered/, { timeoutMs: 120_000 });
       // Until seq-a runs the default lane, the drained store may have the only copy of its blocks.
       expect((await seq(lab, 'wait', '--for', 'leader', '--timeout', '1m')).data.result).toBe('met');
       expect((await seq(lab, 'lane', 'add', 'tile-late')).error).toBeNull();
@@ -259,7 +259,7 @@ test(
       await load.goesOn();
       const from = lab.logEnd('seq-b');
       await lab.startProcess('seq-b');
-      await lab.waitForLog('seq-b', /is on the roster/, { timeoutMs: 120_000, from });
+      await lab.waitForLog('seq-b', /store is registered/, { timeoutMs: 120_000, from });
       await load.stopAndCheck();
     }),
   LONG_MS,

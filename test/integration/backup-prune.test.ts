@@ -399,7 +399,7 @@ test('half copy: snapshots lie above its last round → they are named, and only
   expect(await damagesIn(target)).toMatchObject([{ snapshot: 55 }, { snapshot: 25 }]);
   const warnings: string[] = [];
   await restoreBackup({ target, dir: join(base, 'new'), warn: (text) => warnings.push(text), ...watcher });
-  expect(warnings).toEqual([expect.stringContaining('the newest rounds are missing')]);
+  expect(warnings).toEqual([expect.stringContaining('the latest incremental backups are missing')]);
   const other = new Lanes(['t-1']).grow(30);
   for (const block of other.blocks.get('t-1')!.slice(20)) block.hash = 'f'.repeat(64);
   await expect(newWriter().save(target, other.source(), watcher)).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });

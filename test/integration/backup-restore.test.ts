@@ -102,7 +102,9 @@ describe.each([
     });
     const { dir, ranges, warnings } = await restore(target, { acceptsMissingSnapshots: true });
     expect([ranges[0], await remembered(dir, 'k56')]).toMatchObject(['t-1 45-60', [{ height: 56 }, 5]]);
-    expect(warnings).toContain('lane t-1 begins at block 45 without a snapshot, so its child cannot replay it');
+    expect(warnings).toContain(
+      'lane t-1 begins at block 45 without a snapshot, so its child process cannot rebuild the application state',
+    );
   });
 
   test.each([
@@ -286,7 +288,7 @@ test('age rule: a resting lane has lost all its blocks, and a busy one its oldes
   for (const name of old) target.files.delete(name);
   await expect(restore(target)).rejects.toMatchObject({
     next: expect.arrayContaining([
-      expect.stringContaining('restores nothing of the default lane;'),
+      expect.stringContaining('restores no blocks of the default lane;'),
       expect.stringContaining(`--lanes '*,!default' --from-height head`),
     ]),
   });
@@ -336,7 +338,7 @@ describe('rounds: their folder is lost', () => {
     await expect(restore(target)).rejects.toMatchObject({ next: [VERIFY, expect.stringContaining(ROUNDS_MARKER)] });
     target.files.delete(ROUNDS_MARKER);
     const { warnings } = await restore(target, { lane: 't-1', fromHeight: Infinity, acceptsMissingKeys: true });
-    expect(warnings).toContainEqual(expect.stringContaining('the notes of lane t-1 are lost'));
+    expect(warnings).toContainEqual(expect.stringContaining('metadata files for lane t-1 are lost'));
   });
 
   test('and it had every block → no step is promised', async () => {
@@ -412,7 +414,7 @@ test.each([
     remove(target, lost);
     const { dir, ranges, warnings } = await restore(target, { ...asked, fromHeight: Infinity });
     expect(ranges[0]).toBe('t-1 1-60');
-    expect(warnings).toEqual([expect.stringMatching(/^the notes of lane t-1.* are lost/)]);
+    expect(warnings).toEqual([expect.stringMatching(/^the backup's metadata files for lane t-1.* are lost/)]);
     const stores = await LaneStores.open(dir);
     const store = await stores.lane({ cluster: 'c1', lane: 't-1' });
     expect([store.receipt('k1'), store.keptSettings()]).toMatchObject([{ height: 1 }, '']);

@@ -140,7 +140,9 @@ describe.each([
   test('restore: to a time before its beginning → refused, with the time of the first block', async () => {
     const target = memoryTarget();
     await newWriter().save(target, new Lanes(['t-1'], level).grow(30).source({ first: 21 }), watcher);
-    await expect(restored(target, { toTimeMs: 5000 })).rejects.toThrow('21, which is of 1970-01-01T00:00:21.000Z');
+    await expect(restored(target, { toTimeMs: 5000 })).rejects.toThrow(
+      '21, which was created at 1970-01-01T00:00:21.000Z',
+    );
   });
 
   test('loss: the store no longer has the blocks either → every round names them', async () => {

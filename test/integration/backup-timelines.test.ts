@@ -344,7 +344,9 @@ describe.each([
     await save();
     const plan = await planPrune(await readCatalog(target), undefined);
     plan.lanes = plan.lanes.map((one) => (one.lane === lane ? { ...one, expiredBlocks } : one));
-    const warnings = warns ? [expect.stringContaining('the backup of lane t-2 ends before a recovery')] : [];
+    const warnings = warns
+      ? [expect.stringContaining('the backup of lane t-2 has not been updated since a cluster recovery')]
+      : [];
     expect(presentPruned(plan, await estimatePrune(plan)).warnings).toEqual(warnings);
     expect(pruneQuestion(plan).effect.slice(1)).toEqual(warnings);
   });

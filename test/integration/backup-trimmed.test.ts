@@ -111,7 +111,10 @@ test('restore: into a store that is in use → no advice to stop its writer', as
   await save();
   // This leaves the new store open.
   await restored();
-  await expect(restored()).rejects.toMatchObject({ code: 'STORE_LOCKED', next: ['name a new directory with --store'] });
+  await expect(restored()).rejects.toMatchObject({
+    code: 'STORE_LOCKED',
+    next: ['specify a new directory with --store'],
+  });
 });
 
 test('backup: its oldest segment is removed → damage, not a later beginning', async () => {

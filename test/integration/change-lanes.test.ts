@@ -88,7 +88,7 @@ test(
     const drained = all[answers.findIndex(({ error }) => error === null)]!;
     expect((await seq(nodes, 'lane', 'drain', drained.id, '--wait', '--timeout', '1s')).error).toMatchObject({
       code: 'LANES_NOT_MOVED',
-      message: expect.stringContaining('stuck (it has no leader, and the lane is on hold)'),
+      message: expect.stringContaining('stuck (the lane has no leader, and failover is paused in the lane (seq hold))'),
     });
     expect(await drained.line(/waiting for another process to take over stuck /)).toMatchObject({ event: 'drain' });
     expect(await isReady(drained)).toBeUndefined();

@@ -41,7 +41,7 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
   const changed = ['--version', '2', '--factor', '2'];
   const barred = await replicas.start('a', [], changed);
   expect((await finding(replicas, 'STATE_DIVERGED')).reason).toContain(
-    `at height ${height}, version "2" differs from the history recorded by version "1" (its digest is "10", not "5"`,
+    `at height ${height}, version "2" differs from the history recorded by version "1" (its state digest is "10", not "5"`,
   );
   expect((await fetch(`${barred.url}/readyz`)).status).toBe(503);
   expect(JSON.stringify(await ask('status', ...flagsOf(replicas.nodes)))).toMatch(/earlier build.*--trust-state/);
@@ -54,7 +54,9 @@ test('deploy: changed logic after kill -9 → status names height and versions; 
     const answer = await ask('status', ...flagsOf(replicas.nodes));
     return answer.data.sequencers.some(({ alive }: { alive: boolean }) => alive) ? answer : undefined;
   });
-  expect(warnings).toContainEqual(expect.stringContaining('a: it was started with --trust-state; remove that flag'));
+  expect(warnings).toContainEqual(
+    expect.stringContaining('a: this sequencer was started with --trust-state; remove that flag'),
+  );
 });
 
 test('deploy: changed logic on an empty store → the history in its backup names the first block that differs', async () => {

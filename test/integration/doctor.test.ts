@@ -166,7 +166,7 @@ describe('doctor: what was read → findings', () => {
       stepTexts([PASSWORD_ADVICE])[0]!,
     ],
     [
-      'lacks a command',
+      'a command that the Lua scripts need is not available',
       [checked('r2', { checkup: { denied: ['evalsha: the server does not know it (rename-command?)'] } })],
       'remove that rename-command from redis.conf on that host',
     ],

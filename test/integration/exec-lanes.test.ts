@@ -108,7 +108,7 @@ test('a child of a later version → is told that 2 is spoken; of version 1 → 
 test.each([
   ['gives up', /a bad tile/],
   ['malformed', /not base64/],
-  ['answers late', /did not answer for block 1/],
+  ['answers late', /did not answer the request to build block 1/],
 ])('one lane: %s → it is opened again in the same child, and the other lane is untouched', async (fault, why) => {
   const { a, b, ready, pids } = twoLanes();
   await ready();
@@ -121,8 +121,8 @@ test.each([
 });
 
 test.each([
-  ['no lane', /without a lane that was opened/],
-  ['other lane', /without a lane that was opened/],
+  ['no lane', /does not refer to an open lane/],
+  ['other lane', /does not refer to an open lane/],
   ['exits', /exit code 7/],
 ])('the child: %s → all lanes fail, and one new child serves them', async (fault, why) => {
   const { a, b, ready, pids } = twoLanes();

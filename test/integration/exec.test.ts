@@ -233,16 +233,16 @@ describe('exec: failures end the term with a reason; the child is started again'
   test.each([
     ['exits', /ended with exit code 7/],
     ['killed', /ended by SIGKILL/],
-    ['silent', /did not answer for block 1 within 150 ms/],
+    ['silent', /did not answer the request to build block 1 within 150 ms/],
     ['not JSON', /not JSON: "hello world"/],
     ['not an object', /not an object/],
     ['unknown type', /unknown type "sing"/],
     ['long line', /a line longer than/],
     ['wrong height', /sent block 2 when asked for 1/],
-    ['takes too many', /took 3 of 2/],
-    ['takes a fraction', /number of taken items/],
+    ['takes too many', /took 3 items, but it was offered 2/],
+    ['takes a fraction', /valid "taken" count/],
     ['not base64', /not base64/],
-    ['too large', /bytes; 4096 are allowed/],
+    ['too large', /bytes, but the maximum is 4096/],
   ])('exec: child %s → the question fails, not ready, then ready again', async (mode, why) => {
     const producer = start({ mode, once: join(dir, 'once') });
     await ready(producer);
@@ -258,9 +258,9 @@ describe('exec: failures end the term with a reason; the child is started again'
   });
 
   test.each([
-    ['other protocol', {}, /hello with protocol "two"/],
-    ['silent hello', {}, /did not say hello within 200 ms/],
-    ['ahead', { hello: 5 }, /block 5, but the chain here ends at 0/],
+    ['other protocol', {}, /hello message with protocol "two"/],
+    ['silent hello', {}, /did not send its hello message within 200 ms/],
+    ['ahead', { hello: 5 }, /block 5, but this sequencer's chain ends at 0/],
   ])('exec: hello, %s → failed with the reason', async (mode, plan, why) => {
     start({ mode, ...plan }, mode === 'silent hello' ? { helloMs: 200 } : {});
     expect(await until('failure', () => failures[0])).toMatch(why);
@@ -293,7 +293,7 @@ describe('exec: failures end the term with a reason; the child is started again'
       'cooling',
       () =>
         !producer.ready().ready &&
-        /5 times in a row; started again after 4000 ms/.test((producer.ready() as { why: string }).why),
+        /5 failures in a row; the next restart is in 4000 ms/.test((producer.ready() as { why: string }).why),
     );
     const at = Date.now();
     await until('sixth', () => failures.length === 6);

@@ -97,7 +97,7 @@ describe('signals', () => {
 describe('ports', () => {
   test('run: --admin → health and metrics on a port of their own; without --http → 64', async () => {
     const one = start(['--http', '127.0.0.1:0', '--admin', '127.0.0.1:0']);
-    const { admin } = await one.line(/^health and metrics alone on /);
+    const { admin } = await one.line(/^serving only health checks and metrics on /);
     expect((await fetch(`${String(admin)}/livez`)).status).toBe(200);
     expect((await fetch(`${String(admin)}/v1/status`)).status).toBe(404);
     expect(await one.stop()).toBe(0);
@@ -108,7 +108,7 @@ describe('ports', () => {
 
   test('run --lanes: --admin → the log names its port', async () => {
     const one = start(['--lanes', '*', '--http', '127.0.0.1:0', '--admin', '127.0.0.1:0']);
-    const { admin } = await one.line(/^health and metrics alone on /);
+    const { admin } = await one.line(/^serving only health checks and metrics on /);
     expect((await fetch(`${String(admin)}/livez`)).status).toBe(200);
     expect(await one.stop()).toBe(0);
   });
@@ -141,7 +141,7 @@ describe('environment', () => {
     const one = start(['--store', '/proc/nowhere/store']);
     expect(await one.ended).toBe(78);
     expect(one.stderr()).toMatch(/^STORE_UNREADABLE: cannot create the store directory \/proc\/nowhere\/store/m);
-    expect(one.stderr()).not.toMatch(/move it aside/);
+    expect(one.stderr()).not.toMatch(/rename the directory/);
   });
 
   test.each([[[]], [['--lanes', '*']]])('run %j: the store lies on a disk that hosts share → said', async (args) => {

@@ -104,7 +104,7 @@ test('https: a private authority on both sides → the follower forwards to the 
   expect([untrusted.code, untrusted.stdout + untrusted.stderr]).toEqual([
     69,
     expect.stringMatching(
-      /name the authority that signed it \(--http-ca FILE, SEQ_HTTP_CA\)[\s\S]*"advice":\s*\[\s*"run the same command with --http-ca FILE"/,
+      /specify the CA that signed the certificate \(--http-ca FILE, SEQ_HTTP_CA\)[\s\S]*"advice":\s*\[\s*"run the same command with --http-ca FILE"/,
     ),
   ]);
 });
@@ -127,7 +127,7 @@ test('--http-client-ca: sequencers and callers with a certificate of it are serv
       error: { code: 'CERTIFICATE_NEEDED' },
     });
 
-  const admin = String((await first.line(/^health and metrics/))['admin']);
+  const admin = String((await first.line(/^serving only health checks and metrics/))['admin']);
   expect(await ask(admin, '/livez')).toMatchObject({ outcome: 'answered', status: 200 });
 
   const submit = ['submit', '--http', following, '--http-ca', file('ca.crt'), '-o', 'json'];

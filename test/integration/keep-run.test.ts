@@ -133,7 +133,7 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
 
   const child = ['--apply', '--', process.execPath, join(root, 'examples/tally.mjs')];
   const starved = await start('a', nodes, [...KEEP, ...child], store);
-  await logged(starved, /it needs block 1: .*which now begins at height/);
+  await logged(starved, /the child process needs block 1: .*which now begins at height/);
   await kill(starved);
   const fed = await start('a', nodes, [...KEEP, ...backup, ...child], store);
   await until('a leader whose child has every block', fed.leads);

@@ -147,7 +147,7 @@ for (const kit of KITS)
       for (const [offered, options] of cases) {
         const { replies, stderr } = await run([open(offered), open(), block(1, ['a'])], options);
         expect(replies.slice(1)).toMatchObject([{ height: 0, declined: true }, { height: 0 }, { results: [['a']] }]);
-        expect(stderr).toContain('the snapshot at block 1 is declined');
+        expect(stderr).toContain('the snapshot at block 1 was not loaded');
       }
     });
 
@@ -168,7 +168,10 @@ for (const kit of KITS)
         [open(), block(1, ['a,b']), { type: 'snapshot', height: 1, path: newHome() }],
         kit.saves,
       );
-      expect(replies.at(-1)).toMatchObject({ type: 'failed', reason: expect.stringContaining('does not give back') });
+      expect(replies.at(-1)).toMatchObject({
+        type: 'failed',
+        reason: expect.stringContaining('does not return the same state'),
+      });
     });
 
     test('a state of 100 kB → a digest at every fourth height', async () => {
@@ -298,7 +301,7 @@ test.each([
   },
 );
 
-const UNAWAITED = expect.stringContaining('without "await" was rejected: Error: boom');
+const UNAWAITED = expect.stringContaining('never awaited was rejected: Error: boom');
 const GIVEN_UP = { type: 'failed', lane: '', reason: UNAWAITED };
 
 test.each<[string, object, object]>([

@@ -210,7 +210,9 @@ describe('lab: up', () => {
   it('demo → every line once, in order, across kill -9 of the leader', async () => {
     const { code, stdout, stderr } = await seq('lab', 'demo');
     expect(`${code}\n${stdout}\n${stderr}`).toMatch(/^0\n[\s\S]*^duplicates: 0$[\s\S]*^lost: 0$/m);
-    expect(stdout).toMatch(/^gap: \d+ ms from the kill to the next commit, \d+ ms of it lease$/m);
+    expect(stdout).toMatch(
+      /^gap: \d+ ms from the kill to the next commit, including \d+ ms waiting for the old lease to expire$/m,
+    );
     expect(stdout).not.toContain('seq run --id');
     expect(Object.values(await rows(seq)).filter((row) => row.state === 'dead')).toHaveLength(1);
   }, 300_000);

@@ -60,7 +60,7 @@ describe('the command', () => {
     const missing = new LockRun(['missing', ...flagsOf(nodes), ...PATIENT, '--', 'no-such-command', '--help']);
     expect([await run.closed, run.stdout, run.stderr]).toEqual([7, 'in\na/b:c unset\n', 'aside\n']);
     expect([await killed.closed, await missing.closed, missing.stdout]).toEqual([137, 127, '']);
-    expect(missing.stderr).toContain('no-such-command: it was not found');
+    expect(missing.stderr).toContain('no-such-command: the command was not found');
     expect(await client(nodes.r1).hkeys('seq:locks')).toEqual(['+fence']);
   });
 

@@ -70,7 +70,7 @@ describe('rights: what is missing is named', () => {
     ['in a script', ['-info'], '+info', ''],
     ['at the handshake', ['-ping'], '+ping', ''],
     ['the keys', ['resetkeys', '~elsewhere:*'], '~seq:*', ''],
-    ['and who could name it', ['-info', '-acl|dryrun'], 'an ACL permission that the server does not name', '+info'],
+    ['and who could name it', ['-info', '-acl|dryrun'], 'an ACL permission (the server did not say which)', '+info'],
   ])(
     'rights: %s → status, doctor and run name it, and the command of next gives it',
     async (_, words, named, given) => {

@@ -113,7 +113,7 @@ test('another configuration of the same version → nobody follows it; the comma
   for (const words of [['status'], ['doctor'], ['repair', 'plan']]) {
     const ran = await runSeq(newHome(), [...words, ...flagsOf(nodes), '--node-timeout', '2s', '--json']);
     expect(ran.stdout, words.join(' ')).toContain(way);
-    expect(ran.stdout, words.join(' ')).toContain('differs from the same version on the other nodes');
+    expect(ran.stdout, words.join(' ')).toContain('has the same version as on the other nodes, but different content');
   }
   a.child.kill('SIGKILL');
   const b = await start('b', nodes);

@@ -157,13 +157,25 @@ describe('matrix', () => {
       return [await redis.xadd('seq:block:stream', '*', 'a', 'b'), '0-7'];
     });
     const strays = [
-      { node: 'r3', id: low, writer: '', why: expect.stringMatching(/^at or below the floor 0 of its record: /) },
-      { node: 'r3', id: '5-9', writer: 'seq-z', why: expect.stringMatching(/^beside the head 5-1 of its record: /) },
-      { node: 'r3', id: auto, writer: '', why: expect.stringMatching(/^above the head 5-1 of its record: /) },
+      {
+        node: 'r3',
+        id: low,
+        writer: '',
+        why: expect.stringMatching(/^at or below height 0, which the node has already trimmed: /),
+      },
+      {
+        node: 'r3',
+        id: '5-9',
+        writer: 'seq-z',
+        why: expect.stringMatching(/^at the same height as the node's recorded newest entry 5-1: /),
+      },
+      { node: 'r3', id: auto, writer: '', why: expect.stringMatching(/^above the node's recorded newest entry 5-1: /) },
     ];
     expect((await seq('stream', 'inspect')).data).toMatchObject({ verdict: 'WARN', reasonCode: 'STRAY', strays });
     const lines = await runSeq(home, ['stream', 'inspect', ...target(), '--node-timeout', '1s', '-o', 'ndjson']);
-    expect(lines.stderr.replace(/\s+/g, ' ')).toContain(`r3: entry ${auto} is above the head 5-1 of its record`);
+    expect(lines.stderr.replace(/\s+/g, ' ')).toContain(
+      `r3: entry ${auto} is above the node's recorded newest entry 5-1`,
+    );
     for (const on of ['r3', 'r1,r3']) {
       const diff = await seq('stream', 'diff', '--on', on, '--exit-code');
       expect([on, diff.code, diff.data]).toMatchObject([on, 1, { verdict: 'WARN', reasonCode: 'STRAY', strays }]);

@@ -323,7 +323,9 @@ test(
     });
     const { error, warnings = [] } = await recover(nodes, '--store', first.store, ...GONE);
     expect(error).toBeNull();
-    expect(warnings.filter((line) => line.includes('off the roster'))).toEqual([expect.stringContaining('SAVE')]);
+    expect(warnings.filter((line) => line.includes('automatic recovery no longer waits for'))).toEqual([
+      expect.stringContaining('SAVE'),
+    ]);
     expect(await second.submit('t-1', 'k1')).toBe(height);
   },
   LONG_MS,

@@ -161,7 +161,10 @@ describe('replay', () => {
       'delete reply.state',
       {
         code: 0,
-        warnings: [expect.stringContaining('from 200 on are unchecked'), expect.stringContaining('from block 1 on')],
+        warnings: [
+          expect.stringContaining('did not check the empty blocks from height 200 on'),
+          expect.stringContaining('from block 1 on'),
+        ],
       },
     ],
   ])('replay: a child skips an empty block whose record has %s', async (_, ofEmpty, change, expected) => {
@@ -283,7 +286,7 @@ describe('replay', () => {
   });
 
   test.each([
-    ['saved', '--trust-state may have replaced it'],
+    ['saved', '--trust-state may have replaced that history'],
     ['other', 'this build loses or changes data'],
   ])('replay: a snapshot that differs from history loads to the %s digest → %s', async (digest, hint) => {
     const dir = await makeStore({ savedDigest: 'saved' });
@@ -312,16 +315,17 @@ describe('replay', () => {
 });
 
 test.each([
-  ['up to block 128', 'height > 128', [expect.stringContaining('no digest was compared from block 129 on')]],
+  ['up to block 128', 'height > 128', [expect.stringContaining('no state digest was compared from block 129 on')]],
   ['of the last item alone', 'height < 199', []],
 ])('replay: the child gives digests %s → the blocks after the last one are named', async (_, without, warnings) => {
   expect(await replay(['--store', store], `if (${without}) delete reply.state`)).toMatchObject({ code: 0, warnings });
 });
 
 describe('replay from a snapshot that only an empty block follows', () => {
-  const unchecked = 'no item follows the snapshot, so how this build applies items is unchecked';
+  const unchecked =
+    'the chain has no item after the snapshot, so the replay did not check how this build applies items';
   test.each([
-    [[], [`${unchecked}: --to 199 begins before that snapshot`]],
+    [[], [`${unchecked}: --to 199 starts the replay before that snapshot`]],
     [['--lanes', '*'], [`in 1 lane, ${unchecked}`]],
     [['--to', '199'], []],
   ])('%j → warnings %j', async (flags, warnings) => {

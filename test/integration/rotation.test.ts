@@ -182,9 +182,9 @@ test('run: password, token and certificate are replaced under load → 0 failed 
   writeFileSync(file('tokens'), 'no\n');
   both[0].child.kill('SIGHUP');
   await both[0].line(
-    /^SIGHUP: .*http.key are not a usable certificate and key pair.*stays in force CERTIFICATE_UNREADABLE$/,
+    /^SIGHUP: .*http.key are not a usable certificate and key pair.*remains in use CERTIFICATE_UNREADABLE$/,
   );
-  await both[0].line(/^SIGHUP: the token file .*stays in force HTTP_TOKEN_FILE$/);
+  await both[0].line(/^SIGHUP: the token file .*remains in use HTTP_TOKEN_FILE$/);
   expect(await fingerprint(urls[0]!)).toBe(last);
   expect(JSON.stringify(both.map((one) => one.lines()))).not.toMatch(/sesame|second-token/);
 });

@@ -39,7 +39,7 @@ test('snapshots: a few are kept; a restart takes the newest sound one; a damaged
   flip(join(replicas.folder('a'), kept[2]!, 'files', 'db', 'state.json'));
   const again = await replicas.start('a');
   expect(await replicas.state(again)).toMatchObject({ digest, items: 4, openedAt: heights[2] });
-  expect(again.log.join('\n')).toMatch(/SNAPSHOT_DAMAGED.*db\/state.json\\" does not match its digest/);
+  expect(again.log.join('\n')).toMatch(/SNAPSHOT_DAMAGED.*db\/state.json\\" does not match its checksum/);
 });
 
 test('snapshots: an empty store begins from a peer, and then from the backup alone; a restore brings one', async () => {
@@ -121,7 +121,7 @@ test('snapshots: a block is due while the child writes one → the term ends for
   const taken = ask('snapshot', '--http', a.url);
   await until('the child to begin', async () => existsSync(gate) || undefined);
   const meanwhile = replicas.submit(a, 'meanwhile');
-  await expect.poll(() => a.log.join('\n')).toContain('the producer is busy with a snapshot');
+  await expect.poll(() => a.log.join('\n')).toContain('the child process is busy with a snapshot');
   await until('the term to end', async () => ((await a.leads()) ? undefined : true));
   const held = await fetch(`${a.url}/readyz`);
   expect([held.status, await held.text()]).toEqual([503, expect.stringContaining('busy with a snapshot')]);

@@ -276,7 +276,7 @@ test('query: after a height that does not come → behind', async () => {
 
 test.each([
   ['it does not flush', hostOf({ silent: true }), { helloMs: 300 }, /must flush its output/],
-  ['a block of a producing child', hostOf(), {}, /block 1 is not a batch of items/],
+  ['a block of a producing child', hostOf(), {}, /block 1 was not built by the batch producer/],
 ])('apply: %s → it is told so', async (_, host, options, why) => {
   const lane = await start(host, options, [encodeExec([], Buffer.from('x'))]);
   await until(() => expect(lane.failures[0]).toMatch(why));

@@ -322,7 +322,7 @@ test.each<[string, (at: string) => unknown, RegExp, number]>([
   [
     'a byte in every copy of the last two frames',
     (at) => [4, 5, 6, 7, 8, 9].forEach((copy) => overwrite(at, copy * PAGE + 60, Buffer.from('?'))),
-    /frame 2 cannot be read, and frame 3/,
+    /record 2 cannot be read, although the later record 3/,
     1,
   ],
   ['no file', (at) => fs.rmSync(journalPath(at)), /is missing/, 0],

@@ -474,7 +474,7 @@ test.skipIf(!mayContain).each([
       await (await store()).close();
       for (const name of ['chain', 'lanes']) spoil(join(dir, `${name}.mdb-lock`));
       expect(() => writeFileSync(join(disk, 'other'), new Uint8Array(512 * 1024))).toThrow(/ENOSPC/);
-      const noRoom = { exit: 78, why: 'no space is left on its disk' };
+      const noRoom = { exit: 78, why: "no space is left on the store's disk" };
       await openStoreFolder(dir).close();
       // Room for the writer's lock alone.
       truncateSync(join(disk, 'other'), statSync(join(disk, 'other')).size - 4096);
@@ -530,7 +530,7 @@ describe('store: a disk that changes bits', () => {
       expect(chain.get(3)).toBeUndefined();
       expect(chain.get(3)).toBeUndefined();
       expect(told.filter(({ height }) => height === 3)).toEqual([
-        { height: 3, why: 'its bytes do not match its hash' },
+        { height: 3, why: "the block's bytes do not match its hash" },
       ]);
       expect(chain.get(5)?.hash).toBe(blocks[4]!.hash);
       const reader = openStoreReader(dir);
@@ -701,7 +701,7 @@ test('store: a damaged page beyond those that every start looks at → found by 
   for (const attempt of ['the first start after a crash', 'the second one, too'])
     expect(await refused(store()), attempt).toMatchObject({
       code: 'STORE_UNREADABLE',
-      why: expect.stringMatching(/page \d+: its free-space bounds/),
+      why: expect.stringMatching(/page \d+: the page's free-space bounds/),
     });
 }, 120_000);
 

@@ -204,7 +204,7 @@ describe('stuck locks', () => {
     expect([data.verdict, data.leader.id, data.nodes[2].note]).toEqual([
       'WARN',
       'seq-a',
-      'the lock of seq-z never expires, so no sequencer wrote it',
+      'the lock of seq-z never expires, so it was not set by a sequencer',
     ]);
     expect(data.findings.find((one: { code: string }) => one.code === 'LOCK_STUCK').next[0]).toMatch(
       /^seq stepdown --revoke /,

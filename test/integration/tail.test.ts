@@ -245,7 +245,7 @@ describe('tail: below the floor', () => {
       const error = await failing({ nodes, from: 1, archives: async () => [forged, other, short] });
       expect(error).toMatchObject({ code: 'BELOW_FLOOR', exit: 66, message: expect.stringContaining('16 and above') });
       expect(error.why).toMatch(
-        /forged: its block 1 .* hash.*other chain: its block 15 .* nodes prove.*short: it ends at height 12/,
+        /forged: its block 1 .* hash.*other chain: its block 15 .* committed block on the nodes.*short: the source ends at height 12/,
       );
     },
   );

@@ -32,8 +32,8 @@ test.each([
   ['more blocks than one transaction takes', '', 'a'.repeat(2500), {}, 2500, /^info: x: imported blocks 1 to 2500/],
   ['this store is ahead', 'abc', 'a', {}, 3, /^$/],
   ['the other store has another lane', '', 'abc', { lane: 'y' }, 0, /^$/],
-  ['the chains differ', 'az', 'abc', {}, 2, /^warn: .*its block 3 does not follow/],
-  ['a recovery came after the other store', '', 'abc', { generation: 1 }, 0, /^warn: .*predate a recovery/],
+  ['the chains differ', 'az', 'abc', {}, 2, /^warn: .*block 3 of that store does not link/],
+  ['a recovery came after the other store', '', 'abc', { generation: 1 }, 0, /^warn: .*from before a cluster recovery/],
 ])('take over: %s', async (_, own, other, differs, height, says) => {
   const here = await storeOf(own);
   const there = await storeOf(other, { ...ABOUT, ...differs });

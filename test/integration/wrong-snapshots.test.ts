@@ -131,7 +131,7 @@ test('wrong snapshot: the running build has written it → a finding, and --keep
   await replicas.kill(second);
   const third = await replicas.start('a', ['--keep', '2'], BAD);
   for (const item of [4, 5, 6, 7]) await saved(replicas, third, [item]);
-  await told(replicas, /SNAPSHOT_FAILED.*gives a wrong state.*fix how it saves or loads/);
+  await told(replicas, /SNAPSHOT_FAILED.*gives a wrong state.*fix how the child process saves or loads/);
   await replicas.kill(third);
   const a = await replicas.start('a', [], sound);
   expect([await total(replicas, a), offers(a).at(-1)]).toEqual([28, base]);

@@ -164,7 +164,9 @@ describe.each([
       await lane.snapshot();
       await deploy(lane, old, true);
       await expectSound(lane, total);
-      expect((await lane.facts()).sequencers[0]!.child!.warnings!.join()).toMatch(/version "2" wrote .* keeps that/);
+      expect((await lane.facts()).sequencers[0]!.child!.warnings!.join()).toMatch(
+        /version "2" wrote .* keeps the state in that snapshot/,
+      );
       for (const trustsState of [true, false]) {
         await deploy(lane, { ...old, declines: '2' }, trustsState);
         await expectSound(lane, 111);

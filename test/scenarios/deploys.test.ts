@@ -110,7 +110,7 @@ test.each([
     }
     expect(answers).toEqual(expected);
     expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(
-      /is outvoted.*if the change is meant.*empty --store/,
+      /is in the minority.*if the new behaviour is intended.*empty --store/,
     );
     for (const id of ids) if (!rolled.includes(id)) await lane.restart(id, DOUBLED, { trustsState: true });
     await lane.until(() => lane.leader !== undefined && [...ids].every((id) => lane.isReady(id)));
@@ -124,7 +124,9 @@ test('a changed build with --trust-state on the only standby → the advice is t
   await lane.pass(3000);
   await lane.restart('b', DOUBLED);
   await lane.restart('b', DOUBLED, { trustsState: true });
-  expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(/no majority.*each sequencer of the earlier build/);
+  expect(JSON.stringify(stateFindings(await lane.facts()))).toMatch(
+    /no majority.*each sequencer that still runs the earlier build/,
+  );
   await lane.restart('a', DOUBLED, { trustsState: true });
   await lane.until(() => lane.isReady('a') && lane.isReady('b'));
 });

@@ -45,7 +45,7 @@ test.each([
     for (const why of hanging.failures) expect(why).toContain('it was applying block 1');
     expect([sound.producer.ready(), hanging.producer.ready()]).toEqual([
       { ready: true },
-      { ready: false, why: expect.stringMatching(/applying block 1 .*stays closed for 4\d\d s/) },
+      { ready: false, why: expect.stringMatching(/applying block 1 .*is suspended on this sequencer for 4\d\d s/) },
     ]);
   },
 );

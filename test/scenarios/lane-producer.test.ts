@@ -74,7 +74,7 @@ describe('the producer of a lane', () => {
       expect(batch.sequencer.status().epoch, 'it is noted once').toBe(epoch);
       const exec = lane.run('exec-b');
       expect(await ended(lane, exec)).toBe(
-        'SETTINGS_DIFFER: the producer of this lane is batch (seq/items/1), but this sequencer runs exec (seq/exec/1)',
+        'SETTINGS_DIFFER: the block producer of this lane is batch (seq/items/1), but this sequencer runs exec (seq/exec/1)',
       );
       expect(led(exec)).toBe(false);
     },
@@ -121,7 +121,7 @@ describe('the producer of a lane', () => {
       await lane.agreesOn('batch');
       await lane.until(() => lane.leader() !== undefined, 3000, 'a leader');
       lane.set('exec');
-      expect(await ended(lane, batch)).toContain('the producer of this lane is exec (seq/exec/1)');
+      expect(await ended(lane, batch)).toContain('the block producer of this lane is exec (seq/exec/1)');
       await lane.agreesOn('exec');
       const at = batch.store.head().height;
       const exec = lane.run('exec-b');

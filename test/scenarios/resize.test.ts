@@ -450,7 +450,7 @@ describe('resize', () => {
     await cluster.until(() => r4.state.record !== null, 3000, 'r4 to be filled');
     r3!.apply({ script: 'retire_node', expect: r3!.state.record!.incarnation, movedTo: '-' }, identity, 'r3');
     const waits =
-      'taken, and waits: 4 healthy nodes are needed (a quorum and 1 spare, as confirmed), but the leader has 3';
+      'taken, and waits: 4 healthy nodes are needed (a quorum plus 1 spare, as in the confirmed plan), but the leader has 3';
     await cluster.until(() => r1!.state.audit.some(({ outcome }) => outcome === waits), 10_000, waits);
     expect(cluster.members).toBe('r1 r2 r3');
   });
@@ -540,7 +540,7 @@ describe('resize', () => {
     cluster.ask('resize', 'r1', { remove: true });
     await cluster.until(() => outcomes().length === 3, 3000, 'an answer');
     expect(outcomes().slice(1)).toEqual([
-      'refused: the request does not name a change',
+      'refused: the request does not specify a membership change',
       'refused: without r1, 2 healthy nodes are needed, but the leader has 1',
     ]);
     expect(cluster.members).toBe('r1 r2 r3');

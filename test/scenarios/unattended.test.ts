@@ -24,9 +24,7 @@ async function recoveredAfterMs(kind: FleetFault['kind'], lanes: number, forMs: 
   });
   expect(result.lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
   const { entries } = result.lanes[0]!.history;
-  const told = entries.find(
-    (one) => one.is === 'fault' && one.text.includes('with every block of the stores on the roster'),
-  );
+  const told = entries.find((one) => one.is === 'fault' && one.text.includes('keeping every block from every store'));
   return told && told.t < healAt ? told.t - FAULT_AT : undefined;
 }
 

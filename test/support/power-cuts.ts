@@ -98,7 +98,7 @@ export async function powerCuts(lab: Lab, rounds: number): Promise<{ backMs: num
 }
 
 export async function allOnRoster(lab: Lab): Promise<void> {
-  for (const { name } of lab.sequencers) await lab.waitForLog(name, /is on the roster/, { timeoutMs: 120_000 });
+  for (const { name } of lab.sequencers) await lab.waitForLog(name, /store is registered/, { timeoutMs: 120_000 });
 }
 
 async function allLed(lab: Lab, lanes: number): Promise<void> {

@@ -79,5 +79,5 @@ describe.each([
 test('small screens: thirty heights of one kind are one row, and only the uncommitted head gets a note', async () => {
   const answer = await runSeq(home, ['stream', 'inspect', '--limit', '20', '--from-bundle', bundle, '-o', 'table']);
   expect(answer.stdout).toMatch(/^ *11-29 +committed +1\/3 /m);
-  expect(answer.stdout.match(/^heights? .* it is unknown what r3 accepted$/gm)?.length).toBe(1);
+  expect(answer.stdout.match(/^heights? .* it is unknown which block r3 accepted$/gm)?.length).toBe(1);
 });

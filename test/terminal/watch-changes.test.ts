@@ -121,7 +121,7 @@ test('a power cut and `seq cluster recover` under it → the later generation is
     const done = await seq(lab, 'cluster', 'recover', '--confirm', String(data['digest']).slice(0, 8));
     expect(done.code, JSON.stringify(done.data)).toBe(0);
     const later = before.cluster.replace(/\.1$/, '.2');
-    await screen.until('it says so', (rows) => rows.some((row) => row.includes(`recovered: following ${later}`)));
+    await screen.until('it says so', (rows) => rows.some((row) => row.includes(`recovered; now watching ${later}`)));
     for (const { name } of lab.sequencers) {
       if (lab.state(name) !== 'dead') await lab.kill(name);
       await lab.startProcess(name);

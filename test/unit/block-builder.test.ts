@@ -258,7 +258,7 @@ test.each([
   await clock.advance(limitMs);
   expect(blockBuilder.stalled).toBe('');
   await clock.advance(1);
-  expect(blockBuilder.stalled).toBe(`it has waited ${limitMs + 1} ms for its producer`);
+  expect(blockBuilder.stalled).toBe(`it has waited ${limitMs + 1} ms for its block producer`);
 });
 
 test('production: twelve lanes have a full block each → one at a time, and small ones before a lease suffers', async () => {

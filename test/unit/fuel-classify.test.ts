@@ -150,10 +150,10 @@ describe('sentences', () => {
   const y = 'Y'.repeat(12);
   test.each([
     ['X1 X1 .', 'height 7 is committed on 2 of 3'],
-    ['X1 . .', 'height 7: 1 of 3 hold it and 2 are needed; it can still be copied to r2 and r3'],
+    ['X1 . .', 'height 7: 1 of 3 hold the block and 2 are needed; it can still be copied to r2 and r3'],
     [
       'X1 . ?',
-      'height 7: 1 of 3 hold it and 2 are needed; it can still be copied to r2; r3 did not respond, so it may be committed',
+      'height 7: 1 of 3 hold the block and 2 are needed; it can still be copied to r2; r3 did not respond, so the block may be committed',
     ],
     [
       'X1 Y2 .',
@@ -163,26 +163,26 @@ describe('sentences', () => {
     [
       'X1 Y2',
       `height 7: the nodes hold different blocks (${y} on r2 at epoch 2 and ${x} on r1 at epoch 1); none can reach 2 ` +
-        'of 2, so production is blocked until an operator chooses one',
+        'of 2 nodes, so block production is blocked until an operator chooses one',
     ],
     [
       'X5 X5 Y7',
-      `height 7 is committed on 2 of 3 at epoch 5, but a reconciler may prefer a different block with a higher ` +
+      `height 7 is committed on 2 of 3 at epoch 5, but a new fuel-core leader may prefer a different block with a higher ` +
         `epoch (${y} on r3 at epoch 7)`,
     ],
     ['X1 X1X2 X1', 'height 7 is committed on 3 of 3; r2 holds 2 entries here, with identical data'],
     [
       'X1 X1 !',
-      'height 7 is committed on 2 of 3; on r3 it is in the index but not in the stream, so writes are ' +
+      'height 7 is committed on 2 of 3; on r3 this height is in the height index but not in the stream, so writes are ' +
         'rejected with HEIGHT_EXISTS',
     ],
     [
       'X1~ X1 X1',
-      'height 7 is committed on 3 of 3; on r1 it is missing from the index, so it could be written there again',
+      'height 7 is committed on 3 of 3; on r1 this height is missing from the height index, so a second block could be written there',
     ],
     [
       '- - X1',
-      'height 7: 1 of 3 still hold it, r1 and r2 may have trimmed it; it is no longer possible to tell whether it was committed',
+      'height 7: 1 of 3 still hold the block, r1 and r2 may have trimmed it; it is no longer possible to tell whether it was committed',
     ],
     ['? ? X1', 'height 7: only 1 of 3 nodes could be read, but 2 are needed to decide'],
   ])('say: %s → %s', (words, sentence) => {

@@ -224,7 +224,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
   // prettier-ignore
   test.each([
     ['x9@3 x9@3 -x9@3', said([leads, waits], { locks: [HOUR, HOUR] }), 'no sequencer can lead, because the lock is stuck on r1 and r2; the lock of seq-a expires in 60 min, but a lease lasts at most 3.0 s', 'seq stepdown --revoke'],
-    ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, -1] }), 'r3 cannot vote; the lock of seq-b never expires, so no sequencer wrote it', 'seq stepdown --revoke'],
+    ['x9@3 x9@3 b:x9@3', said([leads, waits], { locks: [2500, 2500, -1] }), 'r3 cannot vote; the lock of seq-b never expires, so it was not set by a sequencer', 'seq stepdown --revoke'],
     ['x9@3 x9@3 x9@3', said([leads], { absent: { 'seq-b': 42_000 } }), 'no sequencer can take over if seq-a fails; seq-b was last seen 42.0 s ago', 'seq run --id seq-b --store DIR'],
     ['x9@3 x9@3 x9@3', said([waits], { absent: { 'seq-a': 4000 }, locks: [500, 500, 500] }), 'the leader seq-a has sent no heartbeat for 4.0 s; it last renewed its lease 2.5 s ago; nothing is committed until the lease expires in 0.5 s', 'seq status --watch'],
     ['x9@3 x9@3 x9@3', said([leads, waits], { locks: [500, 500, 500] }), 'seq-a has not renewed its lease for 2.5 s; a renewal is due every 1.0 s, and the lease expires in 0.5 s', 'seq status --watch'],
@@ -240,9 +240,9 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // A stepdown needs a successor.
     ['x9@3 x9@3 x9@3', said([announced('seq-a', 'leader', { extra: { ready: 'no', why: 'no child' } })], { absent: { 'seq-c': 42_000 } }), 'the leader seq-a cannot produce blocks; no child', 'seq run --id seq-c --store DIR'],
     // A lane is not the cluster: other lanes may stand on the same servers.
-    ['. . .', said([]), 'all 3 nodes are empty; this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse, give their --store to seq cluster recover'],
+    ['. . .', said([]), 'all 3 nodes are empty; this cluster was never initialised, or has lost its data', 'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse to start, pass their --store to seq cluster recover'],
     ['. . .', said([], { lane: 'tile-9' }), 'all 3 nodes have no data for lane tile-9; the name is wrong, the lane was never added, or the nodes have lost it', 'seq lane ls'],
-    ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b had a chain for them', 'seq cluster recover --store DIR --dry-run'],
+    ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b had blocks from these nodes', 'seq cluster recover --store DIR --dry-run'],
     ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; the chain can be recovered from seq-b', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.
     ['x9@3 x9@3 hung', said([leads, waits]), 'r3 is unreachable (no response within 100 ms)', 'seq node list --on r3 --node-timeout 5s'],
@@ -615,18 +615,21 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
   test.each([
     ['x9@3 x9@3 x9@3', 'WARN HELD'],
     ['? -x9@3 -x9@3', 'CRIT NO_LEADER'],
-  ])('inspect: %s, and a hold is left on r3 alone → %s, with the node and the command', (words, verdict) => {
-    const probes = words.split(' ').map(node);
-    const { reply } = probes[2]!;
-    if (reply.outcome === 'accepted') reply.value.hold = { by: 'ann', reason: 'upgrade', pttlMs: 5000 };
-    const view = summarize(probes);
-    expect([`${view.verdict} ${view.reasonCode}`, stepTexts(view.next), restartSafety(view).safe]).toEqual([
-      verdict,
-      ['seq resume'],
-      false,
-    ]);
-    expect(view.reason).toContain('a hold is left on r3');
-  });
+  ])(
+    'inspect: %s, and a failover pause (seq hold) is still set on r3 alone → %s, with the node and the command',
+    (words, verdict) => {
+      const probes = words.split(' ').map(node);
+      const { reply } = probes[2]!;
+      if (reply.outcome === 'accepted') reply.value.hold = { by: 'ann', reason: 'upgrade', pttlMs: 5000 };
+      const view = summarize(probes);
+      expect([`${view.verdict} ${view.reasonCode}`, stepTexts(view.next), restartSafety(view).safe]).toEqual([
+        verdict,
+        ['seq resume'],
+        false,
+      ]);
+      expect(view.reason).toContain('a failover pause (seq hold) is still set on r3');
+    },
+  );
 
   test('inspect: a hold on a quorum → said, and named as the cause when nobody leads', () => {
     const probes = '-x9@3 -x9@3 -x9@3'.split(' ').map(node);

@@ -74,7 +74,7 @@ test('lane set: open lanes that fit are started, later ones too; closed, removed
   expect(set.size).toBe(2);
   expect(await update({ 'tile-1': 'closed' })).toEqual([
     'stop tile-1 STOPPED closed',
-    'stop tile-2 STOPPED not listed any more',
+    'stop tile-2 STOPPED the lane is no longer in the lane registry',
   ]);
   expect(set.running()).toEqual([]);
   expect(await update({ 'tile-1': 'open' })).toEqual(['start tile-1']);
@@ -152,7 +152,7 @@ test('lane set: a process of this id that runs one lane alone → that lane ends
 test('lane set: the default lane is held while it is asked for → it is no lane of the list', async () => {
   const { set, update } = laneSet('a*');
   expect([await update({ a: 'open' }, true), set.size]).toEqual([['start ', 'start a'], 1]);
-  expect(await update({ a: 'open' })).toEqual(['stop  STOPPED another process runs it']);
+  expect(await update({ a: 'open' })).toEqual(['stop  STOPPED another process runs the lane']);
 });
 
 test('lane set: a thousand lanes → all are started, each once', async () => {

@@ -35,7 +35,7 @@ describe('describe: one height', () => {
     [
       'one silent',
       [with_('r1', A, 1), silent('r2'), with_('r3', A, 1)],
-      'height 10: aaaaaaaa is committed and on 2 of 3 nodes; it is unknown what r2 accepted',
+      'height 10: aaaaaaaa is committed and on 2 of 3 nodes; it is unknown which block r2 accepted',
     ],
     [
       'one lacks',
@@ -61,7 +61,7 @@ describe('describe: one height', () => {
       'pending, open',
       [with_('r1', A, 1), bare('r2'), silent('r3')],
       'height 10: aaaaaaaa is not known to be committed (on 1 of 3 nodes in epoch 1, quorum is 2); r2 lacks it; ' +
-        'it is unknown what r3 accepted',
+        'it is unknown which block r3 accepted',
     ],
     [
       'two epochs',
@@ -72,7 +72,7 @@ describe('describe: one height', () => {
     [
       'silence',
       [silent('r1'), silent('r2'), bare('r3')],
-      'height 10: unknown, because too few admitted nodes responded; it is unknown what r1 and r2 accepted',
+      'height 10: unknown, because too few admitted nodes responded; it is unknown which block r1 and r2 accepted',
     ],
     [
       'conflict',

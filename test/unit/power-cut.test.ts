@@ -29,18 +29,18 @@ function withHold(untilMs: number) {
 }
 
 test.each([
-  ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 stores/],
+  ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 registered stores/],
   ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /^store b .* is not running$/],
   ['a store has just stopped', seenWith({ a: {}, b: { hasStopped: true } }), false, /^store b .* is not running$/],
   ['a store may just have been killed', seenWith({ a: {}, b: { ageMs: 2000 } }), null, /no recent heartbeat from b/],
   ['only locks', seenWith({}), false, /no sequencer is running/],
-  ['only newcomers', seenWith({ a: { joined: false } }), false, /has a store on the roster/],
+  ['only newcomers', seenWith({ a: { joined: false } }), false, /has a registered store/],
   ['one store lacks what a drained one had', seenWith({ a: { lacks: ['x'] }, b: {} }), true, /all 2/],
   ['all stores lack it', seenWith({ a: { lacks: ['x'] }, b: { lacks: ['x'] } }), false, /blocks of x/],
   ['a doubt in this lane', seenWith({ a: { doubts: new Map([['', 'why']]) } }), false, /^why$/],
   ['a doubt in another lane', seenWith({ a: { doubts: new Map([['x', 'why']]) } }), false, /^x: why$/],
-  ['a hold stands', withHold(6000), false, /hold would keep every sequencer from leading x/],
-  ['a hold has ended', withHold(4000), true, /only store/],
+  ['a hold stands', withHold(6000), false, /\(seq hold\) would keep every sequencer from leading x/],
+  ['a hold has ended', withHold(4000), true, /only registered store/],
   ['the posts cannot be read', seenWith({ a: {} }, 'r1: denied'), null, /denied/],
   ['the posts were not read', undefined, null, /not read/],
 ])('power cut: %s', (_, seen, recovers, why) => {
@@ -98,7 +98,7 @@ test.each([
 });
 
 test.each([
-  ['DOWN', 'redis://old', /do not know the members r3 \(redis:\/\/r3\)/],
+  ['DOWN', 'redis://old', /may be waiting for the members r3 \(redis:\/\/r3\)/],
   ['DOWN', 'redis://r3', /are recovering them$/],
   ['OUT', 'redis://old', /are recovering them$/],
 ])('status after r3 was replaced: r1 is %s, and r3 is asked at %s → %s', (state, url, reason) => {
@@ -127,7 +127,7 @@ test.each([
     const nodes = states.split(' ').map((state, at) => ({ id: `r${at + 1}`, state, admission: null }));
     const facts = { cluster: 'c.1', lane: '', configured: nodes.length, nodes };
     const { reason, next } = withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster });
-    expect(reason).toMatch(/too few of the members that the stores know respond$/);
+    expect(reason).toMatch(/too few of the member nodes recorded in the stores respond$/);
     expect(next.slice(1)).toEqual(silent.map((id) => redis(`redis://${id}`, 'ping')));
   },
 );

@@ -53,7 +53,7 @@ function node(id: string, text: string): NodeEvidence {
     sequencers: [],
   } as unknown as NodeView;
   const parts = /^(\d+)(?:\.\.(\d+))?([a-z]?)(?:@(\d+))?(?:from(\d+))?$/.exec(what);
-  if (!parts) return { ...base, view: { ...view, epoch: state === 'w' ? 0 : 9 }, why: 'it holds no key of ours' };
+  if (!parts) return { ...base, view: { ...view, epoch: state === 'w' ? 0 : 9 }, why: 'it is empty' };
   const [, first, second, fork, epoch, from] = parts;
   const head = Number(second ?? first);
   return {
@@ -130,7 +130,7 @@ const ROWS: Row[] = [
     ['r 6b@2', 'r 5', 'r 5'],
     ['6'],
     'c.2 e10 6:refill,fill,fill',
-    [/r1 holds another block at height 6/],
+    [/r1 holds block .* at height 6, but the chain has/],
   ],
   ['a store contradicts', ['r 6', 'r 6', 'r 6'], ['5b'], 'c.2 e10 6:keep,keep,keep', [/seq-0 CONTRADICTS/]],
   ['two chains', ['r 6', 'r 6', 'r 6bfrom3'], [], 'c.2 e10 6:keep,keep,refill', [/r3 CONTRADICTS/]],
@@ -139,7 +139,7 @@ const ROWS: Row[] = [
     ['r 6b', 'r 6', 'r 6'],
     [],
     'c.2 e10 6:keep,refill,refill',
-    [/r2 holds another block/, /r3 holds another block/],
+    [/r2 holds block .*, but the chain has/, /r3 holds block .*, but the chain has/],
   ],
   [
     'a server of another cluster',
@@ -595,7 +595,7 @@ describe('recover: the risk of data loss', () => {
       ['w', { least: { generation: 1, height: 12 } }],
       [],
       'possible',
-      [['a store that was drained or forgotten', 9]],
+      [['a store that was taken out of service by seq lane drain or seq store forget', 9]],
     ],
     [
       'a store has another chain',

@@ -38,12 +38,12 @@ test.each([
   [
     2,
     ['0.3.0', '0.3.0'],
-    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises it to 3',
+    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises the level to 3',
   ],
   [
     1,
     ['0.3.0', '0.3.0'],
-    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises it to 3',
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises the level to 3',
   ],
   [
     1,

@@ -64,7 +64,7 @@ test('roster: a command waits, and the store cannot read the list of lanes → i
 });
 
 test.each([
-  ['home', /has not read the roster/],
+  ['home', /has not read the list of stores/],
   ['elsewhere', /^$/],
 ])(
   'roster: the default lane has no quorum, and a lane is on the servers %s → why it is barred: %s',

@@ -21,7 +21,7 @@ test.each([
 ])('off: the members have synced the switches %j → refused: %s', (switches, isRefused) => {
   const posts = switches.map((switched, at) => ({ id: `${at}`, joined: true, roster: { ...EMPTY_ROSTER, switched } }));
   const check = () => requireOffInStore({ posts, roster: { ...EMPTY_ROSTER, switched: 2 } } as never);
-  if (isRefused) expect(check).toThrow(/no store on the roster has saved/);
+  if (isRefused) expect(check).toThrow(/no sequencer has recorded in its store/);
   else expect(check).not.toThrow();
 });
 

@@ -81,7 +81,7 @@ test('a flipped bit, a cut or a missing file in a store → named, and copied no
   });
   expect([readdirSync(other.name), await backup.list()]).toEqual([[], []]);
   writeFileSync(join(folder.pathOf(id), 'state.json-wal'), '');
-  await expect(folder.prove(id)).rejects.toMatchObject({ why: 'the file "state.json-wal" was added to it' });
+  await expect(folder.prove(id)).rejects.toMatchObject({ why: 'the file "state.json-wal" was added to the snapshot' });
 });
 
 test('a flipped bit, a cut or a missing file in a backup → named, and installed nowhere', async () => {
@@ -138,7 +138,7 @@ test('a source gives another lane, a newer format, too many bytes or more than t
   });
   await expect(folder.install(...sourceOf({ format: 2 }))).rejects.toMatchObject({ code: 'FORMAT_NEWER' });
   await expect(folder.install(...sourceOf({}, 'xx'))).rejects.toMatchObject({
-    why: 'it has extra bytes after its last file',
+    why: 'the snapshot has extra bytes after its last file',
   });
   const huge = sourceOf({ files: [{ path: 'file', bytes: 2 ** 52, sha256: '' }] });
   await expect(folder.install(...huge)).rejects.toThrow(/the disk has room for/);
@@ -166,5 +166,5 @@ test('a state in doubt → only snapshots below the difference are given out, an
   expect(await givenOut(8, 'outvoted')).toEqual([]);
   const path = join(folder.name, 'dispute.json');
   writeFileSync(path, readFileSync(path, 'utf8').replace('"height":8', '"height":9'));
-  expect(() => folder.readDispute()).toThrow(/dispute.json does not match its digest/);
+  expect(() => folder.readDispute()).toThrow(/dispute.json does not match its checksum/);
 });

@@ -4,13 +4,13 @@ import { cannotBeMade, readFailed, writeFailed } from '../../src/core/adapters/s
 import { commitReason } from '../../src/core/adapters/store/chain-file.js';
 
 test.each([
-  ['buffer sizes 40960 4096 -570702000', 'no space is left on its disk'],
-  ['MDB_MAP_FULL: Environment mapsize limit reached', 'no space is left on its disk'],
-  ['No space left on device', 'no space is left on its disk'],
-  ['Read-only file system', 'its file system is read-only'],
-  ['Input/output error', 'its disk reports I/O errors, or is full'],
-  ['EACCES: permission denied', 'this user lacks read or write permission for it'],
-  ['MDB_CORRUPTED: Located page was wrong type', 'its file is damaged'],
+  ['buffer sizes 40960 4096 -570702000', "no space is left on the store's disk"],
+  ['MDB_MAP_FULL: Environment mapsize limit reached', "no space is left on the store's disk"],
+  ['No space left on device', "no space is left on the store's disk"],
+  ['Read-only file system', "the store's file system is read-only"],
+  ['Input/output error', "the store's disk reports I/O errors, or is full"],
+  ['EACCES: permission denied', 'this user lacks read or write permission for the store'],
+  ['MDB_CORRUPTED: Located page was wrong type', 'the database file is damaged'],
   ['something new 17', '--trace shows it'],
 ])('store: the library says "%s" → "%s"', (says, means) => {
   const cause = new Error(says);

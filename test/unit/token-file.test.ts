@@ -47,7 +47,7 @@ test('token file: the next command makes a missing file, and never writes over o
 
 test.each([
   ['a typo', 'token-of-all\n\ntoken-of-new raed:t-*\n', 'see line 3'],
-  ['no content', '', 'it needs at least one token'],
+  ['no content', '', 'the file needs at least one token'],
   ['a first token with scopes', 'token-of-all read\n', 'does not have full access'],
   ['no file', undefined, 'cannot be read'],
 ])('token file: %s while it runs → a warning each minute, until it is corrected', (_, text, said) => {

@@ -102,7 +102,7 @@ describe('tui: what the looks add up to', () => {
     await poller.poll();
     const { view, events } = state.data;
     expect([view!.cluster, view!.nodes.map((row) => row.state)]).toEqual(['c.2', ['OK', 'OK', 'OK']]);
-    expect(events.map((one) => one.text)).toContain('the cluster was recovered: following c.2');
+    expect(events.map((one) => one.text)).toContain('the cluster was recovered; now watching c.2');
   });
 
   test.each([

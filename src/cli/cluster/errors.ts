@@ -64,7 +64,7 @@ export function readOnlyDialect(command: string): SeqError {
   return new SeqError({
     code: 'READ_ONLY_DIALECT',
     message: `${command} is not available with --dialect fuel`,
-    why: 'the Redis keys of that dialect belong to another program, so they are read-only',
+    why: 'the Redis keys of the fuel dialect belong to fuel-core, so they are read-only',
     changed: 'nothing',
     next: [
       advice('use seq status, seq check, or seq stream inspect, verify or diff'),

@@ -41,7 +41,7 @@ export function refuseDialect(id: string, flags: object): SeqError {
   return new SeqError({
     code: 'DIALECT_NOT_READ',
     message: `${command} does not support --dialect fuel`,
-    why: 'it needs data that fuel-core does not store',
+    why: 'the command needs data that fuel-core does not store',
     changed: 'nothing',
     next: [advice('use status, check, stream inspect, stream verify or stream diff')],
   });

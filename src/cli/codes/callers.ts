@@ -36,7 +36,7 @@ export const CALLERS = {
     todo: [
       CHANGE_ITEM,
       'the corrected item may use the same key',
-      'to have the unchanged item evaluated again, use another key or wait one minute',
+      'to have the application evaluate the same item again, use another key or wait one minute',
     ],
   },
   NO_STATE_MACHINE: {
@@ -71,8 +71,8 @@ export const CALLERS = {
   },
   ANSWER_TOO_LARGE: {
     meaning: 'The answer to the query is larger than 4 MiB, so it was discarded. The child process keeps running.',
-    causes: ['the query asks for too much of the state that the application holds'],
-    todo: ['query a smaller part of the state that the application holds'],
+    causes: ["the query asks for too much of the application's state"],
+    todo: ["query a smaller part of the application's state"],
   },
   ITEM_SET_ASIDE: {
     meaning:
@@ -110,10 +110,10 @@ export const CALLERS = {
       'The restored or recovered chain has too few old blocks to cover the de-duplication window. An item that ' +
       'is sent again under a key from a missing block would be committed twice.',
     causes: [
-      'the backup is of a store whose old blocks had been trimmed, and the restore ends below the ' +
-        'height that the store had at its first backup',
+      'the backup was made from a store whose old blocks had already been trimmed, and the restore ' +
+        'stops below the height that this store had reached at its first backup',
       'the first backup of a trimmed store was interrupted',
-      'a recovery used a store that had not caught up yet',
+      'a recovery used the store of a sequencer that was still catching up with the chain',
     ],
     todo: [
       'restore to a later height, or complete the backup with `seq backup create`',
@@ -157,7 +157,7 @@ export const CALLERS = {
     causes: [
       'the resume state file is damaged',
       'the flags differ from those of the first run',
-      'the cluster was recovered, and no longer has the keys',
+      'the cluster was recovered, and no longer has the idempotency keys of the first run',
     ],
     todo: ['use the same flags as in the first run', SUBMIT_MISSING_LINES],
   },
@@ -166,13 +166,14 @@ export const CALLERS = {
     causes: [
       'the block producer rejected the earlier item, the rejection was lost, and the next leader ' +
         'accepted the retry of that item',
-      "another submission had already used the item's key",
+      "another submission had already used the item's idempotency key",
       'a bug in seq',
     ],
     todo: [
       'run `seq stream tail --items` to see which items are in the chain',
       SUBMIT_MISSING_LINES,
-      'if neither of the first two causes applies, report a bug, with the output of --trace',
+      'if the cause is neither a retried item nor a reused idempotency key, report a bug, with the ' +
+        'output of --trace',
     ],
   },
   OUTCOME_UNKNOWN: {
@@ -196,7 +197,7 @@ export const CALLERS = {
   },
   REFUSED: {
     meaning: 'The sequencer rejected the request.',
-    causes: ["the error message has the sequencer's reason"],
+    causes: ["the sequencer's reason is in the error message"],
     todo: ['check that the client and the sequencers run the same release'],
   },
   NOT_LEADER: {
@@ -249,8 +250,8 @@ export const CALLERS = {
   },
   DUPLICATE_ID: {
     meaning:
-      'Another running sequencer has the same id. If one of the two is the leader, that one keeps ' +
-      'running; otherwise the older process does.',
+      'Another running sequencer has the same id. If one of the two is the leader, the leader keeps ' +
+      'running; otherwise the older process keeps running.',
     causes: [
       'two sequencers were started with the same --id',
       'a machine was cloned, and the default id is the host name',
@@ -262,7 +263,8 @@ export const CALLERS = {
       "A follower could not forward the request, because a different server responds at the leader's advertised " +
       'address. No item was accepted.',
     causes: [
-      'the leader advertises an address, such as 127.0.0.1, that points to another machine from here',
+      'the leader advertises an address, such as 127.0.0.1, that leads to a different machine when the ' +
+        'follower connects to it',
       'two sequencers advertise the same address',
       'a proxy or load balancer responds at that address',
     ],
@@ -346,8 +348,8 @@ export const CALLERS = {
   NOT_FOUND: {
     meaning: 'The requested object, such as a snapshot, does not exist on this sequencer.',
     causes: [
-      'newer snapshots have replaced the requested snapshot, or its state may have diverged from that ' +
-        'of other sequencers',
+      'newer snapshots have replaced the requested snapshot, or the application state in that snapshot ' +
+        'may differ from the state on other sequencers',
     ],
     todo: ['list the available snapshots with GET /v1/snapshots'],
   },

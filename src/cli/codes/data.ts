@@ -54,22 +54,23 @@ export const DATA = {
   },
   STORE_OF_FLEET: {
     meaning:
-      'A store that a fleet (`seq run --lanes`) uses cannot be downgraded for a single lane, because ' +
-      'the fleet could not read that lane afterwards.',
+      'A single lane cannot be downgraded in a store that `seq run --lanes` uses, because a process ' +
+      'started with --lanes could not read that lane afterwards.',
     causes: ['the store was last used with --lanes, and --lane or the context selects one lane'],
     todo: [
-      'to continue as a fleet, omit the lane; the command then checks that release 0.1.0 can read every lane',
-      'to run this lane alone, start this release once on the store with --lane, stop it, and then downgrade',
+      'to keep running with --lanes, omit --lane; the command then checks that release 0.1.0 can read ' + 'every lane',
+      'to run only this lane, start the current release once on the store with --lane, stop the ' +
+        'sequencer, and then downgrade',
     ],
   },
   STORE_OVER_BOUND: {
     meaning: 'A store is larger than --keep allows, because its older blocks are still needed. Commits continue.',
     causes: [
-      'the nodes still retain those blocks (--retain-blocks, --retain-bytes)',
-      'the idempotency keys in those blocks are still within the de-duplication window (--dedup-window ' +
-        'and --dedup-items of `seq cluster set`)',
-      'a child process needs those blocks to rebuild its state, because it has no newer snapshot',
-      'those blocks have not been backed up yet',
+      'the nodes still retain the older blocks (--retain-blocks, --retain-bytes)',
+      'the idempotency keys in the older blocks are still within the de-duplication window ' +
+        '(--dedup-window and --dedup-items of `seq cluster set`)',
+      'a child process has no recent snapshot, so it needs the older blocks to rebuild its state',
+      'the older blocks have not been backed up yet',
     ],
     todo: ['fix the cause that `seq status` reports, or raise --keep (docs/DISK.md)'],
   },
@@ -85,9 +86,9 @@ export const DATA = {
   },
   BACKUP_BEHIND: {
     meaning:
-      'The continuous backup is not up to date. It has not succeeded for three --backup-every ' +
-      'intervals, or it has lost blocks that the store no longer has either, or it belongs to another ' +
-      'chain. Commits continue.',
+      'The continuous backup is not up to date. Either no backup has succeeded for three ' +
+      '--backup-every intervals, or blocks are missing from both the backup and the store, or the ' +
+      'backup belongs to another chain. Commits continue.',
     causes: [
       'the backup target is not writable, or belongs to another chain',
       'the first backup of a long chain is still running',
@@ -110,7 +111,8 @@ export const DATA = {
       'heights.',
     causes: [
       'the backup target is wrong',
-      'a recovery lost blocks that the backup has, and the chain then continued with different blocks',
+      'a cluster recovery discarded blocks that were already in the backup, and the chain then ' +
+        'continued with different blocks',
     ],
     todo: ['keep the existing backup, and write further backups to a new target'],
   },
@@ -150,7 +152,7 @@ export const DATA = {
       'the terminal was paused with Ctrl-S',
       "the log's disk was full",
     ],
-    todo: ['check the program or file that receives the log; logging is complete again from this line on'],
+    todo: ['check the program or file that receives the log; no lines were dropped after this message'],
   },
   STORE_NOT_FOUND: {
     meaning: 'The store was not found, or it holds no chain of this lane.',
@@ -159,8 +161,8 @@ export const DATA = {
   },
   STORE_WRITE_FAILED: {
     meaning:
-      'A write to the store failed. If it was the write of a committed block, this sequencer sent no ' +
-      'receipts for that block.',
+      'A write to the store failed. If the write was for a committed block, this sequencer did not ' +
+      "acknowledge that block's items to clients.",
     causes: ['the disk is full or read-only', "the store has outgrown the process's address space limit (ulimit -v)"],
     todo: ['fix the disk or raise the limit, then restart the sequencer'],
   },
@@ -225,7 +227,7 @@ export const DATA = {
   },
   PEER_LACKS_BLOCKS: {
     meaning: 'Another sequencer (a peer) does not have the requested blocks.',
-    causes: ['its store starts at a later height'],
+    causes: ["that sequencer's store starts above the requested height"],
     todo: ['use a peer that has the older blocks'],
   },
   PEER_SPOKE_GARBAGE: {
@@ -238,7 +240,7 @@ export const DATA = {
   RANGE_TOO_LONG: {
     meaning: 'The range has too many blocks to verify in one pass.',
     causes: ['the store is very far behind'],
-    todo: ['copy the store of a sequencer that has those blocks, while that sequencer is stopped'],
+    todo: ['copy the store of a sequencer that has the missing blocks (stop that sequencer before you copy)'],
   },
   MALFORMED_BLOCK: {
     meaning: 'The block contains no items in a format that this release can read.',
@@ -264,8 +266,7 @@ export const DATA = {
     todo: ['add --peer URL with the address of a sequencer that has the blocks'],
   },
   RECOVERY_BROKEN_OFF: {
-    meaning:
-      'The recovery did not finish. The nodes that it had started to rebuild have no vote until it is completed.',
+    meaning: 'The recovery did not finish. The partly rebuilt nodes have no vote until a recovery completes.',
     causes: ['a node became unreachable during the recovery', 'Ctrl-C was pressed'],
     todo: ['run `seq cluster recover` again, which makes a new plan from the current state'],
   },
@@ -275,13 +276,14 @@ export const DATA = {
     todo: [
       'start a sequencer with its store, or pass the address of a running sequencer with --peer URL',
       'pass the store of a stopped sequencer with --store DIR',
-      "only if no store and no backup has a lane's chain, start it again from empty with `seq lane add NAME --anew`",
+      "only if no store and no backup has a lane's chain, restart the lane with an empty chain by " +
+        'running `seq lane add NAME --anew`',
     ],
   },
   CLUSTER_RECOVERED: {
     meaning:
       'The sequencer exited because the cluster was recovered while it was running. A process from ' +
-      'before the recovery must not write to the recovered cluster (the new generation).',
+      'before the recovery must not write to the recovered cluster.',
     causes: ['an operator ran `seq cluster recover`'],
     todo: ['restart the sequencer with the same store, which is unchanged'],
   },

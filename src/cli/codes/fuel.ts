@@ -47,7 +47,7 @@ export const FUEL = {
       'quorum, or two of them have each reached one. Block production is stopped until an operator ' +
       'chooses a block.',
     causes: [
-      'a repair wrote to the last node that had no block at that height',
+      'a repair wrote a block to the only remaining node that had no block at that height',
       'two leaders wrote at the same height',
       'the same block was signed twice',
     ],
@@ -61,12 +61,17 @@ export const FUEL = {
       'A block is committed at this height, but one node holds a different block with a higher epoch. ' +
       'A leader that chooses between blocks by their epoch may choose the wrong block.',
     causes: ['failed elections reached only that node, and raised its epoch', 'a leader wrote to that node only'],
-    todo: [INSPECT_HEIGHT, 'keep reconciling leaders away from that node until it is repaired'],
+    todo: [
+      INSPECT_HEIGHT,
+      'until that node is repaired, do not let a fuel-core leader read it when the leader reconciles ' +
+        "(compares the nodes' streams)",
+    ],
   },
   DUPLICATE: {
     meaning: 'One node holds two different entries at the same height. The node still counts as only one vote.',
     causes: [
-      'the scan for an existing entry at that height stopped early, because the stream is not in ' + 'height order',
+      "fuel-core's check for an existing entry at that height stopped early, because the stream is not " +
+        'in height order',
       'the height is missing from the height index',
     ],
     todo: [INSPECT_HEIGHT],
@@ -113,7 +118,7 @@ export const FUEL = {
     causes: [
       'nodes are down or unreachable',
       'a node accepts connections but never responds',
-      'the quorum budget (extra nodes required beyond a majority) needs more nodes than are available',
+      'the quorum (a majority plus --quorum-budget extra nodes) is larger than the number of available ' + 'nodes',
     ],
     todo: [STATUS, 'bring the unreachable nodes back'],
   },
@@ -152,8 +157,8 @@ export const FUEL = {
       'fuel-core logged "Backlog unresolved at height H". There are several blocks at that height, and none can ' +
       'reach a quorum.',
     causes: [
-      'the nodes have an unwinnable conflict: they hold different blocks, and too few nodes are left ' +
-        'for any block to reach a quorum',
+      'the nodes hold different blocks at that height, and too few nodes are still empty there for any ' +
+        'block to reach a quorum',
     ],
     todo: [INSPECT_HEIGHT, 'seq explain UNWINNABLE_CONFLICT'],
   },
@@ -180,7 +185,7 @@ export const FUEL = {
       'fuel-core logged "fencing token is not initialized". It tried to publish a block before an election had ' +
       'given it an epoch.',
     causes: [
-      'fuel-core acquired the lease without the promotion step, which assigns the epoch',
+      'fuel-core acquired the lease but skipped the step that assigns it an epoch (promotion)',
       'fuel-core lost leadership before it published the block',
     ],
     todo: [STATUS],
@@ -190,7 +195,7 @@ export const FUEL = {
       'fuel-core logged "Lost lock during repair". Its lease expired, or another instance took it, while it was ' +
       'repairing a backlog.',
     causes: [
-      'the backlog is long, and only accepted writes renew the lease',
+      'the backlog of unresolved blocks is long, and the lease is renewed only when a node accepts a ' + 'write',
       'the nodes are slow',
       'another sequencer took over',
     ],

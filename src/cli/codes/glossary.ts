@@ -30,9 +30,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'membership, member, configuration',
-      'The list of nodes that belong to the cluster, with their addresses. It is stored on the nodes, ' +
-        'together with the cluster-wide (agreed) settings, and only `seq cluster resize` and `seq node ' +
-        'replace` edit the list. The --node flags only say where to connect first.',
+      'The list of nodes that belong to the cluster, with their addresses. The list is stored on the ' +
+        'nodes, together with the cluster-wide (agreed) settings. Only `seq cluster resize` and `seq ' +
+        'node replace` change the list. The --node flags only say where to connect first.',
       'seq node list',
     ),
     term(
@@ -67,15 +67,15 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'drain',
-      'To hand all lanes of a fleet process over to the other processes, after which the process exits. `seq ' +
-        'lane drain` and SIGTERM both start a drain.',
+      'To hand all lanes of one `seq run --lanes` process over to the other processes, after which the ' +
+        'process exits. `seq lane drain` and SIGTERM both start a drain.',
       'seq lane drain --help',
     ),
     term(
       'pin, pinned, placement, place, unpin',
-      'An assignment of a lane to one fleet process, which is to lead that lane. `seq lane balance` ' +
-        'leaves a pinned lane where it is, but undoes a `seq lane move`. The PLACE column shows both ' +
-        'pins and moves.',
+      'An assignment of a lane to one `seq run --lanes` process, which should then lead that lane. ' +
+        '`seq lane balance` does not move a pinned lane, whereas it does undo a `seq lane move`. The ' +
+        'PLACE column shows both pins and moves.',
       'seq lane pin --help',
     ),
     term(
@@ -148,8 +148,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'floor',
-      'The highest height that a node has already trimmed, or 0. The node holds the blocks from floor + 1 to ' +
-        'its head. Older blocks are read from a store or a backup.',
+      'The highest height that a node has already trimmed, or 0. The node holds the blocks from floor ' +
+        '+ 1 to its newest block (its head). Older blocks are read from a store or a backup.',
     ),
     term(
       'hash, parent, genesis, genesis block',
@@ -286,8 +286,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'hold, on hold, pause, maintenance mode, resume',
-      'A temporary ban on elections, set by `seq hold` and lifted by `seq resume` or when it expires. The ' +
-        'current leader continues, but if it fails, no follower takes over until the hold ends.',
+      'A temporary pause of leader elections, set by `seq hold` and lifted by `seq resume` or when it ' +
+        'expires. The current leader continues, but if it fails, no follower takes over until the hold ' +
+        'ends.',
       'seq hold --help',
     ),
     term(
@@ -347,13 +348,14 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'incarnation',
-      "The lifetime of a node's data, from one admission until the node restarts or loses data. Votes are " +
-        'counted per incarnation, so a node that may have lost data cannot vote as if it had not.',
+      "One lifetime of a node's data, from the node's admission until it restarts or loses data. Each " +
+        'incarnation has its own id, and only the admitted one may vote, so a node that may have lost ' +
+        'data cannot keep voting.',
     ),
     term(
       'quarantined, quarantine',
-      'A node whose data contradicts what the leader knows is ignored by that leader, until the ' +
-        "leader's term ends or a repair includes the node.",
+      "If a node's data contradicts the leader's chain, the leader ignores that node until the " +
+        "leader's term ends or the node is repaired.",
       'seq repair plan',
     ),
     term(
@@ -395,8 +397,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'doubt',
-      'In a recovery plan, a reason why acknowledged blocks might be lost, such as a store that could not be ' +
-        'read. A plan with doubts needs --accept-possible-loss, unless its risk of data loss is none.',
+      'In a recovery plan, a reason why acknowledged blocks might be lost, such as a store that could ' +
+        'not be read. A plan with doubts must be confirmed with --accept-possible-loss, unless the plan ' +
+        'reports its risk of data loss as "none".',
       'seq cluster recover --dry-run -o wide',
     ),
     term(
@@ -406,8 +409,9 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'risk of data loss, risk, data loss',
-      'The first line of a recovery plan. It is none if no acknowledged item can be lost, possible if a named ' +
-        'store was not read and may hold newer items, and unknown if it cannot be established which stores exist.',
+      'The first line of a recovery plan. "none" means that no acknowledged item can be lost. ' +
+        '"possible" means that a known store was not read and may hold newer items. "unknown" means that ' +
+        'the command cannot tell which stores exist.',
       'seq cluster recover --dry-run',
     ),
   ],

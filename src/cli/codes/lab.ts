@@ -14,7 +14,7 @@ export const LAB = {
   },
   LAB_DIFFERS: {
     meaning: 'A lab already exists, with different settings.',
-    causes: ['it was started with other flags'],
+    causes: ['the existing lab was started with other flags'],
     todo: ['run `seq lab down`, which deletes the lab, and then `seq lab up` with the new flags'],
   },
   LAB_NO_SEQUENCER: {
@@ -24,7 +24,7 @@ export const LAB = {
   },
   LAB_STATE_MALFORMED: {
     meaning: "This release cannot read the lab's state file.",
-    causes: ['another release wrote the file', 'it was edited by hand'],
+    causes: ['another release wrote the file', 'the file was edited by hand'],
     todo: ["stop the lab's processes, delete its directory, and run `seq lab up`"],
   },
   BAD_LAB_SIZE: {
@@ -39,12 +39,12 @@ export const LAB = {
   },
   PROCESS_DEAD: {
     meaning: 'This lab process is not running.',
-    causes: ['it was killed, or it exited'],
+    causes: ['the process was killed, or it exited'],
     todo: ['start it with `seq lab start NAME`', 'run `seq lab logs NAME` to see why it exited'],
   },
   PROCESS_PAUSED: {
     meaning: 'This lab process cannot be started, because it still exists and is only paused.',
-    causes: ['it was paused with `seq lab pause`'],
+    causes: ['the process was paused with `seq lab pause`'],
     todo: ['resume it with `seq lab unpause NAME`'],
   },
   PROCESS_ENDED: {
@@ -54,7 +54,7 @@ export const LAB = {
   },
   STILL_RUNNING: {
     meaning: 'A lab process still exists 5 s after SIGKILL.',
-    causes: ['it is blocked in the kernel, usually on disk I/O'],
+    causes: ['the process is blocked in the kernel, usually on disk I/O'],
     todo: ['check its state with ps'],
   },
   CANNOT_START: {
@@ -69,7 +69,7 @@ export const LAB = {
   },
   PS_MISSING: {
     meaning: 'The lab cannot identify its processes, because this system has neither /proc nor ps.',
-    causes: ['it runs in a minimal container'],
+    causes: ['the lab runs in a minimal container'],
     todo: ['install ps (package procps)'],
   },
   NO_FREE_PORT: {
@@ -84,7 +84,7 @@ export const LAB = {
   },
   UNFIT_DEMO_FILE: {
     meaning: 'This file cannot be used as the input of the demo.',
-    causes: ['it is too small, or does not consist of text lines'],
+    causes: ['the file is too small, or does not consist of text lines'],
     todo: ['specify another file with `seq lab demo FILE`'],
   },
   NO_FAILOVER_SEEN: {

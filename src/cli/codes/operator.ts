@@ -17,10 +17,10 @@ export const OPERATOR = {
       'The named sequencer cannot take over now, for the reason in the error message. The current leader keeps ' +
       'its lease.',
     causes: [
-      'its store is behind the committed chain',
-      'its block producer is not ready',
-      'it runs with a different node list',
-      'its heartbeats have stopped',
+      "the successor's store is behind the committed chain",
+      "the successor's block producer is not ready",
+      'the successor runs with a different node list than the leader',
+      "the successor's heartbeats have stopped",
     ],
     todo: ['run `seq status -o wide` to see which sequencers are ready', 'choose another sequencer'],
   },
@@ -36,7 +36,7 @@ export const OPERATOR = {
     causes: [
       'too few nodes are admitted',
       'the nodes are loading their data or are read-only',
-      'the leader has a reason, which the error message quotes',
+      'the leader refused the request, for the reason given in the error message',
     ],
     todo: ['run `seq status` to find the cause, then try again'],
   },
@@ -57,9 +57,9 @@ export const OPERATOR = {
       'but the registry cannot be read or changed, because it is unknown which lanes were open and which names ' +
       'were used.',
     causes: [
-      'nodes lost their data one after another, before the registry was copied back to them',
+      'nodes lost their data one after another, before the lane registry was copied back to the ' + 'emptied nodes',
       'the cluster was recovered after it lost its quorum',
-      'the cluster never had lanes, and its nodes lost their data under an older release',
+      'the cluster never had named lanes, and its nodes lost their data while an older release was ' + 'running',
     ],
     todo: [
       'bring back any unreachable nodes that still have their data',
@@ -92,8 +92,8 @@ export const OPERATOR = {
   },
   DRAINING: {
     meaning:
-      'A fleet process is handing its lanes over to the other processes, and will then exit. It accepts no new ' +
-      'lanes.',
+      'A `seq run --lanes` process is handing its lanes over to the other processes, and will then ' +
+      'exit. It accepts no new lanes.',
     causes: [
       'an operator ran `seq lane drain`',
       'the process received SIGTERM',
@@ -127,10 +127,11 @@ export const OPERATOR = {
     todo: ['pin the lane to the new process with `seq lane pin`, or remove the pin with `seq lane unpin`'],
   },
   LANES_NOT_MOVED: {
-    meaning: 'Some lanes did not move to their new process before the timeout. The fleet keeps trying to move them.',
+    meaning:
+      'Some lanes did not move to their new process before the timeout. The sequencers keep trying to ' + 'move them.',
     causes: [
       'the new process is still catching up, or has stopped',
-      'the lane is on hold (`seq hold`), or one of its nodes is being re-admitted',
+      "leader elections in the lane are paused (`seq hold`), or one of the lane's nodes is being " + 're-admitted',
       'the lane changed its leader recently, which delays the next move',
     ],
     todo: ['run `seq lane ls` to see the current leaders', 'run the same command again to keep waiting'],
@@ -158,8 +159,8 @@ export const OPERATOR = {
     todo: [
       "run the same command with --lanes '*', which changes the other lanes first and the default lane last",
       'if a lane has no leader, start a sequencer for it or remove the lane',
-      'to change only the default lane, add --leave-lanes; keep the old server running, and move the other ' +
-        'lanes before the next change',
+      'to change only the default lane, add --leave-lanes; keep the old server running, and move the ' +
+        'other lanes off it before the next membership change',
     ],
   },
   LANE_OUT_OF_REACH: {
@@ -167,11 +168,11 @@ export const OPERATOR = {
       'The change would put a quorum of this lane on servers that the default lane does not use. The lane might ' +
       "then not be found, because lanes are discovered through the default lane's nodes.",
     causes: [
-      "a second node of this lane is being moved to another server, but the first node's move was not " +
-        'applied to the other lanes',
+      'this lane already moved one node to another server without the other lanes, and the change ' +
+        'would move a second node',
     ],
     todo: [
-      "apply each change to all lanes with --lanes '*' before you make the next one",
+      "apply each membership change to all lanes with --lanes '*' before you make the next change",
       'to skip this check, add --leave-lanes',
     ],
   },
@@ -191,7 +192,7 @@ export const OPERATOR = {
       'The recovery was refused because a leader is still running on a quorum of nodes. Recovering now would ' +
       'create a second chain.',
     causes: [
-      'the listed servers are restored copies of nodes that were since replaced',
+      'the listed servers are restored copies of old nodes, and the cluster has since moved to other ' + 'servers',
       "the leader's nodes cannot be reached from this host",
     ],
     todo: ['use the node addresses that the leader uses, which are in its log'],
@@ -202,7 +203,7 @@ export const OPERATOR = {
       'config file. This release cannot read it, and leaves it unchanged.',
     causes: [
       'the cluster was upgraded, but this host still has an older release',
-      'the data was edited by hand; in that case only one node reports the error',
+      'the data was edited by hand; this is likely if the error names only one node',
     ],
     todo: ["install the release that the cluster's sequencers run"],
   },
@@ -230,7 +231,8 @@ export const OPERATOR = {
       'place. If it is only cut off by the network, it could keep voting and cause a split-brain.',
     causes: [
       'the old server is switched off or unreachable',
-      "the node list has the address of an empty server, or of a copy, instead of the member's address",
+      'the node list has the address of an empty server, or of a copy of the node, instead of the ' +
+        "member's own address",
       "the member's recorded address cannot be reached from this host",
     ],
     todo: [
@@ -270,10 +272,7 @@ export const OPERATOR = {
       'the named sequencer failed while taking over',
       'the named sequencer did not take over within the time reserved for it',
     ],
-    todo: [
-      'check the sequencer that you chose with `seq status`, to see that it is ready',
-      'then run `seq stepdown --to ID` again',
-    ],
+    todo: ['run `seq status` to check that the sequencer you chose is ready', 'then run `seq stepdown --to ID` again'],
   },
   LEADER_ANSWERS: {
     meaning: 'The lease was not revoked, because the leader is still writing.',
@@ -325,13 +324,13 @@ export const OPERATOR = {
   },
   STRAY: {
     meaning:
-      "A node's stream has unexpected entries: an entry above the node's recorded head, a second entry " +
-      "at the head, or an entry at or below the node's floor (its highest trimmed height). These " +
-      'entries are never read as blocks, and the node has no vote.',
+      "A node's stream has unexpected entries: an entry above the newest height that the node has on " +
+      'record, a second entry at that height, or an entry at a height that the node has already ' +
+      'trimmed. These entries are never read as blocks, and the node has no vote.',
     causes: ['the entries were added by hand', 'another program writes to the same Redis key'],
     todo: [
-      'stop whatever writes those entries',
-      'run `seq stream verify` to list them',
+      'stop whatever writes the unexpected entries',
+      'run `seq stream verify` to list the unexpected entries',
       'if there is a leader, it re-admits the node automatically',
     ],
   },
@@ -387,13 +386,17 @@ export const OPERATOR = {
   },
   REPAIR_NEEDED: {
     meaning: 'A node lacks committed blocks, holds different blocks, or has lost its data.',
-    causes: ['the node was unreachable', 'its stream was edited by hand', 'its data was only partly restored'],
+    causes: [
+      'the node was unreachable',
+      "the node's stream was edited by hand",
+      "the node's data was only partly restored",
+    ],
     todo: ['run `seq repair plan` to see what would change', 'run `seq repair` to apply that plan'],
   },
   UNDECIDABLE: {
     meaning: 'The repair skips a node because its stream could not be read.',
     causes: ['the node did not respond', 'the server belongs to another cluster or program'],
-    todo: ['run `seq doctor` to check the node', 'when it is back, run `seq repair plan` again'],
+    todo: ['run `seq doctor` to check the node', 'when the node responds again, run `seq repair plan` again'],
   },
   REPAIR_LOST: {
     meaning: 'The repair could not acquire the lease, so it wrote no blocks.',
@@ -417,10 +420,10 @@ export const OPERATOR = {
   REPAIR_UNANSWERED: {
     meaning: 'The repair request was sent, but the leader did not report a result before the timeout.',
     causes: [
-      'the leader is still working on it',
+      'the leader is still working on the repair',
       "the leader's term ended",
       'the leader can reach too few nodes',
-      "another operator's request replaced this one",
+      "another operator's request replaced this repair request",
     ],
     todo: [
       'run `seq repair plan` to see what is left to repair',
@@ -429,7 +432,7 @@ export const OPERATOR = {
   },
   NOTHING_TO_UNDO: {
     meaning: 'There is no repair to undo. The nodes that responded have no record of one.',
-    causes: ['no repair was made', 'its record has been trimmed from the audit log'],
+    causes: ['no repair was made', "the repair's record has been trimmed from the audit log"],
     todo: ['run `seq history` to see the recorded changes'],
   },
   STORE_SILENT: {
@@ -443,7 +446,8 @@ export const OPERATOR = {
     ],
     todo: [
       'start the sequencer, or give access to its store with --store DIR, --peer URL or --http-token-file FILE',
-      'only if you know what that store holds, skip the store with --without-store ID',
+      'skip the store with --without-store ID only if you know that it does not hold the block that ' +
+        'would be discarded',
     ],
   },
   UNDO_REFUSED: {
@@ -452,14 +456,14 @@ export const OPERATOR = {
     causes: [
       'there is a leader, or there has been one since the repair',
       'a node did not respond',
-      'a store already holds the block',
+      'a store already holds the block that the repair committed',
     ],
     todo: ['run `seq stream orphans` to see the blocks that the repair replaced'],
   },
   REPAIR_UNFINISHED: {
     meaning: 'The repair did not finish on every node. It left no partly written blocks, so it is safe to repeat.',
     causes: ['a node became unreachable during the repair', 'the lease expired'],
-    todo: ['run `seq repair plan` to see what is left', 'run `seq repair` again'],
+    todo: ['run `seq repair plan` to see what still needs repair', 'run `seq repair` again'],
   },
   MARGIN_LOW: {
     meaning: 'The cluster can tolerate fewer node failures than the check requires.',

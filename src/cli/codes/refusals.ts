@@ -5,8 +5,7 @@ import type { Code } from './code.js';
 export const REFUSALS: Record<RefusalReason, Code> = {
   LOCK_HELD: {
     meaning:
-      'The leader lock on this node is held by a sequencer for a different term, so no other sequencer ' +
-      'can acquire the lock.',
+      'Another leadership term holds the leader lock on this node, so no other sequencer can acquire ' + 'the lock.',
     causes: ['a leader is running normally', 'a leader died, and its lease has not expired yet'],
     todo: [
       'no action is needed: the lock becomes free after the TTL shown, unless it is renewed',
@@ -14,21 +13,23 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     ],
   },
   HELD: {
-    meaning: 'An operator has put elections on hold. No sequencer can become leader until the hold ends.',
+    meaning:
+      'An operator has paused leader elections with `seq hold`. No sequencer can become leader until ' +
+      'the pause ends.',
     causes: ['an operator ran `seq hold`'],
-    todo: ['run `seq status` to see who set the hold, and why', 'run `seq resume` to allow elections again'],
+    todo: ['run `seq status` to see who paused elections, and why', 'run `seq resume` to allow elections again'],
   },
   HANDOVER: {
     meaning:
       'A planned leader change is in progress. For one lease period, only the named successor can become leader.',
     causes: ['an operator ran `seq stepdown --to ID`'],
-    todo: ['no action is needed: the reservation expires after one lease period (--ttl)'],
+    todo: ['no action is needed: any sequencer can be elected again after one lease period (--ttl)'],
   },
   CONFIG_STALE: {
     meaning:
       'The node rejected a request because the node has a newer cluster membership than the sequencer ' +
-      'that sent the request. In rare cases, the node has a different membership with the same version ' +
-      'number, which no leader wrote.',
+      'that sent the request. In rare cases, the two memberships differ although they have the same ' +
+      'version number.',
     causes: [
       'another leader re-admitted or replaced a node',
       'a request arrived late',
@@ -43,8 +44,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   NOT_MEMBER: {
     meaning:
-      'The node rejected a request because its node id now belongs to another server, or to this ' +
-      'server under a later admission. Two servers must never count as one node.',
+      'The node rejected a request because the membership now assigns its node id to another server, ' +
+      'or to a later admission of the same server. Two servers must never count as one node.',
     causes: [
       'two servers respond for one node id, because of an old address, a Sentinel failover or an edited context',
       'the node was re-admitted at another address in the meantime',
@@ -101,7 +102,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   TRIMMED: {
     meaning: 'The node has already deleted the block at this height, because it keeps only recent blocks.',
-    causes: ["the height is at or below the node's floor (the highest height that it has deleted)"],
+    causes: ['the height is at or below the highest height that the node has trimmed (its floor)'],
     todo: ["read the block from a sequencer's block feed or store"],
   },
   CONFLICT: {
@@ -119,8 +120,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   NOT_BEHIND: {
     meaning:
-      'The node rejected a request to set its stream aside, because it is close enough to the leader for a ' +
-      'normal backfill.',
+      'The node rejected a request to rebuild its stream from scratch, because the node is close ' +
+      'enough to the leader for a normal backfill.',
     causes: ['the node caught up in the meantime'],
     todo: ['no action is needed'],
   },
@@ -135,9 +136,9 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   NOT_ADMITTED: {
     meaning: 'The node may have lost data, so it has no vote until it is re-admitted.',
     causes: [
-      'the server restarted, so its run id has changed (shown as restarted)',
-      'the node has no admission record (shown as wiped)',
-      "the node's stream does not match its admission record (shown as damaged)",
+      'the server restarted, so its run id has changed (admission state "restarted")',
+      'the node is empty, or its admission record is gone (admission state "pristine" or "wiped")',
+      'the node\'s stream does not match its admission record (admission state "damaged")',
       'the cluster is being initialised, or the node is being re-admitted',
     ],
     todo: [
@@ -150,7 +151,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     meaning: 'A node, store or sequencer has a different cluster id, generation or node id than expected.',
     causes: [
       'an address is wrong',
-      'the context or client still uses the cluster id (generation) from before `seq cluster recover`',
+      'the context or client still uses the cluster id from before the last `seq cluster recover`',
       'two node addresses are swapped in the configuration',
     ],
     todo: [
@@ -179,8 +180,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   NOT_PRISTINE: {
     meaning: 'The node cannot be initialised because it is not empty.',
-    causes: ['it already belongs to a cluster', 'it has leftover keys with the prefix seq:'],
-    todo: ['run `seq status` to see what it holds', 'use an empty server, or another database number'],
+    causes: ['the server already belongs to a cluster', 'the server has leftover keys with the prefix seq:'],
+    todo: ['run `seq status` to see what the server holds', 'use an empty server, or another database number'],
   },
   BAD_ARGUMENT: {
     meaning: 'A Lua script on the node received an invalid argument.',

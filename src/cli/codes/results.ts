@@ -25,13 +25,15 @@ export const RESULTS = {
   },
   RESULT_REWRITTEN: {
     meaning:
-      'The item is committed, but its result is withheld, because the child process replayed its block with a ' +
-      'different outcome than was recorded.',
+      'The item is committed, but its result is withheld, because the child process replayed the ' +
+      "item's block and got a different outcome than the recorded one.",
     causes: [
       'a new build of the child process applies new logic to old items',
       'the child process is not deterministic',
     ],
-    todo: ['go back to the earlier build, or accept the change with `seq run --trust-state`'],
+    todo: [
+      'go back to the earlier build of the application, or accept the new outcome with `seq run ' + '--trust-state`',
+    ],
   },
   RESULT_NOT_KEPT: {
     meaning: 'The item is committed, but this sequencer does not have its result.',

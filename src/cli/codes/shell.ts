@@ -67,7 +67,7 @@ export const SHELL = {
     causes: [
       'a flag, SEQ_* variable or context was copied from another cluster',
       'a flag that was meant for `seq cluster init` was given to the sequencer',
-      'the sequencer uses the batch producer and the lane is set to the exec producer, or the reverse, ' +
+      "the sequencer's --producer (batch or exec) differs from the one that the lane is set to, " +
         "possibly because an operator changed the lane's setting",
     ],
     todo: [
@@ -174,8 +174,8 @@ export const SHELL = {
     todo: [
       'run the command again to finish the work',
       'for `seq submit`, add --resume',
-      'piped input without --key-prefix gets new keys on every run, so leave out the items that are already in ' +
-        'the chain',
+      'piped input without --key-prefix gets new idempotency keys on every run, so leave out the items ' +
+        'that are already in the chain',
     ],
   },
   CONFIRMATION_NEEDED: {
@@ -262,7 +262,7 @@ export const SHELL = {
   },
   COMMAND_FAILED: {
     meaning: 'This command started another command, which failed.',
-    causes: ['the error message has the last output of that command'],
+    causes: ['the error message includes the last output of the command that failed'],
     todo: ['run that command on its own to see the full error'],
   },
   BAD_BLOCK_TIME: {
@@ -285,9 +285,8 @@ export const SHELL = {
       'The sequencer id is not valid. An id has 1 to 64 letters, digits, dots, hyphens or underscores, and ' +
       'begins with a letter or digit.',
     causes: [
-      '--id contains another character than those that an id allows',
-      '--id is not set, and the host name (the default id) contains another character than those that ' +
-        'an id allows',
+      '--id contains a character that is not allowed in an id',
+      '--id is not set, and the host name (the default id) contains a character that is not allowed in ' + 'an id',
     ],
     todo: ['set a valid id with --id NAME'],
   },

@@ -57,9 +57,9 @@ export const TERMS = {
   },
   CHOICE_OVERTAKEN: {
     meaning:
-      'The repair stopped without writing anything. After you chose a block, a leader wrote another block at ' +
-      'that height under a later epoch, and may have committed it.',
-    causes: ['a paused leader resumed between the plan and the repair'],
+      'The repair stopped without writing anything. After you chose which block to keep, a leader ' +
+      'wrote a different block at that height in a later epoch, and may have committed that block.',
+    causes: ['a paused leader resumed after the repair was planned and before it was applied'],
     todo: ['run `seq repair plan` to make a new plan'],
   },
   CHAIN_MISMATCH: {
@@ -110,7 +110,7 @@ export const TERMS = {
       "the cluster's write rate. The message gives the measured and the required rate.",
     causes: ['the link is slow or shared', 'a proxy or tunnel limits the bandwidth'],
     todo: [
-      'run `seq status -o wide` to see its lag',
+      "run `seq status -o wide` to see the follower's lag",
       'give this sequencer a faster link to the nodes',
       'or submit less data',
     ],
@@ -165,7 +165,8 @@ export const TERMS = {
     causes: ['the block producer fails immediately', 'the newest block is damaged on too many nodes'],
     todo: [
       'run `seq status -o wide` to see the reason',
-      'fix the problem given as the reason; the sequencer retries at once when something changes on ' + 'the nodes',
+      'fix the problem that the reason describes; the sequencer retries at once when something changes ' +
+        'on the nodes',
     ],
   },
   DAMAGED_ENTRY: {
@@ -187,7 +188,9 @@ export const TERMS = {
     ],
   },
   FLOOR_MISMATCH: {
-    meaning: 'The hash that a node recorded for its last trimmed block (its floor) does not match the chain.',
+    meaning:
+      'The hash that a node recorded for its last trimmed block does not match the committed block at ' +
+      'that height.',
     causes: ["the node's data was edited by hand", "the node's data was only partly restored"],
     todo: [
       'run `seq stream verify` to check all nodes',
@@ -225,7 +228,7 @@ export const TERMS = {
     meaning:
       "The leader stepped down because its block producer built a block larger than the lane's maximum " +
       'block size.',
-    causes: ['the producer ignores the size limit'],
+    causes: ['the block producer (the child process that builds blocks) ignores the size limit'],
     todo: ['fix the producer', RAISE_BLOCK_LIMIT],
   },
   RENEWAL_FAILED: {
@@ -254,12 +257,14 @@ export const TERMS = {
   },
   SIGHUP: {
     meaning: 'The sequencer received SIGHUP and had lost its terminal. It stepped down, released its lease and exited.',
-    causes: ['its terminal was closed'],
+    causes: ["the sequencer's terminal was closed"],
     todo: ['run the sequencer under a service manager, or with nohup'],
   },
   STOPPED: {
     meaning: 'The sequencer was stopped, and released its lease.',
-    causes: ['the enclosing process stopped the sequencer, for example during a shutdown or before a recovery'],
+    causes: [
+      'the `seq run` process stopped sequencing this lane, for example during a shutdown or before a ' + 'recovery',
+    ],
     todo: ['no action is needed'],
   },
   REQUESTED: {

@@ -27,13 +27,13 @@ export const VERDICTS = {
   },
   STATE_DIVERGED: {
     meaning:
-      'The child processes of two sequencers reported different state digests after the same block. ' +
-      'The chain is intact. A replica that is outvoted by a majority of the replicas does not lead, ' +
-      'answer queries or offer its snapshots. Without a majority for any state digest, the leader ' +
-      'continues and the other sequencers do not take over. This code is also used when a child ' +
-      'process replays a block and gets another digest or other results than were recorded. Its ' +
-      'sequencer then returns no results for those blocks. If that child process reports a version, ' +
-      'its sequencer also neither leads nor answers queries.',
+      'The child processes of two sequencers reported different state digests (hashes of the ' +
+      'application state) after the same block. The chain is intact. A sequencer whose digest differs ' +
+      "from the majority's does not lead, answer queries or offer its snapshots. If no digest has a " +
+      'majority, the leader continues and the other sequencers do not take over. This code is also ' +
+      'used when a child process replays a block and gets a different digest or different results than ' +
+      'were recorded. Its sequencer then returns no results for those blocks. If that child process ' +
+      'reports a version, its sequencer also neither leads nor answers queries.',
     causes: [
       'the child process reads a clock, draws random numbers, or depends on the iteration order of a map',
       'two versions of the child process compute different states or digests',
@@ -43,51 +43,52 @@ export const VERDICTS = {
       'run `seq status` to see the first height at which the state differs, and the state digests',
       'on the sequencer with the wrong state, fix the child process, remove any state that the child ' +
         'process saves on its own, and restart the sequencer',
-      'without a majority for any state digest, start one more sequencer with an empty store; its ' +
-        'child process breaks the tie',
-      'or restart the sequencer that has the right state once with --trust-state, so that its state ' +
-        "overrules the others'",
-      'if a deployment changed the outcome of old blocks, go back to the earlier build, and test the next one ' +
-        'with `seq replay`',
+      'if the sequencers are evenly split on the application state, start one more sequencer with an ' +
+        'empty store; the state that it computes breaks the tie',
+      'or restart the sequencer that has the right state once with --trust-state, so that its ' +
+        'application state overrules that of the other sequencers',
+      'if a deployment changed the outcome of old blocks, go back to the earlier build of the ' +
+        'application, and test the next build with `seq replay`',
       'if the new outcome of old blocks is intended, restart each sequencer once with --trust-state, ' +
-        'which replaces its recorded state history',
+        'which replaces the recorded state digests and results with the new ones',
       "if a sequencer's state differs again after it was rebuilt, give that sequencer an empty store, " +
         "so that it loads a snapshot of another sequencer's state",
     ],
   },
   REPLAY_DIFFERS: {
     meaning:
-      'During `seq replay`, the child process returned another digest or other results for a block than were ' +
-      'recorded.',
+      'During `seq replay`, the child process returned a state digest or results for a block that ' +
+      'differ from the recorded ones.',
     causes: [
       'the new build has new logic that also applies to old items',
-      'the new build reports a digest that covers a new field of the state, or is computed in another ' + 'way',
+      'the new build computes its state digest differently, for example over a new field of the state',
       'the child process reads a clock, draws random numbers, or depends on the iteration order of a ' + 'map',
     ],
     todo: [
-      'replay the build that wrote the record; if that differs too, it is not deterministic',
-      'activate new logic with an item in the chain (docs/APPLICATIONS.md, "Deploying")',
+      'run `seq replay` with the build that originally applied these blocks; if its results differ ' +
+        'too, the application is not deterministic',
+      'make the application switch to new logic only after a special item in the chain, so that old ' +
+        'blocks replay unchanged (docs/APPLICATIONS.md, "Deploying")',
     ],
   },
   REPLAY_FAILED: {
     meaning:
       'During `seq replay`, the child process exited, reported a failure, missed a deadline or wrote an invalid ' +
       'line.',
-    causes: [
-      'an item or a snapshot that the child process cannot handle',
-      'a command (after --) that cannot be started',
-    ],
+    causes: ['the child process cannot handle an item or a snapshot', 'the command after -- cannot be started'],
     todo: [
       "read the child process's output on stderr",
-      'make the child process return an error result for that item, or decline that snapshot, and replay again',
-      'if the trial snapshot failed (a test at the end of the replay), check how the child process ' +
-        'saves and loads its state, and the free space in TMPDIR',
+      'make the child process return an error result for the item that it fails on, or decline the ' +
+        'snapshot that it cannot load, and replay again',
+      'if the test snapshot at the end of the replay failed, check how the child process saves and ' +
+        'loads its state, and the free space in TMPDIR',
     ],
   },
   PRODUCER_BEHIND: {
     meaning:
-      'A child process applies blocks more slowly than they are committed. Its sequencer is skipped in a ' +
-      'handover, and leads only if no other sequencer can. On a leader, receipts wait for the child process.',
+      'A child process applies blocks more slowly than they are committed. Its sequencer is not chosen ' +
+      'as successor in a planned leader change, and leads only if no other sequencer can. On a leader, ' +
+      'receipts wait for the child process.',
     causes: [
       'a slow or busy host',
       'items that take long to apply',
@@ -125,12 +126,15 @@ export const VERDICTS = {
     ],
     todo: [
       'fix the cause that the message reports, and run `seq snapshot`',
-      'if no snapshot loads and the chain is trimmed, start the build that wrote the snapshots',
+      'if no snapshot loads and the chain is trimmed, start the application build that wrote the ' + 'snapshots',
     ],
   },
   NO_SNAPSHOTS: {
     meaning: 'The sequencer was asked for a snapshot, but it has no child process that can write one.',
-    causes: ['it runs no child process', 'the child process did not list the feature "snapshot" in its hello message'],
+    causes: [
+      'the sequencer runs no child process',
+      'the child process did not list the feature "snapshot" in its hello message',
+    ],
     todo: ['see "Snapshots" in docs/EXEC.md', 'to copy the chain itself, run `seq backup create`'],
   },
   NO_QUORUM: {
@@ -145,14 +149,14 @@ export const VERDICTS = {
     meaning: 'There is no leader, so nothing is committed.',
     causes: [
       'no sequencer is running, or the nodes deny access to all of them',
-      'elections are on hold',
+      'leader elections are paused (`seq hold`)',
       "the previous leader's lease has not expired yet",
       'no sequencer is ready to lead',
     ],
     todo: [
       'run `seq status` to see which cause applies',
       'start the sequencers again, each with the store and the flags that it had',
-      'if elections are on hold, run `seq resume`',
+      'if leader elections are paused, run `seq resume`',
     ],
   },
   LEADER_UNKNOWN: {
@@ -162,15 +166,15 @@ export const VERDICTS = {
   },
   LEADER_STALLED: {
     meaning: 'The leader holds the lease, but cannot produce blocks.',
-    causes: ["the leader's block producer is not ready", 'its store cannot be written'],
+    causes: ["the leader's block producer is not ready", "the leader's store cannot be written"],
     todo: ['run `seq stepdown`, so that another sequencer leads', "read the leader's log"],
   },
   LEADER_SILENT: {
     meaning: 'The leader holds the lease, but sends no heartbeats.',
     causes: [
       'it was killed',
-      'it is paused (SIGSTOP), or its host hangs',
-      'it is partitioned from the nodes, or they reject its heartbeats',
+      'the leader is paused (SIGSTOP), or its host hangs',
+      'the leader is partitioned from the nodes, or the nodes reject its heartbeats',
     ],
     todo: [
       'wait until the lease expires; a standby sequencer then takes over',
@@ -179,22 +183,27 @@ export const VERDICTS = {
   },
   LEASE_CLOSING: {
     meaning: 'The leader is late in renewing its lease, and will lose the lease unless a renewal succeeds ' + 'soon.',
-    causes: ['it is paused or overloaded', 'it cannot reach a quorum in time', 'its block producer is slow'],
-    todo: ['run `seq status --watch` to see whether it recovers', 'do not restart a node now'],
+    causes: [
+      'the leader is paused or overloaded',
+      'the leader cannot reach a quorum in time',
+      "the leader's block producer is slow",
+    ],
+    todo: ['run `seq status --watch` to see whether the leader recovers', 'do not restart a node now'],
   },
   FORKED: {
     meaning:
       'A lane has two chains, and both may have acknowledged items. The lane has stopped until an operator chooses ' +
       'the chain that continues.',
     causes: [
-      'forgotten stores started first after a power cut and recovered their old chain, and a current store then ' +
-        'returned with different blocks',
+      'after a power cut, sequencers with outdated stores (removed earlier with `seq store forget`) ' +
+        'started first and recovered their old chain; a sequencer with an up-to-date store then returned ' +
+        'with different blocks',
     ],
     todo: [
       'copy the stores of both chains, and do not yet empty any of them or run `seq store forget`',
       'seq status prints one recovery command for each chain; run the command for the chain that you ' +
         'keep (docs/RECOVERY.md)',
-      'then give empty stores to the sequencers of the other chain, and have clients resubmit the lost ' + 'items',
+      'then give empty stores to the sequencers of the discarded chain, and have clients resubmit the ' + 'lost items',
     ],
   },
   TWO_LEADERS: {
@@ -216,18 +225,20 @@ export const VERDICTS = {
     meaning:
       'The nodes were rolled back without a restart. A sequencer has a committed block that no node ' +
       'holds any more. Nothing is lost if that sequencer leads, because it writes the block back to ' +
-      'the nodes. As long as it runs, sequencers that lack the block do not take over.',
+      'the nodes. While that sequencer runs, sequencers that lack the block do not take over.',
     causes: [
       'virtual machine snapshots of a quorum of nodes were resumed',
       'DEBUG RELOAD was run, or all keys were restored from an old copy after FLUSHALL',
-      'a store was left out of a recovery, and its sequencer came back before the next block was ' + 'committed',
+      "a recovery did not read one sequencer's store, and that sequencer returned with newer blocks " +
+        'before the next block was committed',
     ],
     todo: [
       'do nothing if the sequencer that has the block becomes the leader within seconds',
       'if another sequencer leads, run `seq stepdown --to ID`',
       'if the sequencer that has the block does not take over because it is not ready, `seq status -o ' +
         'wide` shows why',
-      'if its store is lost, stop it; the others then continue without those blocks',
+      'if the store that has the newer blocks is lost, stop its sequencer; the other sequencers then ' +
+        'continue without those blocks',
     ],
   },
   LOCK_STUCK: {
@@ -242,7 +253,7 @@ export const VERDICTS = {
     causes: [
       'the other sequencers crashed or were stopped',
       'the other sequencers are not ready, because their stores are behind',
-      'the default lane is run only by sequencers started with --lanes, which accept no items for that ' + 'lane',
+      'only sequencers started with --lanes are running, and they accept no items for the default lane',
     ],
     todo: ['start another sequencer with `seq run`', 'run `seq status -o wide` to see why a sequencer is not ready'],
   },
@@ -295,14 +306,14 @@ export const VERDICTS = {
   NODE_REFUSED: {
     meaning: 'A node responds, but rejects requests.',
     causes: [
-      'it is loading its data, read-only, out of memory, or denies access',
-      'it rejects writes because its disk is full or replicas are missing',
+      'the Redis server is loading its data, read-only, out of memory, or denies access',
+      'the Redis server rejects writes because its disk is full or replicas are missing',
     ],
     todo: ['run `seq explain CODE` with the error code in the message'],
   },
   NODE_NOT_ADMITTED: {
     meaning: 'A node may have lost data, so it has no vote until it is re-admitted.',
-    causes: ['it restarted', 'its data is gone or damaged', 'it is new'],
+    causes: ['it restarted', "the node's data is gone or damaged", 'it is new'],
     todo: [
       'if there is a leader, wait; the leader re-admits the node, unless it runs with --no-readmit or ' +
         'cannot reach the node',
@@ -327,7 +338,7 @@ export const VERDICTS = {
     causes: [
       'the node list belongs to another cluster, or is out of date',
       'a server was added to the node list, but not to the cluster',
-      'the node was removed from the cluster, but not from the node list; seq run continues without ' + 'that node',
+      'the node was removed from the cluster, but not from the node list; `seq run` ignores that node',
     ],
     todo: ['run `seq status` to see the members', 'remove the node from --node, SEQ_NODE or the context'],
   },
@@ -438,7 +449,11 @@ export const VERDICTS = {
   },
   RETENTION_CLOSING: {
     meaning: 'A follower is so far behind that the nodes will soon have trimmed the blocks it needs next.',
-    causes: ['its disk or network is too slow for the load', 'it was paused', 'the nodes retain too few blocks'],
+    causes: [
+      "the follower's disk or network is too slow for the load",
+      'it was paused',
+      'the nodes retain too few blocks',
+    ],
     todo: [
       'seq status -o wide',
       "check the follower's disk and log",
@@ -447,12 +462,13 @@ export const VERDICTS = {
   },
   STORE_ABSENT: {
     meaning:
-      'A store on the automatic recovery roster is not running (no sequencer is using it), or the ' +
-      'roster is empty. The cluster would not recover automatically from a power cut.',
+      'Automatic recovery is not possible now, so a power cut would need a manual recovery. Automatic ' +
+      'recovery waits for every store on its list (the roster). Either one of those stores has no ' +
+      'running sequencer, or the list is empty.',
     causes: [
       "the store's sequencer was taken out of service",
       'the store was emptied, copied or restored from a backup',
-      'the cluster is used only for locks',
+      'the cluster is used only for `seq lock`, so no sequencer is running',
     ],
     todo: [
       "start the store's sequencer again with that store; if the cluster is used only for locks, start " +
@@ -471,13 +487,13 @@ export const VERDICTS = {
     ],
     todo: [
       'wait, if another sequencer runs with --http and has the blocks',
-      'if the sequencer that has the blocks sends no heartbeats to these nodes, give the follower its ' +
-        'address with --peer URL',
+      'if the sequencer that has the blocks sends no heartbeats to these nodes, give the follower that ' +
+        "sequencer's address with --peer URL",
       'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds ' + 'them',
-      'for a follower without such a backup, save its blocks with `seq backup create TARGET --store ' +
-        'DIR`, and restart the follower with --keep',
-      'if you give the follower an empty store and automatic recovery is on, remove its old store from ' +
-        'the roster with `seq store forget`',
+      "if no backup has the missing blocks, save the follower's blocks with `seq backup create TARGET " +
+        '--store DIR`, and restart the follower with --keep',
+      'if you give the follower an empty store and automatic recovery is on, run `seq store forget`, ' +
+        "so that automatic recovery no longer waits for the follower's old store",
     ],
   },
   ITEM_FOUND: {
@@ -487,26 +503,31 @@ export const VERDICTS = {
   },
   ITEM_WAITS: {
     meaning: 'A sequencer has received the item, but it is not in a committed block yet.',
-    causes: ['its block is being committed', 'there is no leader, and the item waits for the next one'],
+    causes: ["the item's block is being committed", 'there is no leader, and the item waits for the next one'],
     todo: ['run `seq status`'],
   },
   ITEM_NOT_SEEN: {
     meaning: 'All sequencers responded, including the leader, and none has the item in its chain.',
     causes: [
-      'it was never submitted',
+      'the item was never submitted',
       'it was refused',
-      'a sequencer received it, but exited before it was committed',
-      'its key is older than the de-duplication window',
+      'a sequencer received the item, but exited before the item was committed',
+      "the item's idempotency key is older than the de-duplication window",
       'the key is mistyped',
     ],
     todo: [
-      'submit it again under the same key',
-      'if it may be older than the de-duplication window, search for it first with `seq stream tail --items`',
+      'submit the item again under the same key',
+      'if the item may be older than the de-duplication window, search for it first with `seq stream ' +
+        'tail --items`',
     ],
   },
   ITEM_UNKNOWN: {
     meaning: 'No sequencer that responded has the item in its chain, but some sequencers did not respond.',
-    causes: ['a sequencer is down', 'the address or token used for a sequencer is wrong', 'its store is damaged there'],
+    causes: [
+      'a sequencer is down',
+      'the address or token used for a sequencer is wrong',
+      "the part of a sequencer's store that would hold the item is damaged",
+    ],
     todo: [
       'run `seq status`',
       'run `seq trace` again with --http URL, giving the address of the sequencer that did not respond',
@@ -522,7 +543,8 @@ export const VERDICTS = {
   },
   COMMITTED: {
     meaning:
-      'A quorum of nodes holds the block from the same epoch, or the block is the parent of a valid ' + 'later block.',
+      'The block is committed, because a quorum of nodes holds it from the same epoch, or because a ' +
+      'valid later block builds on it.',
     causes: [],
     todo: ['nothing'],
   },
@@ -532,7 +554,7 @@ export const VERDICTS = {
       'later. It may also be committed already, if a node that accepted it is unreachable or has lost ' +
       'data.',
     causes: ['a write is in progress, or the leader failed during one'],
-    todo: ['wait for a leader to commit or replace it; if there is no leader, run `seq repair`'],
+    todo: ['wait for a leader to commit or replace the block; if there is no leader, run `seq repair`'],
   },
   UNDETERMINED: {
     meaning: 'Too few admitted nodes responded to tell whether the block is committed.',
@@ -543,7 +565,7 @@ export const VERDICTS = {
     meaning:
       'An uncommitted block at a height where a different block is committed. The leader or `seq ' +
       'repair` replaces the uncommitted block, and the node keeps a copy of it as evidence.',
-    causes: ['an old leader wrote it, but did not reach a quorum'],
+    causes: ['an old leader wrote the block, but did not reach a quorum'],
     todo: ['if there is no leader, run `seq repair`', 'run `seq stream orphans` to list replaced blocks'],
   },
   DAMAGED: {
@@ -560,7 +582,7 @@ export const VERDICTS = {
   },
   WIPED: {
     meaning: 'The node has no admission record, so it may have lost its data.',
-    causes: ['it was flushed', 'it restarted without persistence'],
+    causes: ['it was flushed', 'the Redis server restarted without persistence'],
     todo: ['if there is a leader, wait; it re-admits the node', 'otherwise run `seq repair`'],
   },
   RESTARTED: {

@@ -11,12 +11,14 @@ const violation = (meaning: string): Code => ({
 });
 
 export const VIOLATIONS = {
-  HOLE: violation("A node's stream lacks one or more blocks between its floor and its head."),
+  HOLE: violation(
+    "A node's stream lacks one or more blocks between its oldest retained height and its newest " + 'height.',
+  ),
   DOUBLE: violation("A node's stream has two entries at the same height."),
   LINK: violation("The parent hash of a block does not match the block before it in the node's stream."),
   FLOOR_LINK: violation(
-    "The parent hash of the oldest block in a node's stream does not match the " +
-      'hash that the node recorded for its floor.',
+    "The parent hash of the oldest block in a node's stream does not match the hash that the node " +
+      'recorded for its last trimmed block.',
   ),
   TIME: violation("A block in a node's stream has an earlier timestamp than its parent."),
 } satisfies Record<string, Code>;

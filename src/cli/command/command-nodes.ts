@@ -39,8 +39,10 @@ const ASK_STRANGERS = /^(doctor|wait|check:.*)$/;
 
 function strangerText(command: string): string {
   if (command === 'cluster:recover')
-    return 'it counts only if a store has recorded that this node joined the cluster later';
-  return ASK_STRANGERS.test(command) ? 'it does not count toward the quorum' : 'it is ignored';
+    return (
+      "that server counts toward the quorum only if a sequencer's store records that it joined the " + 'cluster later'
+    );
+  return ASK_STRANGERS.test(command) ? 'that server does not count toward the quorum' : 'it is ignored';
 }
 
 /** What these change must outlive the data of the nodes, where the sequencers recover them by themselves. */
@@ -121,7 +123,7 @@ export class CommandNodes {
     const { cluster, command } = this;
     if (!cluster?.configuration?.settings.autoRecover || !SYNC_STORES.test(command.id) || command.given()['dry-run'])
       return;
-    command.step("waiting until the sequencers' stores have recorded the change");
+    command.step("waiting until the sequencers' stores have recorded the membership change");
     for (const text of await (await import('../../core/change/auto-recover.js')).syncStores(cluster))
       command.warning(text);
   }

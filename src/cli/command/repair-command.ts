@@ -46,11 +46,12 @@ export const REPAIR_FLAGS = {
     multipleNonGreedy: true,
     helpValue: 'URL',
     description:
-      'also ask the store of this sequencer about conflicting blocks (repeat; known sequencers are always asked)',
+      "also check which conflicting block this sequencer's store holds (repeat; known sequencers are " +
+      'always checked)',
   }),
   store: Flags.directory({
     helpValue: 'DIR',
-    description: 'also ask this store on the local machine about conflicting blocks',
+    description: 'also check which conflicting block this local store directory holds',
   }),
   ...CALLER_FLAGS,
   'without-store': Flags.string({

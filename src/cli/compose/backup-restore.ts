@@ -154,7 +154,8 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
         if ('entries' in piece) yield { lane, entries: piece.entries };
         else
           request.warn?.(
-            `part of the history of ${laneName(lane)} was not restored, because ${piece.damaged} is damaged`,
+            `part of the recorded application state history of ${laneName(lane)} was not restored, because ` +
+              `${piece.damaged} is damaged`,
           );
       }
     },

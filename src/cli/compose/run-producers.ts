@@ -44,7 +44,7 @@ export async function producersOf(
   return ({ identity, store, backup, maxBlockBytes, emit }) => {
     // A fleet only holds the default lane. It is nothing of the child's.
     if (manyLanes && identity.lane === DEFAULT_LANE) return batchProducer({ maxBlockBytes });
-    const why = manyLanes ? 'its child process has opened the lane again' : 'its child process was started again';
+    const why = manyLanes ? 'the child process has reloaded this lane' : 'the child process was restarted';
     const onRestarted = (): void => emit({ type: 'producer', state: 'restarted', why });
     const { lane } = identity;
     const warn = (text: string): void => log.line('warn', text, { event: 'producer', lane }, `results of ${lane}`);

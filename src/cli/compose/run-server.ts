@@ -57,7 +57,8 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   log.line('info', `listening on ${http.url}`, { url: http.url });
   if (!isLoopback(listen.host) && files.tokens === undefined && files.certificate?.clientCa === undefined)
     log.line('warn', NO_AUTHENTICATION, { url: http.url });
-  if (http.adminUrl !== '') log.line('info', `health and metrics alone on ${http.adminUrl}`, { admin: http.adminUrl });
+  if (http.adminUrl !== '')
+    log.line('info', `serving only health checks and metrics on ${http.adminUrl}`, { admin: http.adminUrl });
   const stopWatching = watchLeaders(settings, apis, facts, log);
   const stopWatchingTokens = files.tokens && watchTokens(files.tokens, log);
   const close = (): Promise<void> => {

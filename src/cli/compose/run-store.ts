@@ -40,7 +40,7 @@ export async function openRunStore(
   const dir = settings.storeDir(cluster, isFleet ? FLEET_STORE : own.lane);
   const stores = await machine.openStores(dir, {
     signal,
-    progress: progressOf('moving to the new layout of', dir, log),
+    progress: progressOf('converting to the new storage format in', dir, log),
     heldBack: (pid) => {
       const text =
         `process ${pid} is stalled while reading ${dir}; the store grows quickly until that process continues or ` +
@@ -52,8 +52,8 @@ export async function openRunStore(
     noJournal: () =>
       log.line(
         'warn',
-        `the disk of ${dir} has no space for a journal, so each receipt waits for two disk syncs until the ` +
-          'next restart',
+        `the disk of ${dir} has no space for a journal (write-ahead log), so until the next restart each ` +
+          'commit needs two disk syncs before it is acknowledged',
         { event: 'store' },
       ),
   });

@@ -166,7 +166,7 @@ export async function updateConfig(named: string, change: (config: ConfigFile) =
     makeFolder(dirname(path), 0o700);
   } catch (error) {
     throw badConfig(path, `cannot create the directory (${(error as NodeJS.ErrnoException).code})`, {
-      why: 'this user has no permission to create it',
+      why: 'this user has no permission to create the directory',
       next: [advice('set XDG_CONFIG_HOME or SEQ_CONFIG to a writable location')],
     });
   }
@@ -226,7 +226,7 @@ async function likeBefore(file: FileHandle, path: string): Promise<void> {
 
 function cannotWrite(path: string, error: unknown): SeqError {
   return badConfig(path, `cannot be written (${(error as NodeJS.ErrnoException).code})`, {
-    why: 'the new content goes to a temporary file in the same directory, which is then renamed',
+    why: 'the config file is saved by writing a temporary file in the same directory and renaming it',
     next: [advice(`check the permissions of ${dirname(path)}`)],
   });
 }

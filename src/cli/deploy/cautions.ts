@@ -35,7 +35,8 @@ function hostsOf(url: string): string[] {
 export function composeSecretComments({ secrets }: Service): string[] {
   if (secrets.length === 0) return [];
   return [
-    `# The containers run as user ${USER}, and a secret keeps its owner and mode. Let that user read them first:`,
+    `# The containers run as user ${USER}, and mounted secret files keep their owner and mode. First ` +
+      'let that user read the files:',
     `# ${letRead(secrets.map(({ path }) => path))}`,
   ];
 }

@@ -40,7 +40,8 @@ export function nodeBudget(service: Service, namespace: string, labels: Record<s
 export function ownNodes(service: Service, options: { namespace: string; image: string; redisImage: string }) {
   if (service.credentialsDiffer)
     throw usageError(
-      '--redis-image generates servers that share one user and password, but the nodes have different credentials',
+      '--redis-image generates Redis servers that share one user and password, but the nodes in the ' +
+        'context have different credentials',
       [seq('config show')],
     );
   if (!service.secrets.some(({ name }) => name === 'redis-password'))
@@ -61,8 +62,8 @@ export function ownNodes(service: Service, options: { namespace: string; image: 
     env: { SEQ_NODE: nodeList(service.nodes.map(({ id }, at) => ({ id, url: urlOf(at) }))) },
     comments: [
       ...(tls ? [`# The Redis servers need the TLS secret ${name}-tls, with a certificate for *.${domain}.`] : []),
-      `# A change of ${name} does not restart the pods. Delete one pod at a time, each after: seq wait ` +
-        '--for restart-safe',
+      `# A change of ${name} does not restart the pods. Delete one pod at a time, and before each one ` +
+        'run: seq wait --for restart-safe',
     ],
     manifests: [
       headlessService(metadata, { name: 'redis', port: PORT }),

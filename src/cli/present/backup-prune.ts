@@ -13,9 +13,12 @@ const KEPT_FOR: Record<KeptFor, string> = {
   age: 'the retention period',
   keys: 'the de-duplication window',
   snapshot: 'the snapshot at the start of the retention period',
-  child: 'its child process, which has no valid snapshot from before the retention period',
-  'unknown-child': 'a possible child process (the backup does not record whether the lane has one)',
-  damage: 'a restore to before the damage (a block needed at the start of the retention period is unreadable)',
+  child:
+    'its child process, which needs them for replay because it has no valid snapshot from before the ' +
+    'retention period',
+  'unknown-child':
+    'a possible replay by a child process (the backup does not record whether the lane has a child ' + 'process)',
+  damage: 'a restore to a time before the damage (a block at the start of the retention period is ' + 'unreadable)',
 };
 const MOST_LANES_ASKED = 20;
 
@@ -32,8 +35,9 @@ function recoveryWarnings({ catalog, lanes }: PrunePlan): string[] {
   const cut = lanes.filter((one) => behind.has(one.lane) && expiredText({ lanes: [one] }));
   if (cut.length === 0) return [];
   return [
-    `the backup of ${namesText(cut.map(({ lane }) => laneName(lane)))} ends before a recovery, so --keep may ` +
-      'delete blocks of the current chain and keep only blocks that the recovery discarded',
+    `the backup of ${namesText(cut.map(({ lane }) => laneName(lane)))} has not been updated since a ` +
+      'cluster recovery that may have discarded its newest blocks, so --keep may keep only those ' +
+      'discarded blocks and delete the valid older ones',
   ];
 }
 

@@ -124,7 +124,12 @@ function warningsOf(catalog: Catalog): string[] {
   const gaps = catalog.chains.flatMap((chain) => trimmedGaps(chain));
   const lost = sizeOf(catalog.log?.surveyed.holes ?? []);
   const rounds =
-    lost === 0 ? [] : [`the files of ${count(lost, 'round')} of this backup were deleted, but not by a prune`];
+    lost === 0
+      ? []
+      : [
+          `the files of ${count(lost, 'round')} (incremental backups) were deleted from this backup, and ` +
+            'not by seq backup prune',
+        ];
   const children = catalog.chains.flatMap(childUnserved);
   return [
     ...gaps,
@@ -172,12 +177,12 @@ function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
     const chain = byLane.get(lane);
     return of === 'lane' || (chain && range && mayHaveChild(chain) && chain.snapshots.length === 0);
   });
-  if (lasting === undefined) return ' until seq backup prune --keep expires that period';
+  if (lasting === undefined) return ' until seq backup prune --keep deletes the blocks of that period';
   const why =
     lasting.of === 'lane'
       ? ''
-      : `, because a prune keeps all of ${laneName(lasting.lane)} in case the lane's child process needs ` +
-        'those blocks';
+      : `, because pruning keeps every block of ${laneName(lasting.lane)} in case the lane's child ` +
+        'process needs those blocks';
   return `${why}; to get a complete backup, use a new target`;
 }
 
@@ -222,7 +227,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     warnings,
     tables: [{ columns, rows: damages.map(damageRow) }],
     next: [
-      advice(`${toMove}the next command writes what is missing`),
+      advice(`${toMove}the command below backs up the missing data again`),
       seq('backup create', target, { store: blank('DIR') }),
       advice(`blocks that are no longer in any store stay missing${untilOf(catalog, found)}`),
       advice('if all stores are lost, seq backup restore reports what it can still restore'),

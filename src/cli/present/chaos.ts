@@ -46,14 +46,14 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     ...(report.apply ? [['application', application] as [string, Cell]] : []),
     [
       'healing',
-      `next commit after ${spread(healing.commitMs)}, all sequencers caught up after ` +
-        `${spread(healing.followersMs)}, all nodes after ${spread(healing.nodesMs)}`,
+      `after the faults ended, the next commit came after ${spread(healing.commitMs)}, all sequencers ` +
+        `caught up after ${spread(healing.followersMs)}, all nodes after ${spread(healing.nodesMs)}`,
     ],
     ['longest time without a commit', `${report.longestGapMs} ms`],
     ['with a healthy quorum', `${report.stalls.longestMs} ms; ${report.stalls.overTwoLeases} × above two leases`],
     [
       'machine',
-      `timers late by ${report.machine.worstLateMs} ms at most, overloaded for ` +
+      `timers fired up to ${report.machine.worstLateMs} ms late, and the machine was overloaded for ` +
         `${(report.machine.slowMs / 1000).toFixed(1)} s`,
     ],
     ...report.alarms.map(({ code, count, first }): [string, Cell] => [

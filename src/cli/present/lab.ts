@@ -84,7 +84,8 @@ export function demoText(report: DemoReport, holds: boolean): string {
     `killed: ${killed.name} (pid ${killed.pid}, epoch ${killed.epoch}) after ${killed.acknowledged} ` +
       `lines, ${killed.inFlight} more in flight`,
     `successor: ${successor.name} (epoch ${successor.epoch})`,
-    `gap: ${gap.ms} ms from the kill to the next commit, ${gap.leaseMs} ms of it lease`,
+    `gap: ${gap.ms} ms from the kill to the next commit, including ${gap.leaseMs} ms waiting for the ` +
+      'old lease to expire',
     `duplicates: ${comparison.duplicates}`,
     `lost: ${comparison.lost}`,
     ...(comparison.unexpected > 0 ? [`lines that are not in the file: ${comparison.unexpected}`] : []),

@@ -88,8 +88,8 @@ function warningsOf(lanes: FleetReplay, passed: readonly ReplayOutcome[], fromSn
       (n) =>
         `this store or backup lacks ${n} that the pattern matches; the application build was not checked ` + 'there',
     ),
-    ...counted(uncompared, (n) => `there was nothing to compare in ${n}`),
+    ...counted(uncompared, (n) => `there were no recorded state digests or results to compare in ${n}`),
     ...counted(onlyLoaded, (n) => `in ${n}, ${NO_ITEM_AFTER_SNAPSHOT}`),
-    ...counted(withoutSnapshot, (n) => `in ${n}, the child process began without a snapshot`),
+    ...counted(withoutSnapshot, (n) => `the child process started without loading a snapshot in ${n}`),
   ];
 }

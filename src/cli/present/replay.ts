@@ -41,7 +41,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     if (forOtherLanes) warnings.push(OTHER_LANES);
     else if (compared.blocks === 0) warnings.push(whyNothing(hasBlocks, replayed));
     else if (replayed.onlyLoaded)
-      warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} begins before that snapshot`);
+      warnings.push(`${NO_ITEM_AFTER_SNAPSHOT}: --to ${snapshot} starts the replay before that snapshot`);
     const verdict = ok(`the build passed: ${agreementText(compared, replayed.retained)}`);
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
@@ -77,7 +77,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
   const where = {
     block: `at block ${height}`,
     idle: `after block ${height}`,
-    save: `after block ${height}, when it was asked for a trial snapshot`,
+    save: `after block ${height}, when it was asked for a test snapshot`,
     start: 'at its start',
     snapshot: `while it loaded the snapshot at block ${height}`,
   }[doing];
@@ -96,7 +96,7 @@ function hintsAfterLoad(height: number, { loadedAsSaved }: ReplayOutcome): strin
   return [
     LOSSY,
     'do not deploy this build if the build that wrote the snapshot passes the same replay',
-    `if that build fails too, ${older}`,
+    `if the build that wrote the snapshot fails too, ${older}`,
   ];
 }
 
@@ -127,16 +127,19 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
         `${snapshot} uses an older snapshot`;
 }
 
-const NEW_LOGIC = 'do not deploy this build; activate new logic with an item in the chain (docs/APPLICATIONS.md)';
+const NEW_LOGIC =
+  'do not deploy this build; make it switch to new logic only after a special item in the chain, ' +
+  'so that old blocks replay unchanged (docs/APPLICATIONS.md)';
 const IF_DEPLOYED =
-  'if this build is already deployed, it may have started from a snapshot of ' +
-  'older logic; check it with --from-snapshot';
+  'if this build is already deployed, it may have started from a snapshot that an older build ' +
+  'wrote; check that case with --from-snapshot';
 const LOSSY = 'this build loses or changes data when it loads the snapshot, or the snapshot was saved incorrectly';
 const OTHER_HISTORY =
-  'this build loads the saved state, but the recorded state history has a different state; ' +
-  '--trust-state may have replaced it since';
+  'this build loads the snapshot, but the loaded state differs from the recorded state history; a ' +
+  'later run with --trust-state may have replaced that history';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
-export const NO_ITEM_AFTER_SNAPSHOT = 'no item follows the snapshot, so how this build applies items is unchecked';
+export const NO_ITEM_AFTER_SNAPSHOT =
+  'the chain has no item after the snapshot, so the replay did not check how this build applies ' + 'items';
 const NO_SNAPSHOT = {
   'no-feature':
     'the child process was offered no snapshot, because its hello message does not list the feature ' + '"snapshot"',

@@ -21,7 +21,7 @@ export function submitResult(
     items === 0
       ? 'the input is empty, so nothing was submitted'
       : refused > 0
-        ? `${items - refused} of ${items} items are sequenced; the producer refused the others`
+        ? `${items - refused} of ${items} items are sequenced; the application refused the others`
         : before === items
           ? items === 1
             ? 'the item was already sequenced, so it was not added again'

@@ -58,7 +58,7 @@ export function watchTlsFiles({ files, http, log, onReloaded }: Reloadable): () 
 
 function describe(problem: unknown): string {
   const why = problem instanceof SeqError ? ` (${problem.why})` : '';
-  return `${(problem as Error).message}${why}; the previously loaded content stays in force`;
+  return `${(problem as Error).message}${why}; the previously loaded version remains in use`;
 }
 
 function codeOf(problem: unknown): string {

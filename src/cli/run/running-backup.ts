@@ -176,7 +176,10 @@ export class RunningBackup {
   }
 
   private failed(code: string, cause: string): void {
-    const why = code === 'BACKUP_FOREIGN' ? `use a new backup target, unless this store is outdated: ${cause}` : cause;
+    const why =
+      code === 'BACKUP_FOREIGN'
+        ? `use a new backup target, unless this sequencer's store is the outdated one: ${cause}`
+        : cause;
     if (why !== this.failure) this.host.log.line('warn', `backup: ${why}`, { event: 'backup', code });
     this.failure = why;
     // The target may have been lost, so it no longer justifies trimming any block.
@@ -189,7 +192,8 @@ export class RunningBackup {
     facts.backupLagMs = lagMs;
     if (this.isForeign || lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
       const mark = this.failure.length > MOST_REASON_CHARACTERS ? '…' : '';
-      const why = `${this.failure.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'a backup round has not finished yet';
+      const why =
+        `${this.failure.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'the current backup run has not finished yet';
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;
     } else if (this.lacks === undefined) delete facts.backupBehind;

@@ -59,8 +59,10 @@ export async function runSettings(
   const get = <Name extends SettingName>(name: Name): SettingValue<Name> => setting(sources, name).value;
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
-      advice("a producer's command goes after --: seq run --producer exec -- CMD …"),
-      advice('the same applies to a state machine: seq run --apply -- CMD …'),
+      advice(
+        'the command of the child process that builds blocks goes after --: seq run --producer exec -- ' + 'CMD …',
+      ),
+      advice('the command of a state machine also goes after --: seq run --apply -- CMD …'),
     ]);
   const applies = get('apply');
   const producer = child && !applies ? 'exec' : 'batch';
@@ -157,8 +159,7 @@ export async function runSettings(
 }
 
 function backupOf(target: string, everyMs: number, keepMs: number | undefined): BackupSettings | null {
-  if (everyMs < 1000)
-    throw usageError('--backup-every must be at least 1s, because each backup round writes a file', []);
+  if (everyMs < 1000) throw usageError('--backup-every must be at least 1s, because each backup run writes a file', []);
   if (target === '' && keepMs !== undefined) throw usageError('--backup-keep needs --backup', []);
   return target === '' ? null : { target: checkTarget(target), everyMs, keepMs };
 }
@@ -217,7 +218,9 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
 function capacityOf(capacity: number): number {
   if (capacity >= 1) return capacity;
   throw usageError('--capacity must be at least 1', [
-    advice('for a standby that gets no share of the lanes, use a higher --priority instead'),
+    advice(
+      'to keep this process as a standby that normally leads no lanes, give it a higher --priority ' + 'number instead',
+    ),
   ]);
 }
 

@@ -56,7 +56,7 @@ function refuseUnusable({ path, problem }: StateFile, run: Run): void {
   if (problem === 'damaged' && run.keyPrefix === undefined)
     throw unsafe(
       `the resume state in ${path} cannot be read`,
-      'only that file records the keys that the earlier lines were sent with',
+      'only the resume state file records the idempotency keys that the earlier lines were sent with',
       [program('cat', path), advice('if the earlier run printed its keys as PREFIX:1 …, add --key-prefix PREFIX')],
     );
 }
@@ -69,13 +69,14 @@ async function acrossRecovery(state: ResumeState, { run, remembers }: Resuming):
   if (await remembers(`${keyPrefix}:1`)) return { ...state, ...NOTHING_DONE };
   throw unsafe(
     `cannot confirm that ${run.cluster} has the ${items} items that the earlier run sequenced in ${state.cluster}`,
-    'either the recovery of the cluster discarded those items, their keys have left the ' +
-      'de-duplication window, or this token has no read access',
+    'either the recovery of the cluster discarded the items of the earlier run, their idempotency ' +
+      'keys have left the de-duplication window, or this token has no read access',
     [
       advice(
-        `look for the last of those items in block ${state.last?.height}: seq stream tail --items --from ` + 'HEIGHT',
+        `look for the last item of the earlier run in block ${state.last?.height}: seq stream tail ` +
+          '--items --from HEIGHT',
       ),
-      advice(`if it is there, submit only the items after item ${items}, with a new --key-prefix`),
+      advice(`if that item is in the block, submit only the items after item ${items}, with a new --key-prefix`),
     ],
   );
 }

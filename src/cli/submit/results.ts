@@ -60,7 +60,7 @@ export class ItemOutcomes {
     const are = unknown.count === 1 ? 'item is' : 'items are';
     return [
       ...(unknown.count > 0 ? [`${unknown.count} ${are} sequenced, but the result is unknown; ${unknown.first}`] : []),
-      ...(leftOut > 0 ? [`the last ${leftOut} results do not fit into one document: use -o ndjson`] : []),
+      ...(leftOut > 0 ? [`the last ${leftOut} results do not fit into one JSON or YAML document: use -o ndjson`] : []),
     ];
   }
 
@@ -71,7 +71,7 @@ export class ItemOutcomes {
     return new SeqError({
       code: 'ITEM_REFUSED',
       exit: EXIT.data,
-      message: `the producer refused ${count} ${this.noun}${count === 1 ? '' : 's'}; all others are sequenced`,
+      message: `the application refused ${count} ${this.noun}${count === 1 ? '' : 's'}; all others are sequenced`,
       why: named.join('; ') + (count > named.length ? `; and ${count - named.length} more` : ''),
       changed: sequenced > 0 ? 'some' : 'nothing',
       next: [advice(`correct the refused ${this.noun}s, and submit only those`)],

@@ -119,7 +119,7 @@ export const ACT_FLAGS = {
   confirm: Flags.string({
     helpGroup: 'CHANGE',
     helpValue: 'DIGEST',
-    description: 'confirm the plan that has this digest',
+    description: 'apply the plan only if it has this digest (hash)',
   }),
   reason: Flags.string({ helpGroup: 'CHANGE', helpValue: 'TEXT', description: 'reason to store in the audit record' }),
   'expect-leader': Flags.string({
@@ -139,6 +139,6 @@ export const EVERY_LANE_FLAGS = {
   }),
   'leave-lanes': Flags.boolean({
     helpGroup: 'CHANGE',
-    description: 'continue even if other lanes are left without the change',
+    description: 'continue even if the change is not applied to other lanes',
   }),
 };

@@ -91,7 +91,12 @@ export const RUN_GROUPS = {
   BLOCK: {
     'block-time': declare(DURATION, DEFAULT_TIMING.blockTimeMs, 'maximum time between blocks', EVERYWHERE),
     eager: declare(SWITCH, false, 'produce a block as soon as an item arrives', SERVICE),
-    rest: declare(SWITCH, false, 'produce no empty blocks; only renew the lease (implied by --lanes)', SERVICE),
+    rest: declare(
+      SWITCH,
+      false,
+      'produce no empty blocks; when idle, only renew the lease (implied by --lanes)',
+      SERVICE,
+    ),
     'max-block-bytes': declare(SIZE, DEFAULT_LIMITS.maxBlockBytes, 'maximum payload of a block, up to 16MiB', {
       ...EVERYWHERE,
       defaultHelp: OF_CLUSTER.defaultHelp,
@@ -124,16 +129,21 @@ export const RUN_GROUPS = {
       flagMin: 1,
     }),
     'retain-bytes': declare(SIZE, DEFAULT_LIMITS.retainBytes, 'maximum payload to keep on the Redis nodes', EVERYWHERE),
-    keep: declare(optional(BOUND), undefined, 'limit the local store: 30d, 10GiB in total, or blocks per lane', {
+    keep: declare(optional(BOUND), undefined, 'trim the local store by age (30d), size (10GiB) or blocks per lane', {
       ...SERVICE,
       defaultHelp: 'keep everything',
     }),
     backup: declare(text('TARGET'), '', 'back up continuously to a directory or s3://BUCKET[/PREFIX]', SERVICE),
-    'backup-every': declare(DURATION, 60_000, 'time between backup rounds', SERVICE),
-    'backup-keep': declare(optional(AGE), undefined, 'compact the backup and keep this point-in-time restore window', {
-      ...SERVICE,
-      defaultHelp: 'remove nothing',
-    }),
+    'backup-every': declare(DURATION, 60_000, 'time between incremental backups', SERVICE),
+    'backup-keep': declare(
+      optional(AGE),
+      undefined,
+      'prune the backup, keeping point-in-time restore for this period',
+      {
+        ...SERVICE,
+        defaultHelp: 'remove nothing',
+      },
+    ),
   },
   APPLICATION: {
     apply: declare(SWITCH, false, 'run the command after -- as a state machine that applies the items'),
@@ -151,7 +161,7 @@ export const RUN_GROUPS = {
   },
   LANE: {
     lanes: declare(text('PATTERN[,PATTERN]'), '', 'run every lane that matches, including lanes added later (* and ?)'),
-    capacity: declare(COUNT, 1, 'with --lanes: share of the lanes, relative to other processes', {
+    capacity: declare(COUNT, 1, "with --lanes: weight that sets this process's share of the lanes", {
       ...SERVICE,
       flagMin: 1,
     }),
@@ -159,9 +169,17 @@ export const RUN_GROUPS = {
   },
   ADVANCED: {
     bootstrap: declare(SWITCH, false, 'initialise a new cluster if all nodes are empty (first start only)'),
-    'adopt-nodes': declare(SWITCH, false, 'upgrade from the first release: record the listed nodes as members (once)'),
-    'adopt-producer': declare(SWITCH, false, "switch the lane to this sequencer's producer when it leads (once)"),
-    'listed-addresses': declare(SWITCH, false, 'connect only to the listed node addresses, not to recorded ones'),
+    'adopt-nodes': declare(
+      SWITCH,
+      false,
+      'to upgrade from the first release: record the listed nodes as members (once)',
+    ),
+    'adopt-producer': declare(SWITCH, false, "as leader, switch the lane to this sequencer's --producer (use once)"),
+    'listed-addresses': declare(
+      SWITCH,
+      false,
+      'connect only to the listed node addresses, not to those in the membership',
+    ),
     'no-readmit': declare(SWITCH, false, 'as leader, do not re-admit nodes that have lost their data'),
   },
 };

@@ -31,7 +31,10 @@ export default class BackupCreate extends BackupCommand {
     http: Flags.string({ helpValue: 'URL', description: 'back up from this running sequencer instead of a store' }),
     ...CALLER_FLAGS,
     ...WATCH_FLAGS,
-    'in-turns': Flags.boolean({ hidden: true, description: 'for seq run: skip blocks while another writer is active' }),
+    'in-turns': Flags.boolean({
+      hidden: true,
+      description: 'used by seq run: skip the blocks if another process is writing this backup',
+    }),
   };
   protected readonly kind = 'backup.create';
   private writer: BackupWriter | undefined;

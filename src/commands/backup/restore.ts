@@ -41,7 +41,7 @@ export default class BackupRestore extends BackupCommand {
       description: 'restore even if the backup does not cover the whole de-duplication window',
     }),
     'accept-missing-snapshots': Flags.boolean({
-      description: 'skip missing or damaged snapshots, even if that leaves a lane without one',
+      description: 'skip missing or damaged snapshots, even if that leaves a lane without any snapshot',
     }),
   };
   protected readonly kind = 'backup.restore';

@@ -19,8 +19,9 @@ export default class ClusterInit extends SeqCommand {
       'seq lane add for more lanes. A lane that is created here with --lane is not recovered automatically.',
     'Every node must respond and hold no seq data in this lane; otherwise nothing changes. The ' +
       'command overwrites nothing, so it needs no confirmation. If it is interrupted, run it again.',
-    'All sequencers share the de-duplication window, the block size and the producer. A sequencer that is started ' +
-      'with other values is refused. The first leader sets the values that you leave out here.',
+    'All sequencers share the de-duplication window, the block size and the kind of block producer ' +
+      '(--producer). A sequencer that is started with other values is refused. The first leader sets ' +
+      'the values that you leave out here.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster init --auto-recover --node r1=redis://10.0.0.1 --node ' +
@@ -33,12 +34,14 @@ export default class ClusterInit extends SeqCommand {
     'dedup-items': positiveFlag({ description: 'maximum number of remembered keys (1000000)' }),
     'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1MiB; at most 16MiB)' }),
     'auto-recover': Flags.boolean({
-      description: 'recommended: after a power cut, the sequencers recover the nodes if nothing can be lost',
+      description:
+        'recommended: after a power cut, the sequencers rebuild the nodes by themselves if no data would ' + 'be lost',
     }),
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
-      description: 'the producer of the blocks (default: that of the first leader)',
+      description:
+        'what builds the blocks: batch (built in) or exec (a child process); by default the first leader ' + 'decides',
     }),
   };
   protected readonly kind = 'cluster.init';

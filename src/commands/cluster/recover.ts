@@ -27,14 +27,17 @@ import { inspectCluster } from '../../core/inspect/view/inspect.js';
 export default class ClusterRecover extends ChangeCommand {
   static override summary = 'Restore the cluster after a quorum of nodes has restarted or lost its data';
   static override description = [
-    'Reads every node and every reachable store, and plans to continue the best chain in a new generation. The plan ' +
-      'covers every known lane; --lane and --lanes select fewer. Confirm it with its digest.',
-    'Every plan opens with its risk of data loss. none: the plan is proven to keep every acknowledged item. ' +
-      'possible: the plan names a store that may hold more. unknown: nothing proves which stores exist, so compare ' +
-      'the stores that were read with your sequencers. The plan says when it needs --accept-possible-loss, and ' +
-      '-o wide shows the doubts behind it.',
-    'If a node is now an empty server or a copy, the command may ask for --old-server-is-gone. Stop the old server ' +
-      'permanently first, because it could otherwise continue the chain.',
+    'Reads every node and every reachable store, and plans to rebuild the nodes from the most ' +
+      'complete chain, under a new cluster id (the next generation). The plan covers every known lane; ' +
+      '--lane and --lanes select fewer. Confirm the plan by passing its digest (hash) to --confirm.',
+    'Every plan begins with its risk of data loss. "none" means that the plan keeps every ' +
+      'acknowledged item. "possible" means that a known store was not read and may hold newer items. ' +
+      '"unknown" means that the command cannot tell which stores exist, so check that the store of ' +
+      'each of your sequencers was read. The plan says when it needs --accept-possible-loss, and -o ' +
+      'wide shows the reasons.',
+    "If a node's address now leads to an empty server or to a copy of the old server, the command " +
+      'may ask for --old-server-is-gone. Stop the old server permanently first, because a sequencer ' +
+      'could otherwise continue the old chain on it.',
     'Running sequencers exit with code 76, and must be started again. If the command is interrupted, run it again. ' +
       'See docs/RECOVERY.md.',
   ].join('\n');
@@ -159,5 +162,5 @@ function fenceFlag(text: string | undefined): bigint | undefined {
 
 const START_STOPPED = manual(
   { type: 'start-sequencers' },
-  'start the sequencers that are not running; a running process with --lanes continues by itself',
+  'start the sequencers that are not running; a sequencer that runs with --lanes needs no restart',
 );

@@ -18,11 +18,12 @@ export default class ClusterSet extends ChangeCommand {
     'Each lane has its own settings. The command changes one lane, or the lanes that match --lanes.',
     'Running sequencers apply a new de-duplication window at once. An item that is retried after its key has left ' +
       'the window is sequenced twice.',
-    'After a change of --max-block-bytes, restart the sequencers one at a time. The limit must still fit the ' +
-      'largest item. After a change of --producer, sequencers with a different producer exit.',
+    'After a change of --max-block-bytes, restart the sequencers one at a time. The limit must still ' +
+      'fit the largest item. After a change of --producer, sequencers that use a different --producer ' +
+      'exit.',
     '--auto-recover on is recommended. It covers the default lane and the lanes created by seq lane ' +
-      'add, and needs format level 2. The stores of the running sequencers become the first roster ' +
-      '(the stores that automatic recovery waits for). See docs/RECOVERY.md.',
+      'add, and needs format level 2. The stores of the running sequencers become the initial list of ' +
+      'stores that automatic recovery waits for (the roster). See docs/RECOVERY.md.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster set --auto-recover on --yes',
@@ -33,7 +34,7 @@ export default class ClusterSet extends ChangeCommand {
     ...ACT_FLAGS,
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
-      description: "in every lane that matches ('*': all, with the default lane)",
+      description: "change every lane that matches ('*' for all, including the default lane)",
       exclusive: ['lane', 'expect-leader', 'expect-epoch'],
     }),
     'dedup-window': durationFlag({ description: 'how long an idempotency key is remembered' }),
@@ -43,8 +44,8 @@ export default class ClusterSet extends ChangeCommand {
       helpValue: 'on|off',
       options: ['on', 'off'],
       description:
-        'whether the sequencers recover the nodes by themselves after a power cut; ' +
-        'for the default lane and those of seq lane add',
+        'whether the sequencers recover the nodes by themselves after a power cut; covers the default ' +
+        'lane and lanes created by seq lane add',
       exclusive: ['lane', 'lanes', 'dedup-window', 'dedup-items', 'max-block-bytes', 'producer'],
     }),
     producer: Flags.string({

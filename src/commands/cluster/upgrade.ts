@@ -11,10 +11,12 @@ import { unconfirmed, withFlags } from '../../core/base/given-step.js';
 export default class ClusterUpgrade extends ChangeCommand {
   static override summary = 'Raise the format level, once every sequencer runs this release';
   static override description = [
-    'Enables the features of the new format level, and permanently locks out sequencers and commands of releases ' +
-      'that do not know it. Until then, sequencers of the previous release and of this one can both lead.',
-    'The command refuses to run while an older sequencer is running. The plan lists the locks of seq lock that ' +
-      'are held, because a job that holds one through an older release is terminated.',
+    'Enables the features of the new format level, and permanently locks out sequencers and commands ' +
+      'of releases that do not support that level. Until then, sequencers of the previous release and ' +
+      'of this one can both lead.',
+    'The command refuses to run while an older sequencer is running. The plan lists the locks that ' +
+      '`seq lock` jobs currently hold, because the upgrade terminates any such job that was started ' +
+      'with an older release.',
     'It covers every lane on the servers, or only the lane of --lane. Commits continue meanwhile. If it is ' +
       'interrupted, run it again.',
   ].join('\n');

@@ -29,7 +29,10 @@ export default class ContextSet extends SeqCommand {
     'tls-ca': Flags.string({ helpValue: 'FILE', description: 'PEM file of the certificate authority' }),
     'tls-cert': Flags.string({ helpValue: 'FILE', description: 'PEM file of the client certificate' }),
     'tls-key': Flags.string({ helpValue: 'FILE', description: "PEM file of the client certificate's key" }),
-    'tls-server-name': Flags.string({ helpValue: 'NAME', description: 'name to expect in the certificate' }),
+    'tls-server-name': Flags.string({
+      helpValue: 'NAME',
+      description: "host name to expect in the server's TLS certificate",
+    }),
     sequencer: Flags.string({
       multiple: true,
       multipleNonGreedy: true,

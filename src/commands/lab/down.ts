@@ -7,7 +7,7 @@ import { labDown } from '../../lab/down.js';
 import { labDirectory } from '../../lab/state.js';
 
 export default class LabDown extends SeqCommand {
-  static override summary = 'Stop the lab and remove it, or keep it for the next lab up';
+  static override summary = 'Stop the lab and delete its data, or keep the data for the next lab up';
   static override examples = ['<%= config.bin %> lab down', '<%= config.bin %> lab down --keep'];
   static override flags = {
     keep: Flags.boolean({ description: 'keep the data and logs for the next seq lab up' }),

@@ -35,7 +35,7 @@ export default class LabUp extends SeqCommand {
   static override flags = {
     nodes: positiveFlag({ description: 'number of Redis servers (default: 3)' }),
     sequencers: positiveFlag({ description: 'number of sequencers (default: 2)' }),
-    lanes: positiveFlag({ description: 'number of lanes; changes the defaults to 3 sequencers with --eager' }),
+    lanes: positiveFlag({ description: 'number of lanes; also makes 3 sequencers and --eager the default' }),
     persist: Flags.string({
       helpValue: 'none|everysec|always',
       options: ['none', 'everysec', 'always'],
@@ -54,7 +54,7 @@ export default class LabUp extends SeqCommand {
     confirm: Flags.string({
       helpGroup: 'KEPT LAB',
       helpValue: 'DIGEST',
-      description: 'confirm the recovery plan that has this digest',
+      description: 'confirm the recovery plan that has this digest (hash)',
     }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'KEPT LAB',

@@ -20,7 +20,8 @@ export default class LaneAdd extends ChangeCommand {
       'node is skipped if that is safe. You can add any number of lanes at once. If the command is interrupted, ' +
       'run it again to continue.',
     'A new lane starts with the cluster-wide settings. A lane that already exists in this cluster is ' +
-      'registered unchanged. The name of a lane that was removed with seq lane rm cannot be reused.',
+      'only added to the lane registry. The name of a lane that was removed with seq lane rm cannot be ' +
+      'reused.',
     'If fewer than a quorum of nodes still have the lane registry (LANES_FORGOTTEN), --list-was-lost ' +
       'rebuilds it from the remaining entries plus the lanes that you list. Do not list a lane that ' +
       'was removed.',

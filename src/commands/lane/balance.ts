@@ -4,13 +4,13 @@ import { balancedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneBalance extends SteerCommand {
-  static override summary = 'Rebalance the lanes across the processes of a fleet';
+  static override summary = 'Rebalance the lanes across the seq run --lanes processes';
   static override description = [
-    'A fleet rebalances automatically when a process joins or leaves. This command also undoes every ' +
-      'seq lane move, leaves pinned lanes in place, and waits until each lane is led by its assigned ' +
-      "process. --dry-run shows each process's share and the planned moves.",
-    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
-      'first, the command exits and the fleet continues the moves.',
+    'The processes (a fleet) rebalance automatically when one joins or leaves. This command also ' +
+      'undoes every seq lane move, leaves pinned lanes in place, and waits until each lane is led by ' +
+      "its assigned process. --dry-run shows each process's share and the planned moves.",
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
+      'expires first, the command exits and the sequencers keep moving the lanes.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane balance', '<%= config.bin %> lane balance --dry-run'];
   static override flags = STEER_FLAGS;

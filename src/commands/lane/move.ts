@@ -7,12 +7,12 @@ import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LaneMove extends SteerCommand {
-  static override summary = 'Move lanes to another process of the fleet';
+  static override summary = 'Move lanes to another seq run --lanes process';
   static override description = [
     'Records the new placement on the nodes, and the current leaders then hand the lanes over. The lanes stay ' +
       'there until you run seq lane balance or seq lane unpin. A pinned lane cannot be moved.',
-    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
-      'first, the command exits and the fleet continues the moves.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
+      'expires first, the command exits and the sequencers keep moving the lanes.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane move tile-7 --to seq-b',

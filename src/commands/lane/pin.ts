@@ -7,13 +7,13 @@ import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 export default class LanePin extends SteerCommand {
-  static override summary = 'Pin lanes to one process of the fleet';
+  static override summary = 'Pin lanes to one seq run --lanes process, which then leads them';
   static override description = [
     'Works like seq lane move, but seq lane balance does not undo a pin. While the chosen process is ' +
       'down or drained, another one leads the lanes. The lanes move back when the chosen process ' +
       'returns.',
-    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
-      'first, the command exits and the fleet continues the moves.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
+      'expires first, the command exits and the sequencers keep moving the lanes.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane pin tile-7 --to seq-b --reason "close to its players"'];
   static override usage = 'lane pin LANE... --to ID';

@@ -8,9 +8,9 @@ import { placeLanes } from '../../core/change/steer/place-lanes.js';
 export default class LaneUnpin extends SteerCommand {
   static override summary = 'Return pinned or moved lanes to automatic placement';
   static override description = [
-    'Each lane moves to the process that the fleet would normally choose for it.',
-    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) expires ' +
-      'first, the command exits and the fleet continues the moves.',
+    'Each lane moves to the process that automatic balancing assigns to it.',
+    'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
+      'expires first, the command exits and the sequencers keep moving the lanes.',
   ].join('\n');
   static override examples = ['<%= config.bin %> lane unpin tile-7 tile-8'];
   static override usage = 'lane unpin LANE...';

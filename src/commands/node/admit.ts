@@ -18,8 +18,8 @@ export default class NodeAdmit extends ChangeCommand {
   static override summary = 'Wait for nodes to be re-admitted, or rebuild a damaged one';
   static override description = [
     'A node that restarted or lost data has no vote until it is re-admitted. The leader does this ' +
-      "automatically. It sets the node's old stream aside, backfills the node, and confirms its own " +
-      'leadership with a quorum of the other nodes.',
+      "automatically. It renames the node's old stream to keep it as evidence, backfills the node, and " +
+      'confirms its own leadership with a quorum of the other nodes.',
     'This command waits up to --timeout (10s) until the nodes selected by --on are admitted in every lane, and ' +
       'otherwise reports why they are not. Use --lane, --lanes or --leave-lanes to select fewer lanes. Without ' +
       '--damaged it changes nothing.',

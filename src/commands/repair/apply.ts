@@ -7,9 +7,9 @@ export default class RepairApply extends RepairCommand {
   static override description = [
     'The plan is computed again, and refused with exit code 76 if it differs from the confirmed one. If there is a ' +
       'leader, the leader carries it out within --timeout (60s). Otherwise this command takes the lease.',
-    'After an interruption, `seq repair plan` shows what is left, and the next run finishes it. If ' +
-      'two blocks of one epoch conflict, --choose-block selects the one to keep; the other one stays ' +
-      'on its node as an orphan block.',
+    'After an interruption, `seq repair plan` shows the remaining steps, and the next run finishes ' +
+      'them. If two blocks of one epoch conflict, --choose-block selects the one to keep; the other ' +
+      'one stays on its node as an orphan block.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> repair apply --confirm 1a2b3c4d',

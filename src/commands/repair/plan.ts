@@ -6,7 +6,9 @@ import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
 
 export default class RepairPlan extends RepairCommand {
-  static override summary = 'Show which blocks need a repair, what each step would write, and what cannot be decided';
+  static override summary =
+    'Show which blocks need a repair, what each step would write, and which heights cannot be ' +
+    'repaired automatically';
   static override description =
     'Reads and verifies the stream of every node, and changes nothing. The plan digest is a hash of ' +
     'the steps and the state of the nodes, so `repair apply --confirm DIGEST` refuses if either has ' +

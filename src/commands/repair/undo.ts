@@ -7,12 +7,13 @@ import { undoRepair } from '../../core/change/repair/undo.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class RepairUndo extends RepairCommand {
-  static override summary = "Undo the last repair's choice of block, as long as nothing depends on it";
+  static override summary =
+    "Undo the last repair's choice between two conflicting blocks, if nothing depends on that choice " + 'yet';
   static override description = [
     'Committed blocks that a repair copied are never removed. If the repair chose between two blocks ' +
-      'at the head, the other block is kept as an orphan block and can be restored. This works only ' +
-      'while there is no leader, every node is reachable and has its head at that height, and no store ' +
-      'holds the chosen block.',
+      'at the newest height, the other block is kept as an orphan block and can be restored. This ' +
+      'works only while there is no leader, every node is reachable and has no block above that ' +
+      'height, and no store holds the chosen block.',
     'The store of every sequencer seen in the last day is checked. A store that cannot be read ' +
       'blocks the undo. Start ' +
       'its sequencer, give its directory with --store, or skip it with --without-store.',

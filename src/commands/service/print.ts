@@ -30,7 +30,8 @@ export default class ServicePrint extends SeqCommand {
       'backup, user and HTTP settings come from the current context.',
     'Secrets are referenced by file name and never printed. systemd loads them as credentials, and containers ' +
       'mount them as files.',
-    'As in seq run, a command after -- is the exec producer, or the state machine if --apply is given.',
+    'As in seq run, a command after -- is started as a child process. It builds the blocks ' +
+      '(--producer exec), or applies their items if --apply is given.',
     'A systemd unit is specific to the host on which it is printed. docs/DEPLOYING.md describes all three formats.',
   ].join('\n');
   static override examples = [

@@ -16,10 +16,11 @@ export default class StoreDowngrade extends SeqCommand {
   static override description = [
     'Moves the chain of one lane (--lane; the default lane without it) into the file that release 0.1.0 reads when ' +
       'it runs a single lane. Stop the sequencer first. An interrupted move loses nothing, and can be repeated.',
-    'The store of a sequencer that runs with --lanes is not moved: the command checks that release 0.1.0 can read ' +
-      'every lane where it is.',
-    'Release 0.2.0 needs a downgrade only if the sequencer was killed and left its journal behind. With --to 0.2.0 ' +
-      'the command checkpoints the journal of all lanes, and moves nothing.',
+    'The store of a sequencer that runs with --lanes needs no conversion. The command only checks ' +
+      'that release 0.1.0 can read every lane in it.',
+    'Release 0.2.0 needs a downgrade only if the sequencer was killed and left its journal ' +
+      '(write-ahead log) behind. With --to 0.2.0 the command only checkpoints that journal into the ' +
+      "store's database.",
     'The command does not convert the snapshots of your application. The version of the application that you run ' +
       'afterwards must be able to load them (docs/UPGRADING.md).',
   ].join('\n');

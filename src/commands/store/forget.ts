@@ -15,15 +15,16 @@ import { seatText } from '../../core/nodes/roster-posts.js';
 import { openForks } from '../../core/protocol/roster.js';
 
 export default class StoreForget extends ChangeCommand {
-  static override summary = 'Remove a permanently lost store from the roster of automatic recovery';
+  static override summary = 'Stop automatic recovery from waiting for a permanently lost store';
   static override description = [
     'Automatic recovery waits for every store on its list, the roster. Use this command when a store ' +
       'will never be used again, and delete the store if it still exists.',
-    'A forgotten store whose own roster lists none of the remaining stores can fork the chain if its ' +
-      'sequencer starts first after a power cut. The command warns about such stores. See ' +
-      'docs/RECOVERY.md.',
-    "STORE is a store's identity, or a sequencer's id, which selects that sequencer's stopped stores. --dry-run " +
-      'without STORE lists the roster. A process that is drained with seq lane drain leaves the roster by itself.',
+    'Do not start a sequencer on a forgotten store again. If it starts first after a power cut, and ' +
+      "that store's own copy of the roster lists none of the remaining stores, it can recover an " +
+      'outdated chain and cause a fork. The command warns about such stores. See docs/RECOVERY.md.',
+    'STORE is a store id, or a sequencer id, which selects the stores of that sequencer that are not ' +
+      'in use. --dry-run without STORE lists the roster. A process that is drained with seq lane drain ' +
+      'leaves the roster by itself.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> store forget --dry-run',
@@ -31,14 +32,15 @@ export default class StoreForget extends ChangeCommand {
   ];
   static override strict = false;
   static override deadline = false;
-  static override args = { store: Args.string({ description: 'one or more stores' }) };
+  static override args = { store: Args.string({ description: 'ids of the stores, or of their sequencers' }) };
   static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
   protected kind = 'store.forget';
 
   protected async perform(): Promise<Result> {
     const { flags, argv } = await this.parse(StoreForget);
     const dryRun = Boolean(flags['dry-run']);
-    if (argv.length === 0 && !dryRun) throw usageError('no store is named', [seq('store forget', { 'dry-run': true })]);
+    if (argv.length === 0 && !dryRun)
+      throw usageError('no store was specified', [seq('store forget', { 'dry-run': true })]);
     const cluster = await this.cluster({ lane: DEFAULT_LANE });
     const at = await rosterAt(cluster);
     const seen = await readRoster(at);
@@ -86,8 +88,9 @@ export default class StoreForget extends ChangeCommand {
     const lanes = found.flat();
     if (lanes.length === 0) return [];
     return [
-      `no sequencer runs ${namesText(lanes)}, so a power cut could lose blocks that no other store has; ` +
-        'start a sequencer for each of these lanes, and delete no store until it leads',
+      `no sequencer runs ${namesText(lanes)}, so a power cut could lose blocks that no other store ` +
+        'has; start a sequencer for each of these lanes, and do not delete any store until those lanes ' +
+        'have a leader',
     ];
   }
 }

@@ -15,9 +15,9 @@ import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/inspect/st
 export default class StreamInspect extends SeqCommand {
   static override summary = 'Show which block each node holds at each height, and where the nodes diverge';
   static override description = [
-    'Shows the newest 20 heights, and the first divergent height however far below the head it is. Within a row, the ' +
-      'same letter is the same block. Each height has a class: committed, pending, undetermined, orphan, conflict, ' +
-      'damaged, missing or trimmed (see `seq explain CLASS`).',
+    'Shows the newest 20 heights, and the first divergent height even if it is much older. Within a ' +
+      'row, the same letter is the same block. Each height has a class: committed, pending, ' +
+      'undetermined, orphan, conflict, damaged, missing or trimmed (see `seq explain CLASS`).',
     'Only the heights that are shown are checked for corrupt blocks. `seq stream verify` checks all of them.',
     '--on shows only some nodes, but each height is still classified over all nodes. A table or a JSON document ' +
       'holds up to 100,000 heights; plain, csv and ndjson are streamed and have no limit.',

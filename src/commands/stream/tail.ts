@@ -17,14 +17,15 @@ import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 export default class StreamTail extends SeqCommand {
   static override summary = 'Print committed blocks, or their items, in order';
   static override description = [
-    'Blocks are read from a quorum of nodes, so nothing is printed before it is committed. Blocks that the nodes ' +
-      'no longer retain come from --store, --backup, --peer or the running sequencers, once ' +
-      'their hash chain is verified up to a block that the nodes prove.',
-    'With --items a line is height, index and item, tab-separated: printable UTF-8 as it is, anything else as ' +
-      "base64:…. --raw prints the bytes of each item and a line end. An exec block has one item: the child's own " +
-      'data.',
-    'In JSON each item has a `cursor`. --after continues after that item, and ends with 76 CURSOR_LOST when a ' +
-      'recovery has left its block out.',
+    'Blocks are read from a quorum of nodes, so nothing is printed before it is committed. Blocks ' +
+      'that the nodes no longer retain come from --store, --backup, --peer or the running sequencers, ' +
+      'once their hash chain is verified up to a block that is committed on the nodes.',
+    'With --items, each line has the height, the index and the item, separated by tabs. Printable ' +
+      'UTF-8 is printed unchanged, and anything else as base64:…. --raw prints only the bytes of each ' +
+      'item and a newline. A block built by a child process (--producer exec) is printed as a single ' +
+      'item.',
+    'In JSON each item has a `cursor`. --after continues after that item, and exits with 76 ' +
+      "(CURSOR_LOST) if a cluster recovery has discarded that item's block.",
     'There is no --timeout unless you give one, because the output may be piped into a pager. Each single read still ' +
       'has a time limit.',
   ].join('\n');
@@ -50,7 +51,8 @@ export default class StreamTail extends SeqCommand {
     backup: Flags.string({ helpValue: 'TARGET', description: 'a backup, for blocks that the nodes no longer keep' }),
     offline: Flags.boolean({
       exclusive: ['follow', 'peer', 'from-bundle'],
-      description: 'read --store or --backup alone, and ask no node (the default where no cluster is named)',
+      description:
+        'read only --store or --backup, without contacting the nodes (the default if no cluster is ' + 'configured)',
     }),
     peer: Flags.string({
       multiple: true,
@@ -70,7 +72,7 @@ export default class StreamTail extends SeqCommand {
         advice('pass the `cursor` field of an item, as printed by --items -o ndjson'),
       ]);
     if (cursor && !metadata.flags['from']?.setFromDefault)
-      throw usageError('--after cannot be combined with --from', [advice('pass one of the two')]);
+      throw usageError('--after cannot be combined with --from', [advice('pass either --after or --from')]);
     const items = flags.items || cursor !== undefined;
     const from = cursor
       ? cursor.height

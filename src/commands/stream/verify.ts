@@ -15,8 +15,8 @@ export default class StreamVerify extends SeqCommand {
     'Checks hashes, parent links, gaps, epochs, timestamps and admission, and lists each violation with its ' +
       'evidence. An unreachable node is reported as not verified. --on verifies only some nodes. Nothing is changed.',
     'Exits with 1 if there is a violation, and with 69 if too few nodes could be read. A node that ' +
-      'only lags or holds ' +
-      'an uncommitted block is reported, but is no violation; `seq repair verify` exits with 1 for that too.',
+      'only lags or holds an uncommitted block is reported, but does not count as a violation. `seq ' +
+      'repair verify` is stricter, and exits with 1 for such a node.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> stream verify -c lab',
@@ -30,7 +30,9 @@ export default class StreamVerify extends SeqCommand {
     ...RANGE_FLAGS,
     ...LANES_FLAG,
     'exit-code': Flags.boolean({
-      description: 'always on: exit 1 when there is a violation, 69 when too few nodes could be read',
+      description:
+        'has no effect, because the command always exits 1 on a violation, and 69 when too few nodes ' +
+        'could be read',
     }),
   };
   protected kind = 'stream.verify';

@@ -214,7 +214,7 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
       lane: file.folder === REGISTRY_FOLDER ? '' : laneOfFolder(file.folder),
       range: null,
       file: file.name,
-      why: 'its content does not match the digest in its name',
+      why: "the file's content does not match the checksum in its name",
       isHarmless:
         notes.sound.has(contentOfNote(file.name)) ||
         (file.folder === REGISTRY_FOLDER ? hasRegistry : recorded.has(file.folder)),
@@ -275,7 +275,7 @@ function lostLanes({ log, savedLanes, chains }: Catalog): Map<string, string> {
     if (wasLed && !isKnownEmpty)
       lost.set(chain.lane, 'the lane has had a leader, but the backup has none of its blocks');
   }
-  for (const lane of savedLanes) lost.set(lane, 'all of them are missing');
+  for (const lane of savedLanes) lost.set(lane, "all of the lane's blocks are missing");
   for (const chain of chains) if (headOf(chain) > 0) lost.delete(chain.lane);
   return lost;
 }

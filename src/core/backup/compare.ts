@@ -70,7 +70,10 @@ function partingOf(pair: Pair, comparedTo: Height): string | undefined {
   const kept = takenOverTo(isOutdated(pair) ? chain.note : source.note);
   const older = isOutdated(pair) ? { who: 'this store', to: source.head } : { who: 'it', to: reachOf(chain) };
   if (older.to <= kept || comparedTo > kept) return undefined;
-  return `${older.who} reaches block ${older.to} of ${laneName(chain.lane)}, but a recovery resumed from block ${kept}`;
+  return (
+    `${older.who} reaches block ${older.to} of ${laneName(chain.lane)}, but a cluster recovery ` +
+    `continued the chain from block ${kept}`
+  );
 }
 
 function snapshotToCompare({ source, chain }: Pair): { id: string; height: Height } | undefined {
@@ -138,7 +141,7 @@ function doubtOf({ source, chain }: Pair): string | undefined {
 function unproven(target: string, doubt: string): SeqError {
   return backupForeign(
     target,
-    `${doubt}, and there is no evidence that a later recovery kept the chain that is in the backup`,
+    `${doubt}, and there is no evidence that the cluster still has the backup's chain after a later ` + 'recovery',
   );
 }
 

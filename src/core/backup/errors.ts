@@ -91,7 +91,9 @@ export function backupVanished(target: string): SeqError {
     changed: 'nothing',
     retryable: true,
     next: [
-      advice('remount the target, and the backup resumes by itself; or start a new backup there with the next command'),
+      advice(
+        'remount the target, and the backup resumes by itself; or start a new backup there with the ' + 'command below',
+      ),
       seq('backup create', target, { store: blank('DIR') }),
     ],
   });
@@ -104,7 +106,7 @@ export function sourceEnded(lane: string, height: Height): SeqError {
     why: 'the source reports a higher head, so it should have this block',
     changed: 'unknown',
     retryable: true,
-    next: [advice('run the same command against another sequencer; it adds only what the backup lacks')],
+    next: [advice('run the same command against another sequencer; the command adds only what the backup lacks')],
   });
 }
 
@@ -135,7 +137,7 @@ export function keysMissing(target: string, [short, ...others]: readonly ShortOf
     message: `the backup in ${target} ${known}`,
     why: describeShortOfKeys(short!) + (others.length === 0 ? '' : `; the same applies to ${more}`),
     changed: 'nothing',
-    next: [...next, advice('or add --accept-missing-keys, if no item from those blocks will be resubmitted')],
+    next: [...next, advice('or add --accept-missing-keys, if no item from the missing blocks will be resubmitted')],
   });
 }
 
@@ -154,7 +156,9 @@ export function backupNotFound(target: string, lacks?: string, more: NextStep[] 
     code: 'BACKUP_NOT_FOUND',
     message: lacks === undefined ? `there is no backup in ${target}` : `the backup in ${target} lacks ${lacks}`,
     why:
-      lacks === undefined ? 'no backup has been written there' : 'it was never backed up there, or it has been pruned',
+      lacks === undefined
+        ? 'no backup has been written there'
+        : 'the requested data was never backed up to this target, or has been pruned',
     changed: 'nothing',
     next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target), ...more],
   });
@@ -196,7 +200,7 @@ export function nothingToSave(source: string, lane: string | undefined): SeqErro
   return new SeqError({
     code: 'STORE_NOT_FOUND',
     message: `${source} holds no chain${lane === undefined ? '' : ` of ${laneName(lane)}`}`,
-    why: 'its sequencer has not started running such a lane yet',
+    why: 'the sequencer has not run a matching lane yet',
     changed: 'nothing',
     retryable: true,
     next: [advice('use the store or the address of a sequencer that runs the lane')],

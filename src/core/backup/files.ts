@@ -26,7 +26,7 @@ const COMPRESSION_LEVEL = 1;
 /** A smaller file is hashed and unpacked faster than it is handed to another thread. */
 const SMALL_BYTES = 2048;
 
-export const NOT_ITS_DIGEST = 'its content does not match the digest in its name';
+export const NOT_ITS_DIGEST = "the file's content does not match the checksum in its name";
 
 /** Whose chain a folder holds, and what a recovery needs besides its blocks. */
 export interface ChainNote {

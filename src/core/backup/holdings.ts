@@ -10,7 +10,7 @@ import type { ChainNote } from './files.js';
 import { gapsIn, rangeAt, union, within, without, type Range } from './ranges.js';
 import type { SnapshotList } from './snapshot-list.js';
 
-export const NOT_HELD = 'no backup file contains them';
+export const NOT_HELD = 'no backup file contains these blocks';
 
 /** What a listing shows of a chain's folder. */
 export interface ListedChain {
@@ -128,15 +128,21 @@ export function noteMissing({ lane }: BackedChain): Damage {
 }
 
 export function snapshotMissing(lane: string, id: string): Damage {
-  return { lane, range: null, snapshot: heightOfSnapshot(id), file: null, why: 'its files are missing or truncated' };
+  return {
+    lane,
+    range: null,
+    snapshot: heightOfSnapshot(id),
+    file: null,
+    why: "the snapshot's files are missing or truncated",
+  };
 }
 
 /** They are named by their folders. */
 export function straySnapshots(chain: BackedChain): Damage[] {
   const { lane, folder, snapshots } = chain;
   const why =
-    `the backup's blocks end before this snapshot, at height ${headOf(chain)}; the newest rounds are ` +
-    'missing (the latest incremental backups), perhaps after an incomplete copy';
+    `the backup's blocks end before this snapshot, at height ${headOf(chain)}; the latest ` +
+    'incremental backups are missing, perhaps after an incomplete copy';
   const strays: Damage[] = [];
   for (const { id, height } of snapshots.newestFirst(reachOf(chain))) {
     if (height <= headOf(chain)) break;

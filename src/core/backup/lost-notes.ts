@@ -66,8 +66,8 @@ export function stepsWithoutNote({ lane, folder }: BackedChain): NextStep[] {
       `no other file identifies the cluster of ${laneName(lane)}, so the lane cannot be restored from this backup`,
     ),
     advice(
-      `if another copy of the backup has a note-….json in ${folder}, copy that file here; or pass any store of ` +
-        'the lane, however old, to seq backup create. There is no other way',
+      `if another copy of the backup has a note-….json in ${folder}, copy that file here; or pass any ` +
+        'store of the lane, however old, to seq backup create. Otherwise the lane cannot be restored',
     ),
   ];
 }

@@ -14,7 +14,7 @@ export async function manifestIn(
 ): Promise<SnapshotManifest> {
   const manifest = decodeManifest(id, await backed.manifest(id));
   if (manifest.hash !== (blockHash ?? manifest.hash))
-    throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
+    throw snapshotDamaged(id, 'the snapshot belongs to a different chain than the blocks in the backup');
   return manifest;
 }
 

@@ -16,7 +16,7 @@ import { GONE, type RoundLog } from './round-log.js';
 import { decodeBlocks, decodeSegment, listSegments, lowestStartFor } from './segments.js';
 import type { BackupTarget } from './target.js';
 
-export const NOT_LINKED = 'they do not link to the preceding blocks';
+export const NOT_LINKED = 'these blocks do not link to the preceding blocks';
 /** The first pass that gets no further may have listed just while a prune replaced a file. */
 const IDLE_PASSES = 2;
 

@@ -92,11 +92,11 @@ export async function planRestore(
   for (const chain of await currentChains(catalog, timesMs)) {
     const to = atTime ? await heightOfTime(catalog, chain, atTime.get(chain)!) : (toHeight ?? headOf(chain));
     if (typeof to === 'number' && to > headOf(chain))
-      throw backupNotFound(catalog.target.name, `block ${to}: it ends at ${headOf(chain)}`);
+      throw backupNotFound(catalog.target.name, `block ${to}, because it ends at block ${headOf(chain)}`);
     if (typeof to === 'number' && to > 0 && (to < floorOf(chain) || rangeAt(neverSaved(chain), to)))
       throw backupNotFound(
         catalog.target.name,
-        `block ${to} of ${laneName(chain.lane)}: it begins at ${firstOf(chain)}`,
+        `block ${to} of ${laneName(chain.lane)}, because it begins at block ${firstOf(chain)}`,
       );
     if (chain.note === undefined) plan.damages.push(noteMissing(chain));
     else if (typeof to !== 'number') plan.damages.push(to);
@@ -129,8 +129,8 @@ function describeWidened([chain, ...others]: readonly NotedChain[]): string[] {
   const { dedupMs, dedupItems } = parseConfiguration(chain.note.config!)!.settings;
   const more = others.length === 0 ? '' : `; the same holds for ${someOf(others.map(({ lane }) => laneName(lane)))}`;
   return [
-    `${laneName(chain.lane)} gets back the wider de-duplication window that it had at the restore ` +
-      `point, which is ${formatDuration(dedupMs)} and ${dedupItems} keys${more}`,
+    `${laneName(chain.lane)} is restored with the larger de-duplication window that it had at the ` +
+      `restore point (${formatDuration(dedupMs)} and ${dedupItems} keys)${more}`,
   ];
 }
 
@@ -138,10 +138,10 @@ function describeLostNotes(chains: readonly NotedChain[]): string[] {
   const names = chains.filter(({ hasLostNotes }) => hasLostNotes).map(({ lane }) => laneName(lane));
   if (names.length === 0) return [];
   return [
-    `the notes of ${someOf(names)} are lost, so the generation and the cluster-wide settings are ` +
-      "unknown. Notes are the backup's metadata files, and seq backup create restores them from any " +
-      'remaining store. Without one, start the first sequencer after the recovery with the former ' +
-      '--dedup-window, --dedup-items and --max-block-bytes',
+    `the backup's metadata files for ${someOf(names)} are lost, so the number of past recoveries ` +
+      '(the generation) and the cluster-wide settings are unknown. Run seq backup create with any ' +
+      'remaining store to rewrite those files. If no store remains, start the first sequencer after ' +
+      'the recovery with the former --dedup-window, --dedup-items and --max-block-bytes',
   ];
 }
 
@@ -177,7 +177,7 @@ async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, dama
   const isUnsaved = damage ? rangeAt(neverSaved(chain), damage.range!.from) : height === 0 && floorOf(chain) > 1;
   if (!isUnsaved) return damage ?? height;
   const [first] = await headersAt(catalog, [{ chain, height: firstOf(chain) }]);
-  const time = first ? `, which is of ${new Date(first.timestamp).toISOString()}` : '';
+  const time = first ? `, which was created at ${new Date(first.timestamp).toISOString()}` : '';
   const places = catalog.chains
     .filter((one) => firstOf(one) > 1)
     .map((one) => ({ chain: one, height: Math.max(firstOf(one), keysWholeAt(one, firstOf(one))) }));
@@ -186,7 +186,7 @@ async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, dama
     : undefined;
   throw backupNotFound(
     catalog.target.name,
-    `the blocks of ${laneName(chain.lane)} at that time: it begins at ${firstOf(chain)}${time}`,
+    `the blocks of ${laneName(chain.lane)} at that time, because it begins at block ${firstOf(chain)}` + `${time}`,
     safe === undefined
       ? []
       : [advice(`--to-time ${safe} or later restores these lanes with all their de-duplication keys`)],
@@ -225,7 +225,10 @@ function planLane(
     ...history.map((range) => `${describeDamage({ ...notHeld(lane, range), of: 'history' })}, so it is left out`),
   );
   if (isStateLost && (hasChild(chain) || lost.length > 0))
-    plan.warnings.push(`${laneName(lane)} begins at block ${first} without a snapshot, so its child cannot replay it`);
+    plan.warnings.push(
+      `${laneName(lane)} begins at block ${first} without a snapshot, so its child process cannot ` +
+        'rebuild the application state',
+    );
   if (isWholeForChild)
     plan.warnings.push(`${laneName(lane)} begins at block 1, because its child process has no snapshot`);
   const whole = window?.from === undefined ? keysWholeAt(chain, lowest) : to;
@@ -253,9 +256,9 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
   const unsaved = unsavedLanes(catalog).filter((lane) => isWanted(lane) && !lost.has(lane));
   if (unsaved.length > 0) {
     const why =
-      'no sequencer that wrote this backup has run those lanes' +
+      'no sequencer that wrote this backup has run the missing lanes' +
       `${catalog.log ? '' : ', or their files were removed'}`;
-    doubts.push(`the backup does not contain these listed lanes: ${someOf(unsaved)}; ${why}`);
+    doubts.push(`the backup does not contain these registered lanes: ${someOf(unsaved)}; ${why}`);
   }
   const unfinished = catalog.chains
     .filter((chain) => isUnfinished(chain) && isWanted(chain.lane))
@@ -269,8 +272,8 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
   const behind = lanesLeftBehind(catalog).filter(isWanted);
   if (behind.length > 0)
     doubts.push(
-      `the backup of ${someOf(behind.map(laneName))} stopped before a recovery that may have lost blocks, ` +
-        'so it may hold blocks that the cluster has dropped',
+      `the backup of ${someOf(behind.map(laneName))} has not been updated since a cluster recovery, so ` +
+        'it may hold blocks that the recovery discarded',
     );
   if (catalog.clusters.length > 1)
     doubts.push(

@@ -59,8 +59,8 @@ export function restoreRefused(
   if (ofBlocks.length === 0)
     next.push(
       advice(
-        'the next command uses an older snapshot; if there is none, the child process must get its state ' +
-          'elsewhere',
+        'the command below uses an older snapshot; if there is none, the child process must get its ' +
+          'state elsewhere',
       ),
       again({ 'accept-missing-snapshots': true }),
     );
@@ -70,8 +70,8 @@ export function restoreRefused(
   )
     next.push(
       advice(
-        'the next command leaves out blocks that a child process without a snapshot needs, so that ' +
-          'process must get its state elsewhere',
+        'the command below omits blocks that the child process needs to rebuild its state (it has no ' +
+          'snapshot), so the application state must come from elsewhere',
       ),
       again({ 'accept-missing-snapshots': true }),
     );
@@ -101,7 +101,7 @@ export async function keysRefused(
   ];
   if (later === undefined && sound.some(({ chain }) => chain.lane !== DEFAULT_LANE))
     next.push(
-      advice('if no store has those blocks, the other lanes can be restored alone'),
+      advice('if no store has the damaged blocks, you can still restore the other lanes'),
       onlySound(name, asked, { sound, leftOut: new Set(short.map(({ chain }) => chain.lane)) }),
     );
   return keysMissing(
@@ -127,10 +127,10 @@ async function laterEnd(
 
 /** `headless`: the lanes that have no sound block above their damage. */
 function aboveDamage(headless: ReadonlySet<string>): NextStep {
-  const rest = 'leaves out the damaged blocks and those below them, and keeps the newest';
-  if (headless.size === 0) return advice(`the next command ${rest}`);
+  const rest = 'restores only the blocks above the damage';
+  if (headless.size === 0) return advice(`the command below ${rest}`);
   const lanes = namesText([...headless].map(laneName));
-  return advice(`the next command restores nothing of ${lanes}; in the other lanes it ${rest}`);
+  return advice(`the command below restores no blocks of ${lanes}; in the other lanes it ${rest}`);
 }
 
 function onlySound(

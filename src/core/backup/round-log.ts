@@ -16,7 +16,7 @@ const MOST_SHARED = 1000;
 /** Merged rounds that are still there are read, too: one may have been written while the prune ran. */
 const LEFT_OVER = 4;
 
-export const GONE = 'it was listed, but no longer exists';
+export const GONE = 'the file was listed, but no longer exists';
 
 /** What is kept of a listing, however long it is. */
 export class RoundListing {

@@ -83,7 +83,7 @@ export async function decodeRound(file: ListedFile, bytes: Buffer): Promise<Roun
   } catch {
     // It is refused below.
   }
-  return 'its content is not a valid backup round';
+  return 'the file is not a valid incremental backup';
 }
 
 function decodeRecord(text: string): RoundRecord {

@@ -88,7 +88,7 @@ export function decodeBlocks({ from, to, ends }: Range & { ends?: string }, plai
     at = end;
   }
   const isWhole = blocks.at(-1)?.height === to && shortHash(parent) === ends;
-  return isWhole ? blocks : 'the hash of its last block does not match the file name';
+  return isWhole ? blocks : "the hash of the file's last block does not match the file name";
 }
 
 export async function decodeSegment(file: SegmentFile, bytes: Buffer): Promise<CommittedBlock[] | string> {

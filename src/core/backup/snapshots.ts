@@ -160,7 +160,7 @@ export class BackedSnapshots implements SnapshotSource {
     const files = new Map<string, ListedFile>();
     const folder = `${this.prefix}${id}/`;
     for await (const { file, bytes } of this.listed(folder)) files.set(file, { name: folder + file, bytes });
-    let why = 'it has no index';
+    let why = 'the snapshot has no index file';
     for (const index of [...files.keys()].filter(isIndex)) {
       const bytes = await this.read(files.get(index)!);
       if (bytes === undefined) continue;
@@ -169,7 +169,7 @@ export class BackedSnapshots implements SnapshotSource {
       // Only names of the listing are ever read.
       if (Array.isArray(parts) && parts.length > 0 && parts.every((part: string) => files.has(part)))
         return parts.map((part: string) => files.get(part)!);
-      why = 'a file that is listed in its index is missing';
+      why = "a file that is listed in the snapshot's index is missing";
     }
     throw snapshotDamaged(id, why);
   }
@@ -183,7 +183,9 @@ export class BackedSnapshots implements SnapshotSource {
     this.lastFile = name;
     const part = name.slice(name.lastIndexOf('/') + 1);
     const plain =
-      bytes === undefined ? 'a file that is listed in its index is missing' : await unpack(`-${part}`, bytes);
+      bytes === undefined
+        ? "a file that is listed in the snapshot's index is missing"
+        : await unpack(`-${part}`, bytes);
     if (typeof plain === 'string') throw snapshotDamaged(id, plain);
     return plain;
   }

@@ -62,7 +62,7 @@ const UNTRUSTED = new Set([
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'CERT_SIGNATURE_FAILURE',
 ]);
-export const TRUST_IT = 'name the authority that signed it (--http-ca FILE, SEQ_HTTP_CA)';
+export const TRUST_IT = 'specify the CA that signed the certificate (--http-ca FILE, SEQ_HTTP_CA)';
 
 /** A larger body is written piece by piece where its progress matters. */
 const PIECE_BYTES = 64 * 1024;

@@ -3,8 +3,8 @@ import { advice, type NextStep } from './steps.js';
 
 /** The limit is an agreed setting: a sequencer that is started with another value ends with SETTINGS_DIFFER. */
 export const RAISE_BLOCK_LIMIT =
-  'raise the limit of the lane with seq cluster set --max-block-bytes SIZE, and restart the sequencers one by one ' +
-  'without that flag';
+  "raise the lane's maximum block size with seq cluster set --max-block-bytes SIZE, and restart " +
+  'the sequencers one by one without that flag';
 
 /** A new prefix gives every line a new key, also the lines that are in the chain already. */
 export const SUBMIT_MISSING_LINES =
@@ -13,7 +13,8 @@ export const SUBMIT_MISSING_LINES =
 
 /** Comes before a recovery with `--store`, where dumps name members of which too few answer. */
 export const IF_MEMBERS_CHANGED =
-  'if the membership changed after the nodes last saved their data, read the membership from a ' + 'store';
+  'if nodes were added or replaced after Redis last saved its data, recover with the membership ' +
+  "that a sequencer's store has recorded";
 
 /** Where too few members answer for a recovery. */
 export function startMembers(members: readonly { id: string; url: string }[]): NextStep {

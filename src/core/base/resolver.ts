@@ -104,7 +104,7 @@ export class Resolver {
     const { addresses, errorCode, running } = this.#entries.get(host) ?? {};
     const isWaiting = running && (addresses === undefined || performance.now() - running.startedAt >= SLOW_MS);
     if (errorCode === undefined && !isWaiting) return undefined;
-    const what = errorCode === undefined ? `no answer for ${host} yet` : `${errorCode} for ${host}`;
+    const what = errorCode === undefined ? `no DNS answer for ${host} yet` : `${errorCode} for ${host}`;
     return addresses === undefined ? what : `${what}, so its last known address ${addresses[0]!.address} was tried`;
   }
 

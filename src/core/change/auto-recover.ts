@@ -89,7 +89,7 @@ export async function switchAutoRecover<Result>(
   const running = await runningSequencers(at);
   const effect = on
     ? [
-        '  the automatic recovery roster will hold the stores of ' +
+        '  after a power cut, automatic recovery will wait for the stores of ' +
           `${running.join(', ') || 'no sequencer, because none is running'}`,
       ]
     : ['  after a quorum of nodes has lost its data, the cluster will wait for seq cluster recover'];
@@ -99,7 +99,10 @@ export async function switchAutoRecover<Result>(
   const forgets = on && !isKept && (stopped.length > 0 || before.roster.switched > 0);
   const named = stopped.length > 0 ? `, including ${namesText(stopped)}` : '';
   const warnings = forgets
-    ? [`the new recovery roster forgets every store whose sequencer is not running${named}. ` + `${FORK_REMEDIES}`]
+    ? [
+        `automatic recovery will no longer wait for any store whose sequencer is not running${named}. ` +
+          `${FORK_REMEDIES}`,
+      ]
     : [];
   if (request.dryRun) return { result: await inLanes(), effect, warnings };
   if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
@@ -116,7 +119,7 @@ export async function switchAutoRecover<Result>(
     if (!(error instanceof SeqError) || error.changed !== 'nothing' || (on ? isKept : !isOn(before.roster)))
       throw error;
     const done = on
-      ? 'the stores have started a new automatic recovery roster'
+      ? 'the stores have saved a new list of stores for automatic recovery'
       : 'automatic recovery is off in the stores';
     const next = [...error.steps, advice('then run the same command again')];
     throw amended(error, { message: `${done}, but not yet in the lanes: ${error.message}`, changed: 'some', next });
@@ -137,10 +140,10 @@ export function requireOffInStore({ posts, roster }: Posts): void {
   throw new SeqError({
     code: 'OUTCOME_UNKNOWN',
     exit: EXIT.outcomeUnknown,
-    message: 'no store on the roster has saved that automatic recovery is off',
+    message: 'no sequencer has recorded in its store that automatic recovery is off',
     why:
-      'the sequencers of those stores are stopped, or their disks hang; the lanes keep the old setting ' +
-      'until one store has saved the change',
+      'the sequencers that take part in automatic recovery are stopped, or their disks hang; the lanes ' +
+      'keep the old setting until one store has saved the change',
     changed: 'unknown',
     next: [seq('status'), advice('then run the same command again')],
     retryable: true,
@@ -183,22 +186,24 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
     const former = absentStores(seen).flatMap(({ id, name }) => (isGone(name) ? id : []));
     if (former.length > 0 && seen.trouble === '') await forgetStores(at, former);
     else if (awaited.length === 0 && joined.length > 0) return;
-    step(`waiting for ${awaited.join(', ') || 'a sequencer'} to join the roster for automatic recovery`);
+    step(`waiting for ${awaited.join(', ') || 'a sequencer'} to register its store for automatic recovery`);
     if (at.clock.now() < until) continue;
     throw new SeqError({
       code: 'PARTIAL',
       exit: EXIT.partial,
-      message: `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not joined the roster`,
+      message:
+        `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not registered ` + 'its store',
       why: 'the lanes have the setting, but automatic recovery must know every store whose sequencer could lead',
       changed: 'some',
       next: [
         seq('status'),
         advice(
-          'a sequencer can join the recovery roster only if its Redis user has the ACL rights of the ' + 'default lane',
+          'a sequencer can register its store for automatic recovery only if its Redis user has the ACL ' +
+            'rights of the default lane',
         ),
         advice(
-          'then run the same command again; until then only sequencers whose stores have joined the ' +
-            'recovery roster may lead or follow',
+          'then run the same command again; until then only sequencers whose stores are registered for ' +
+            'automatic recovery may lead or follow',
         ),
         advice('to undo the setting, run the command with --auto-recover off'),
       ],
@@ -212,7 +217,7 @@ function nobodyRuns(): SeqError {
     code: 'NO_LEADER',
     exit: EXIT.tryAgain,
     message: 'no running sequencer has a store that could save the change',
-    why: "the setting must survive the loss of the nodes' data",
+    why: 'the setting must be saved in a store, so that it survives if the nodes lose their data',
     changed: 'nothing',
     next: [seq('status')],
     retryable: true,

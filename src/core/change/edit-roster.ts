@@ -142,27 +142,27 @@ export function forkWarnings(
     ({ id }) => !posts.some((post) => post.id === id && survivors.some((other) => post.roster.stores.has(other))),
   );
   if (isolated.length === 0) return [];
-  return [`there is a risk in forgetting ${namesText(isolated.map(seatText))}. ${FORK_REMEDIES}`];
+  return [`forgetting ${namesText(isolated.map(seatText))} risks a fork. ${FORK_REMEDIES}`];
 }
 
 export const FORK_REMEDIES =
-  'A forgotten store whose own recovery roster lists none of the remaining stores forks the chain ' +
-  'if its sequencer starts first after a power cut. To prevent that, delete the old stores ' +
-  'afterwards or move them to an archive, and run SAVE on every Redis node';
+  'If a forgotten store knows none of the remaining stores and its sequencer starts first after a ' +
+  'power cut, that sequencer recovers its outdated chain, which forks the chain. To prevent that, ' +
+  'delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
 
 /** For a recovery of every lane, which forgets each store that is neither passed nor running. */
 export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   if (known === undefined)
     return [
-      'this recovery starts a new roster for automatic recovery, which forgets every earlier store. ' +
-        `${FORK_REMEDIES}`,
+      'this recovery resets the list of stores that automatic recovery waits for (the roster), so ' +
+        `every earlier store is forgotten. ${FORK_REMEDIES}`,
     ];
   const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
   if (absent.length === 0) return [];
   const forgotten = absent.map(({ id, seat }) => ({ id, ...seat }));
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
   const forgets =
-    `this recovery takes ${namesText(absent.map(({ text }) => text))} off the roster for automatic ` + 'recovery';
+    'after this recovery, automatic recovery no longer waits for ' + `${namesText(absent.map(({ text }) => text))}`;
   return [risk === undefined ? forgets : `${forgets}. ${FORK_REMEDIES}`];
 }
 
@@ -175,16 +175,16 @@ export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { 
     return absent.filter((seat) => names.some((name) => isMeant(name)(seat)));
   const runs = [...seen.roster.stores].some(([id, seat]) => isMeant(wrong ?? '')({ id, ...seat }));
   const [code, exit, message] = seen.trouble
-    ? (['NO_QUORUM', EXIT.noQuorum, `the automatic recovery roster cannot be read: ${seen.trouble}`] as const)
+    ? ([
+        'NO_QUORUM',
+        EXIT.noQuorum,
+        `the list of stores for automatic recovery (the roster) cannot be read: ${seen.trouble}`,
+      ] as const)
     : runs
       ? (['STORE_LOCKED', EXIT.precondition, `the sequencer of ${wrong} is running; stop it first`] as const)
-      : ([
-          'STORE_NOT_FOUND',
-          EXIT.notFound,
-          `the automatic recovery roster has no store and no sequencer named ${wrong}`,
-        ] as const);
+      : (['STORE_NOT_FOUND', EXIT.notFound, `automatic recovery knows no store or sequencer named ${wrong}`] as const);
   const why =
-    'a store can be forgotten only if it is on the roster for automatic recovery and its sequencer ' + 'is stopped';
+    'a store can be forgotten only if it is registered for automatic recovery and its sequencer is ' + 'stopped';
   throw new SeqError({
     code,
     exit,

@@ -79,7 +79,8 @@ async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<S
     why: answer.outcome === 'answered' ? describeForeignAnswer(answer) : answer.why,
   };
   const { code, why } = sequencerErrorOf(body) ?? unanswered;
-  const error = code === 'NO_ROUTE' ? { code: 'NO_SNAPSHOTS', why: 'it runs an older release' } : { code, why };
+  const error =
+    code === 'NO_ROUTE' ? { code: 'NO_SNAPSHOTS', why: 'the sequencer runs an older release' } : { code, why };
   return { ...who, snapshot: null, error };
 }
 

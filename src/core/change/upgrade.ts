@@ -101,8 +101,8 @@ async function heldLocks(options: UpgradeOptions): Promise<string[]> {
     const held = [...new Set(leases.map(({ name, owner }) => `${name} (${owner.split('/')[0]})`))].sort();
     if (held.length === 0) return [];
     return [
-      `these locks are held: ${held.join(', ')}; the upgrade terminates any job that holds one of ` +
-        'these locks through the seq lock command of an older release',
+      `these locks are held: ${held.join(', ')}; if the job that holds one was started by seq lock of ` +
+        'an older release, the upgrade terminates that job',
     ];
   } finally {
     await Promise.all(nodes.map((node) => node.close()));

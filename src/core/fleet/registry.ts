@@ -78,7 +78,7 @@ export async function surveyRegistry(at: RegistryNodes): Promise<Registry> {
   const silent: { node: string; why: string }[] = [];
   for (const { id } of members) {
     const one = asked.get(id);
-    const why = one === undefined ? 'it was not queried' : whySilent(id, one.reply, configuration);
+    const why = one === undefined ? 'the node was not queried' : whySilent(id, one.reply, configuration);
     if (why !== '') silent.push({ node: id, why });
     else answers.set(id, whatItHas(one!.port, one!.reply as Accepted));
   }
@@ -136,9 +136,9 @@ function whySilent(id: string, reply: Reply, configuration: Configuration | null
   const stray = whyStray(config, epoch);
   if (stray !== '' || configuration === null) return stray;
   const version = versionText(configuration.version);
-  if (config.split(' ', 1)[0] !== version) return `it does not have membership version ${version} yet`;
+  if (config.split(' ', 1)[0] !== version) return `the node does not have membership version ${version} yet`;
   if (incarnationNamed(configuration, id) !== reply.incarnation)
-    return `it holds the data of an earlier admission of node ${id}, not of the current one`;
+    return `the server holds outdated data, from before node ${id} was last re-admitted or replaced`;
   return '';
 }
 
@@ -230,7 +230,7 @@ async function noteLanes(
     [...answers].map(async ([node, { port, remembers }]) => {
       const why = remembers
         ? await noteOn(port, entries, { version, limitMs })
-        : 'it does not have the lane registry yet';
+        : 'the node does not have the lane registry yet';
       return { node, why };
     }),
   );

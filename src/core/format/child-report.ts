@@ -77,7 +77,7 @@ export const NOT_DETERMINISTIC =
   'outside input, or a query that changes the state';
 
 export function describeRewrite({ height, recorded, replayed, isOfLoad, lacksSnapshot }: Rewrite): string {
-  const digests = `its digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
+  const digests = `its state digest is ${JSON.stringify(replayed.digest)}, not ${JSON.stringify(recorded.digest)}`;
   const parts = differences(recorded, replayed).map((part) => (part === 'digest' ? digests : 'its results differ'));
   const what =
     (recorded.version ?? replayed.version) === undefined
@@ -91,8 +91,8 @@ export function describeRewrite({ height, recorded, replayed, isOfLoad, lacksSna
 
 export function describeTakeOver(height: number, writer: Applied): string {
   return (
-    `its child process started from the snapshot that ${buildOf(writer)} wrote at height ${height}, and keeps ` +
-    'that state; --trust-state replays only the later blocks'
+    `its child process started from the snapshot that ${buildOf(writer)} wrote at height ${height}; ` +
+    '--trust-state keeps the state in that snapshot, and replays only the later blocks'
   );
 }
 

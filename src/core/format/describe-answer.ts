@@ -18,7 +18,7 @@ export function describeAnswer(answer: LeaderAnswer): string {
     case 'busy':
       return `refused (a repair by ${answer.by} is in progress)`;
     case 'reached':
-      return `reached the server with run id ${answer.server}`;
+      return `the leader reached the Redis server with run id ${answer.server}`;
     case 'failed':
       return answer.why;
   }

@@ -67,6 +67,6 @@ export function describeNodeProblem(leader: string, { node, kind, code, detail }
     case 'quarantined':
       return `${leader} has quarantined ${node}${cause}`;
     case 'unclaimed':
-      return `${leader} has not claimed ${node}${cause}`;
+      return `${leader} has not acquired the lease on ${node}${cause}`;
   }
 }

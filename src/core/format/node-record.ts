@@ -24,8 +24,8 @@ export function whyNewer({ level, config, epoch }: { level: number; config: stri
   const highest = Math.max(level, declared, configuration?.settings.level ?? 1);
   if (highest > FORMAT_LEVEL)
     return (
-      `a newer seq has upgraded it to format level ${highest}, but this release supports only levels up to ` +
-      `${FORMAT_LEVEL}`
+      `a newer seq has upgraded the node to format level ${highest}, but this release supports only ` +
+      `levels up to ${FORMAT_LEVEL}`
     );
   if (config === '' || configuration !== null) return '';
   if (declared > 1 && hasKnownSyntax(config)) return '';

@@ -40,5 +40,5 @@ export function formatText(level: number, sequencers: readonly SequencerRelease[
     version !== sequencers[0]!.version || known !== FORMAT_LEVEL;
   const needs = `level ${level} (the data on the nodes requires ${releasesFor(level)})`;
   if (sequencers.some(isOther)) return `${needs}; the sequencers run ${releasesText(sequencers)}`;
-  return level < FORMAT_LEVEL ? `${needs}; seq cluster upgrade raises it to ${FORMAT_LEVEL}` : needs;
+  return level < FORMAT_LEVEL ? `${needs}; seq cluster upgrade raises the level to ${FORMAT_LEVEL}` : needs;
 }

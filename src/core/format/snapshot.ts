@@ -42,7 +42,8 @@ function idOf(height: Height, manifest: Uint8Array): string {
 
 /** Throws SNAPSHOT_DAMAGED (65) or FORMAT_NEWER (78). */
 export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
-  if (idOf(heightOfSnapshot(id), bytes) !== id) throw snapshotDamaged(id, 'its manifest does not match its digest');
+  if (idOf(heightOfSnapshot(id), bytes) !== id)
+    throw snapshotDamaged(id, "the snapshot's manifest (its list of files) does not match its checksum");
   const { format, ...fields } = parseObject(bytes) ?? {};
   if (typeof format === 'number' && format > SNAPSHOT_FORMAT)
     throw formatNewer(`snapshot ${id} has format ${format}, but this version supports only up to ${SNAPSHOT_FORMAT}`);
@@ -56,11 +57,11 @@ export function decodeManifest(id: string, bytes: Buffer): SnapshotManifest {
     Array.isArray(folders) &&
     Array.isArray(files) &&
     files.every(isFile);
-  if (!isWhole) throw snapshotDamaged(id, 'its manifest is malformed');
+  if (!isWhole) throw snapshotDamaged(id, "the snapshot's manifest (its list of files) is malformed");
   const paths = new Set<string>();
   for (const path of [...folders, ...files.map((file) => file.path)]) {
     if (!isSafePath(path) || paths.has(path))
-      throw snapshotDamaged(id, `its manifest has the unsafe or duplicate path ${quoted(path)}`);
+      throw snapshotDamaged(id, `the snapshot's manifest has the unsafe or duplicate path ${quoted(path)}`);
     paths.add(path);
   }
   return manifest as SnapshotManifest;
@@ -105,7 +106,7 @@ export async function* provenContent(
       let left = file.bytes;
       do {
         if (left > 0 && !(await hasMore()))
-          throw snapshotDamaged(id, `it is truncated in the file ${quoted(file.path)}`);
+          throw snapshotDamaged(id, `the snapshot is truncated in the file ${quoted(file.path)}`);
         const piece = rest.subarray(0, left);
         rest = rest.subarray(piece.length);
         left = left - piece.length;
@@ -114,14 +115,15 @@ export async function* provenContent(
         yield { file, piece };
       } while (left > 0);
     }
-    if (await hasMore()) throw snapshotDamaged(id, 'it has extra bytes after its last file');
+    if (await hasMore()) throw snapshotDamaged(id, 'the snapshot has extra bytes after its last file');
   } finally {
     await chunks.return?.();
   }
 }
 
 function requireDigest(id: string, { path, sha256 }: SnapshotFile, hasher: Hasher): void {
-  if (hasher.digest('hex') !== sha256) throw snapshotDamaged(id, `the file ${quoted(path)} does not match its digest`);
+  if (hasher.digest('hex') !== sha256)
+    throw snapshotDamaged(id, `the file ${quoted(path)} does not match its checksum`);
 }
 
 /** Reads all of it. Throws SNAPSHOT_DAMAGED (65). */

@@ -96,7 +96,10 @@ function stream({ view, rows }: FuelSeen): Answer {
   const open = findingOf(view, 'UNWINNABLE_CONFLICT', 'WINNABLE_CONFLICT', 'REPAIRABLE', 'UNDETERMINED');
   if (told.verdict === 'WARN' && told.reasonCode === 'REPAIRABLE' && open === undefined)
     return {
-      ...ok(`${committed}; one block is still being written, or was left uncommitted at a lower height`),
+      ...ok(
+        `${committed}; one other block is uncommitted, either because it is still being written or ` +
+          'because it was left behind at a lower height',
+      ),
       metrics,
     };
   if (told.verdict !== 'OK') return { ...told, metrics };

@@ -20,8 +20,8 @@ function main(v: FuelVerdict): string {
   if (v.class === 'unwinnable-conflict') {
     return best !== undefined && best.nodes.length >= v.quorum
       ? `${at}: ${differ}, and two of them are each on a quorum; an operator must choose one`
-      : `${at}: ${differ}; none can reach ${v.quorum} of ${v.n}, so production is blocked until an operator ` +
-          'chooses one';
+      : `${at}: ${differ}; none can reach ${v.quorum} of ${v.n} nodes, so block production is blocked ` +
+          'until an operator chooses one';
   }
   if (v.class === 'winnable-conflict') {
     return (
@@ -31,14 +31,14 @@ function main(v: FuelVerdict): string {
     );
   }
   if (v.class === 'repairable')
-    return `${at}: ${share} hold it and ${v.quorum} are needed; it can still be copied to ${list(v.empty)}`;
+    return `${at}: ${share} hold the block and ${v.quorum} are needed; it can still be copied to ` + `${list(v.empty)}`;
   if (v.committed === true) {
     const orphans = v.blocks.slice(1);
     const shadow = orphans.filter((block) => block.epoch > (best?.epoch ?? 0n));
     if (v.class === 'shadowed')
       return (
-        `${at} is committed on ${share} at epoch ${best?.epoch}, but a reconciler may prefer a different block ` +
-        `with a higher epoch (${list(shadow.map(blockText))})`
+        `${at} is committed on ${share} at epoch ${best?.epoch}, but a new fuel-core leader may prefer a ` +
+        `different block with a higher epoch (${list(shadow.map(blockText))})`
       );
     return (
       `${at} is committed on ` +
@@ -48,11 +48,11 @@ function main(v: FuelVerdict): string {
   if (v.class === 'trimmed') {
     return v.blocks.length === 0
       ? `${at} has been trimmed from the streams`
-      : `${at}: ${share} still hold ` +
-          `it${v.trimmed.length === 0 ? '' : `, ${list(v.trimmed)} may have trimmed it`}; it is no longer possible ` +
-          'to tell whether it was committed';
+      : `${at}: ${share} still hold the block` +
+          `${v.trimmed.length === 0 ? '' : `, ${list(v.trimmed)} may have trimmed it`}; it is no longer ` +
+          'possible to tell whether it was committed';
   }
-  return best === undefined ? `${at} is in no stream` : `${at}: ${share} hold it, and the others reject it`;
+  return best === undefined ? `${at} is in no stream` : `${at}: ${share} hold the block, and the other nodes reject it`;
 }
 
 function extras(v: FuelVerdict): string[] {
@@ -63,14 +63,17 @@ function extras(v: FuelVerdict): string[] {
       (one) =>
         `${one.node} holds ${one.entries} entries here, ${one.same ? 'with identical data' : 'with different data'}`,
     ),
-    only.length === 0 ? '' : `on ${list(only)} it is missing from the index, so it could be written there again`,
+    only.length === 0
+      ? ''
+      : `on ${list(only)} this height is missing from the height index, so a second block could be ` + 'written there',
     phantom.length === 0
       ? ''
-      : `on ${list(phantom)} it is in the index but not in the stream, so writes are rejected with HEIGHT_EXISTS`,
+      : `on ${list(phantom)} this height is in the height index but not in the stream, so writes are ` +
+        'rejected with HEIGHT_EXISTS',
     v.silent.length === 0 || (v.class === 'unknown' && v.n - v.silent.length < v.quorum)
       ? ''
       : v.committed === null && v.class !== 'trimmed'
-        ? `${list(v.silent)} did not respond, so it may be committed`
+        ? `${list(v.silent)} did not respond, so the block may be committed`
         : `${list(v.silent)} did not respond`,
   ];
 }

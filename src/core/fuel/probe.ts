@@ -159,7 +159,7 @@ function nodeRow(one: FuelProbe, pictures: readonly HeightPicture[] | null): Fue
       noteCode: 'WRONG_KEY',
     };
   if (lock === null && epoch === null && entries === 0 && indexed === null)
-    return { ...row, state: 'EMPTY', note: 'it holds none of these keys', noteCode: 'EMPTY' };
+    return { ...row, state: 'EMPTY', note: 'the node has no keys under this lease key', noteCode: 'EMPTY' };
   const head =
     pictures?.find((picture) => picture.cells.some((cell) => cell.node === one.id && cell.entries.length > 0))?.verdict
       .height ?? null;
@@ -207,7 +207,7 @@ export function summarizeFuel(
         (lag ?? 0) > 0
           ? `it is ${lag} blocks behind the newest committed height`
           : leader !== null && row.holder === null
-            ? 'the leader does not hold its lock'
+            ? "the leader does not hold this node's lock"
             : leader !== null && row.holder !== leader.owner
               ? `its lock is held by ${row.holder}, not by the leader`
               : '';

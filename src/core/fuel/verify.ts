@@ -87,7 +87,7 @@ export async function verifyFuel(options: FuelOptions, wish: MatrixWish): Promis
         node: node.id,
         height: null,
         code: 'INDEX_MISMATCH',
-        witness: `index member ${member} does not equal its score`,
+        witness: `in the height index (a sorted set), member ${member} does not equal its score`,
       });
     if (probe !== null && node.answered && node.epoch > (probe.epoch ?? 0n)) {
       add({

@@ -155,7 +155,10 @@ export class FleetLanes implements LaneSource {
   private take(listed: Lanes, holdsDefault: boolean): void {
     for (const { name, state } of listed === this.listed ? [] : listed.values())
       if (state === 'newer' && this.listed?.get(name)?.state !== 'newer')
-        this.host.ports.log.line('warn', `${whyNewerEntry(name)}: it is not run`, { code: 'FORMAT_NEWER', lane: name });
+        this.host.ports.log.line('warn', `${whyNewerEntry(name)}, so this process does not run the lane`, {
+          code: 'FORMAT_NEWER',
+          lane: name,
+        });
     this.listed = listed;
     this.process.takeLanes(listed);
     wantListed(this.host.lanes, listed, (lane) => (lane === DEFAULT_LANE ? holdsDefault : this.fits(lane)));
@@ -175,7 +178,9 @@ export class FleetLanes implements LaneSource {
 export function wantListed(set: LaneSet<RunningLane>, listed: Lanes, wanted: (lane: string) => boolean): void {
   const open = [...listed.values()].filter(({ state }) => state === 'open').map(({ name }) => name);
   void set.want([DEFAULT_LANE, ...open].filter(wanted), (lane) =>
-    lane === DEFAULT_LANE ? 'another process runs it' : (listed.get(lane)?.state ?? 'not listed any more'),
+    lane === DEFAULT_LANE
+      ? 'another process runs the lane'
+      : (listed.get(lane)?.state ?? 'the lane is no longer in the lane registry'),
   );
 }
 

@@ -118,7 +118,10 @@ export class HostedLane implements RunningLane {
   /** Resolves when every block that it has taken is synced. It takes no other one. */
   async giveUp(): Promise<void> {
     this.isGivenUp = true;
-    await this.stop('STOPPED', `generation ${this.generation} is being replaced by a recovery`);
+    await this.stop(
+      'STOPPED',
+      `a cluster recovery is in progress, which ends generation ${this.generation} of this lane`,
+    );
     // A stop does not wait for a disk that hangs.
     await this.sequencer.synced();
   }

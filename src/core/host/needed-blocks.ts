@@ -11,8 +11,8 @@ import type { Height, NodeView } from '../protocol/types.js';
 export const NEEDS = {
   keys: 'their idempotency keys are still in the de-duplication window (--dedup-window, --dedup-items)',
   child:
-    'the child process needs them for replay (it takes no snapshots, has no newer one, or may be rolled back; ' +
-    'see --snapshot-every)',
+    'the child process needs them for replay (it has no recent snapshot, or it may have to fall back ' +
+    'to an older one; see --snapshot-every)',
   backup: 'they have not been backed up yet',
   nodes: 'the nodes still retain them or are unreachable (--retain-blocks, --retain-bytes)',
 } as const;

@@ -11,12 +11,12 @@ export function requireMade(found: FoundLane, cluster: string): void {
   if (shows === 'made') return;
   const { lane } = found;
   const [code, message] = {
-    nothing: ['NOT_INITIALISED', 'no node has any of its data'] as const,
-    begun: ['NOT_INITIALISED', 'fewer than a quorum of nodes have its data'] as const,
+    nothing: ['NOT_INITIALISED', "no node has any of the lane's data"] as const,
+    begun: ['NOT_INITIALISED', "fewer than a quorum of nodes have the lane's data"] as const,
     removed: ['LANE_REMOVED', 'it was removed'] as const,
     'other-cluster': [
       'LANE_OTHER_CLUSTER',
-      `it belongs to cluster ${[...new Set(memberViews(found).map((view) => view.cluster))].join(', ')}`,
+      'the lane belongs to cluster ' + `${[...new Set(memberViews(found).map((view) => view.cluster))].join(', ')}`,
     ] as const,
     'too-few-answers': ['NO_QUORUM', 'fewer than a quorum of nodes respond'] as const,
   }[shows];

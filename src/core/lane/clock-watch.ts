@@ -30,7 +30,7 @@ export class ClockWatch {
       this.options.emit({
         type: 'alarm',
         code: 'CLOCK_OFF',
-        reason: `${text}; block timestamps follow that median`,
+        reason: `${text}; block timestamps use the median clock`,
         ...(node === '' ? {} : { node }),
       });
     }

@@ -47,7 +47,7 @@ export function fatalError(code: ErrorCode, detail: string, cause: unknown): Seq
       code,
       exit: EXIT.precondition,
       message: detail,
-      why: 'a sequencer of the old generation (started before the recovery) must not write to the recovered ' + 'nodes',
+      why: 'a sequencer that was started before the recovery must not write to the recovered nodes',
       changed: 'nothing',
       next: [advice('restart this sequencer; its store is unchanged')],
     });
@@ -116,11 +116,12 @@ export function otherProducer(message: string): SeqError {
     changed: 'nothing',
     next: [
       advice(
-        'start it with the producer of the lane (--producer batch, or --producer exec -- CMD …), or ' +
-          'choose another --lane',
+        "start the sequencer with the lane's kind of block producer (--producer batch, or --producer " +
+          'exec -- CMD …), or choose another --lane',
       ),
       advice(
-        'to change the producer: seq cluster set --producer NAME, or seq run --adopt-producer if there is no leader',
+        "to change the lane's block producer: seq cluster set --producer NAME, or seq run " +
+          '--adopt-producer if there is no leader',
       ),
     ],
   });

@@ -36,13 +36,14 @@ export async function handOver(
   const views = admittedViews(await askMembers({ script: 'inspect', brief: true }, members, times.graceMs));
   const { driver } = leadership;
   if (driver?.state.phase !== 'leading' || driver.state.stopping)
-    return kept('this sequencer is not its leader at the moment');
+    return kept("this sequencer is not the lane's leader at the moment");
   if (patient && (driver.state.change || driver.state.nodes.some(({ admission }) => admission)))
     return kept('a membership change or re-admission is in progress');
-  if (views.some(({ hold }) => hold)) return kept('it is on hold, so no sequencer can take over');
+  if (views.some(({ hold }) => hold))
+    return kept('failover is paused in the lane (seq hold), so no sequencer can take over');
   const ready = candidates.filter((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
   const to = ready.find((id) => !views.some((view) => showsBusy(view, id))) ?? (patient ? undefined : ready[0]);
-  if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} is not ready to lead it`);
+  if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} is not ready to lead the lane`);
   leadership.handOver(driver, to, `handed to ${to}: ${reason}`, times.handOverMs);
   const next = await nextWriter(members, driver.state, role.stopping);
   if (next?.id !== to) return { outcome: 'unconfirmed', to };

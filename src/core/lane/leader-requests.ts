@@ -122,7 +122,10 @@ export class LeaderRequests {
     if (!this.options.readmit) return refused('this leader was started with --no-readmit');
     const track = driver.state.nodes[node];
     if (track?.incarnation !== plan.incarnation)
-      return refused(`${request.to} has incarnation ${track?.incarnation || 'none'}, not ${plan.incarnation}`);
+      return refused(
+        `the data on ${request.to} has changed since the request was made (its incarnation id is ` +
+          `${track?.incarnation || 'none'}, not ${plan.incarnation})`,
+      );
     driver.damaged(node, plan.incarnation, plan.why);
     return TAKEN;
   }
@@ -143,7 +146,7 @@ export class LeaderRequests {
   private async changeMembers(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
     const { readmit, membership } = this.options;
     const change = changeOfRequest(request);
-    if (change === null) return refused('the request does not name a change');
+    if (change === null) return refused('the request does not specify a membership change');
     const { configuration } = driver.state;
     if (configuration === null) return refused('the leader does not know the membership');
     const waits = isUnderWay(driver.state, change) ? whyNotNoted(driver.state) : undefined;

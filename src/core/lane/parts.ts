@@ -41,7 +41,7 @@ import { StoreRepairs } from './store-repairs.js';
 import { TermRecorder } from './terms/term-recorder.js';
 import type { SequencerStatus } from '../base/public-types.js';
 
-const KEYS_IN_DOUBT = 'its store is rebuilding its key index';
+const KEYS_IN_DOUBT = 'its store is rebuilding its index of idempotency keys';
 /** A follower holds at most this much payload of one node, when every block is as large as allowed. */
 const FOLLOW_BYTES = 16 * 1024 * 1024;
 

@@ -82,7 +82,7 @@ export class StoreRepairs {
   }
 
   private keysRepaired(height: Height, what: string): void {
-    const why = `the key index was rebuilt: ${what}`;
+    const why = `the index of idempotency keys was rebuilt: ${what}`;
     this.options.emit({ type: 'store', state: 'damaged', height, why });
     this.options.emit({ type: 'store', state: 'repaired', height, why });
   }
@@ -92,7 +92,7 @@ export class StoreRepairs {
       type: 'store',
       state: 'damaged',
       height,
-      why: `${why}; it is not served until a valid copy is fetched from the nodes or a peer`,
+      why: `${why}; the block is not served until a valid copy is fetched from the nodes or a peer`,
     });
     if (this.running) return;
     this.running = true;
@@ -122,7 +122,7 @@ export class StoreRepairs {
     } catch (error) {
       if (this.signal.aborted) return;
       const why = error instanceof Error ? error.message : String(error);
-      emit({ type: 'store', state: 'damaged', height, why: `it could not be repaired: ${why}` });
+      emit({ type: 'store', state: 'damaged', height, why: `the block could not be repaired: ${why}` });
     }
   }
 

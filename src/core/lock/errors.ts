@@ -25,7 +25,7 @@ export function upgradeUnfinished(): SeqError {
   return new SeqError({
     code: 'FORMAT_TOO_LOW',
     message: 'seq lock needs format level 2, and no leader has finished the upgrade to it yet',
-    why: 'until a leader records the new level, a restarted node could lose a lock without anyone noticing',
+    why: 'until a leader records the new format level, a restarted node could lose a lock without anyone ' + 'noticing',
     changed: 'nothing',
     next: [advice('run a sequencer of the default lane (seq run …) until it has become leader once'), seq('status')],
   });
@@ -90,10 +90,7 @@ export function lockLost(name: string, fence: string, refusals: readonly NodeAns
         ? 'this process was suspended, or got no CPU time, for most of the lease'
         : `the renewal was not accepted by a quorum of nodes${refusalsText(refusals)}`,
     changed: 'unknown',
-    next: [
-      seq('status'),
-      advice(`the command may have done part of its work, under fence ${fence} (its fencing token)`),
-    ],
+    next: [seq('status'), advice(`the command may have done part of its work, with fencing token ${fence}`)],
     retryable: true,
   });
 }

@@ -31,7 +31,7 @@ export async function readmitAlone(nodes: readonly NodePort[], access: ReadmitOp
     changing: NOTHING,
     unchanged: NOTHING,
     step: NOTHING,
-    reason: 'seq lock found a node that does not count, and no sequencer runs',
+    reason: 'seq lock found a node that is not admitted, and no sequencer is running to re-admit it',
     confirm: async (plan) => {
       if (!isRoutine(plan)) throw new Error('the nodes have changed since they were read');
     },

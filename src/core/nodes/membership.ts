@@ -133,9 +133,7 @@ function underNamedIncarnation(probe: NodeProbe, id: string, configuration: Conf
   const { reply } = probe;
   if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return probe;
   if (reply.value.incarnation === incarnationNamed(configuration, id)) return probe;
-  const admissionWhy =
-    `${id} was replaced or re-admitted, and this server has an outdated incarnation (an earlier copy ` +
-    "of the node's data)";
+  const admissionWhy = `${id} was replaced or re-admitted, and this server has an outdated copy of the node's data`;
   return { ...probe, reply: { ...reply, value: { ...reply.value, admission: 'restarted', admissionWhy } } };
 }
 
@@ -149,8 +147,8 @@ function withoutRival(probe: NodeProbe, configuration: Configuration): NodeProbe
   const { config } = reply.value;
   if (!contradicts(config, configurationText(configuration))) return probe;
   const admissionWhy =
-    `its membership record ${versionText(configuration.version)} differs from the same version on the other ` +
-    `nodes; ${NO_TERM_MADE_IT}`;
+    `its membership record ${versionText(configuration.version)} has the same version as on the ` +
+    `other nodes, but different content; ${NO_TERM_MADE_IT}`;
   const value = { ...reply.value, admission: 'damaged' as const, admissionWhy, strayConfig: config, config: '' };
   return { ...probe, reply: { ...reply, value } };
 }
@@ -162,6 +160,6 @@ function namedBy({ id, reply }: NodeProbe): string {
 }
 
 function notAsked({ id, url }: Member): NodeProbe {
-  const reply = { outcome: 'unknown', step: 'connect', cause: 'it was not queried' } as const;
+  const reply = { outcome: 'unknown', step: 'connect', cause: 'the node was not queried' } as const;
   return { id, url, reply, rttMs: null };
 }

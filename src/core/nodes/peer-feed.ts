@@ -114,7 +114,7 @@ async function* linked(
         throw peerError(
           range.url,
           SAYS_NOTHING_OF_BLOCKS.has(error.code) ? 'PEER_UNREACHABLE' : 'PEER_LACKS_BLOCKS',
-          `its block feed ended after block ${height}: ${error.message}`,
+          `the peer's block feed ended after block ${height}: ${error.message}`,
           error.why,
         );
       throw peerError(
@@ -136,14 +136,15 @@ async function* linked(
         range.url,
         'CHAIN_MISMATCH',
         `block ${block.height} does not link to block ${height}`,
-        `its parent is ${block.parent.slice(0, 12)}…, but block ${height} has hash ${hash.slice(0, 12)}…`,
+        `the block's parent hash is ${block.parent.slice(0, 12)}…, but block ${height} has hash ` +
+          `${hash.slice(0, 12)}…`,
       );
     if (blockHash(block) !== block.hash)
       throw peerError(
         range.url,
         'CHAIN_MISMATCH',
         `the content of block ${block.height} does not match its hash`,
-        'its content was changed or damaged',
+        "the block's content was changed or damaged",
       );
     ({ height, hash } = block);
     yield block;
@@ -152,8 +153,8 @@ async function* linked(
   throw peerError(
     range.url,
     'PEER_UNREACHABLE',
-    `its block feed ended after block ${height}${to === undefined ? '' : `, before ${to}`}`,
-    'it was stopped, or the connection was lost',
+    `the peer's block feed ended after block ${height}${to === undefined ? '' : `, before ${to}`}`,
+    'the peer was stopped, or the connection was lost',
   );
 }
 
@@ -273,7 +274,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
           range.url,
           'PEER_SPOKE_GARBAGE',
           `a line is longer than ${MAX_LINE_BYTES} bytes`,
-          'no block is that large',
+          'a valid block cannot be that large',
         );
     }
     // The reader reports a feed that ends, because only it knows which blocks are missing.
@@ -284,7 +285,7 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     throw peerError(
       range.url,
       'PEER_UNREACHABLE',
-      'its block feed could not be read',
+      "the peer's block feed could not be read",
       (error as Error).message || String((error as { code?: string }).code),
     );
   } finally {

@@ -93,7 +93,7 @@ export class RosterPosts {
       }),
       roster: read.reduce<Roster>((all, one) => (one && one !== 'newer' ? merged(all, one.roster) : all), EMPTY_ROSTER),
       trouble: read.includes('newer')
-        ? 'the automatic recovery roster was written by a newer release of seq'
+        ? 'the list of stores for automatic recovery was written by a newer release of seq'
         : nodes.length - troubles.length < quorum
           ? troubles.join('; ')
           : '',
@@ -123,8 +123,9 @@ export function absentStores({ roster, posts }: Pick<Posts, 'roster' | 'posts'>)
 
 export function forkText({ generation, height, isExact, store, head }: Fork): string {
   return (
-    `from height ${height}${isExact ? '' : ' or lower'}, the nodes (generation ${generation}, recovered by forgotten ` +
-    `stores) differ from ${seatText(store)}, which ends at block ${head.height} (${head.hash.slice(0, 8)})`
+    `from height ${height}${isExact ? '' : ' or lower'}, the nodes (recovered as generation ` +
+    `${generation} from stores that had been forgotten) differ from ${seatText(store)}, which ends ` +
+    `at block ${head.height} (${head.hash.slice(0, 8)})`
   );
 }
 

@@ -121,7 +121,8 @@ export class ChildFeed {
     const { options } = this;
     const fetching = options.chain.fetch?.(height);
     const failed = (error: Error): void => {
-      if (options.isOpen() && this.told + 1 === height) options.fail(`it needs block ${height}: ${error.message}`);
+      if (options.isOpen() && this.told + 1 === height)
+        options.fail(`the child process needs block ${height}: ${error.message}`);
     };
     void fetching?.then(() => this.tell(), failed);
     return fetching !== undefined;
@@ -138,7 +139,11 @@ export class ChildFeed {
     const digest = options.needsDigest(height) || undefined;
     if (options.produces) options.send({ type: 'committed', block, digest, data });
     else if (content.format === 'items') options.send({ type: 'committed', block, digest, items: content.items });
-    else return options.fail(`block ${height} is not a batch of items, and --apply needs a lane of batches`);
+    else
+      return options.fail(
+        `block ${height} was not built by the batch producer, and --apply works only in a lane that uses ` +
+          '--producer batch',
+      );
     if (this.unacked.length === 1) options.beginsToOwe?.();
   }
 }

@@ -238,7 +238,7 @@ export class ChildHost {
       this.run = this.start(sessions);
     } catch (error) {
       for (const session of sessions) {
-        session.broken(`it could not be started: ${(error as Error).message}`);
+        session.broken(`the child process could not be started: ${(error as Error).message}`);
         session.ended();
       }
     }
@@ -275,7 +275,11 @@ export class ChildHost {
         isSuspect: (lane) => quarantine.isSuspect(lane),
       }),
       cancelHello: clock.after(helloMs, () =>
-        this.fail(run, `it did not say hello within ${helloMs} ms; ${FLUSH_HINT}`, 'timeout'),
+        this.fail(
+          run,
+          `the child process did not send its hello message within ${helloMs} ms; ${FLUSH_HINT}`,
+          'timeout',
+        ),
       ),
     };
     if (manyLanes && progress !== undefined)
@@ -297,7 +301,7 @@ export class ChildHost {
         line: (text) => this.read(runOf(), text),
         tooLong: (start, maxBytes) => {
           const message = parseLongLine(start);
-          if (message === null) this.fail(runOf(), `it wrote a line longer than ${maxBytes} bytes`);
+          if (message === null) this.fail(runOf(), `the child process wrote a line longer than ${maxBytes} bytes`);
           else this.hear(runOf(), message);
         },
         ended: (how, signal) => {
@@ -321,7 +325,7 @@ export class ChildHost {
     if (message.type === 'hello') return this.hello(run, message);
     const [lane] = run.protocol === 1 ? run.sessions.keys() : [message.lane];
     if (lane === undefined || !run.opening.has(lane)) {
-      const when = run.protocol === null ? 'before its hello' : 'without a lane that was opened';
+      const when = run.protocol === null ? 'before its hello' : 'that does not refer to an open lane';
       return this.fail(run, `it wrote ${message.type === 'garbage' ? message.why : `${message.type} ${when}`}`);
     }
     if (this.settle(run, lane, message)) run.sessions.get(lane)?.hear(message);
@@ -341,11 +345,17 @@ export class ChildHost {
 
   private hello(run: Run, hello: Hello): void {
     const { protocol, height, features } = hello;
-    if (run.protocol !== null) return this.fail(run, 'it sent its hello message twice');
+    if (run.protocol !== null) return this.fail(run, 'the child process sent its hello message twice');
     if (protocol === 1 && this.options.manyLanes)
-      return this.fail(run, 'it speaks protocol 1, which supports only one lane; --lanes needs protocol 2');
+      return this.fail(
+        run,
+        'the child process uses protocol 1, which supports only one lane; --lanes needs protocol 2',
+      );
     if (protocol === 1 && this.options.applies)
-      return this.fail(run, 'it speaks protocol 1, which has no items in `committed`; --apply needs protocol 2');
+      return this.fail(
+        run,
+        'the child process uses protocol 1, whose `committed` messages carry no items; --apply needs ' + 'protocol 2',
+      );
     run.cancelHello();
     run.protocol = protocol;
     run.features = features;

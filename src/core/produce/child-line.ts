@@ -29,7 +29,7 @@ export function* parseLine(line: string): Interruptible<unknown> {
   if (isLight(line)) return JSON.parse(line) as unknown;
   const isObject = /^\s*\{/.test(line) && line.trimEnd().endsWith('}');
   const parts = isObject ? yield* cutIntoParts(line, 2 * MOST_FIELDS + 1) : [];
-  if (parts.length === 0 || parts.length % 2 === 1) throw new SyntaxError('it is not a protocol message');
+  if (parts.length === 0 || parts.length % 2 === 1) throw new SyntaxError('the line is not a protocol message');
   const fields = new Map<string, string>();
   for (let at = 0; at < parts.length; at += 2) {
     if (!parts[at]!.startsWith('"')) throw new SyntaxError('a field name is not a string');

@@ -118,7 +118,7 @@ export class ChildMachine implements StateMachine {
       scheduleSnapshot: (send) => host.scheduleSnapshot(this.session, send),
       rests: options.rests === true,
       isAtHead: () => this.acked >= head(),
-      behind: () => (this.lag.isBehind ? `the producer has applied block ${this.acked} of ${head()}` : undefined),
+      behind: () => (this.lag.isBehind ? `the child process has applied block ${this.acked} of ${head()}` : undefined),
       isBusy: () => this.lag.isBusy,
       failure: () => this.failure,
       told: () => (this.isOpen ? this.feed.told : null),
@@ -230,7 +230,7 @@ export class ChildMachine implements StateMachine {
     if (lastDigest !== undefined) await lastDigest;
     this.state = { phase: 'closed' };
     this.restarts.cancel();
-    this.endSession('the producer is closed');
+    this.endSession('the child process has been shut down');
     this.queries.close('it is stopping');
     this.waiters.releaseAll();
     this.kept.drop(0);
@@ -291,7 +291,7 @@ export class ChildMachine implements StateMachine {
   /** Ends the session of a child that has done nothing wrong. So it is no finding, and the next one begins at once. */
   private reopen(why: string): void {
     if (this.isEnded) return;
-    const told = `the producer is started again: ${why}`;
+    const told = `the child process is being restarted: ${why}`;
     this.state = { phase: 'down', why: told };
     this.restarts.forgive();
     this.queries.close(told);
@@ -348,13 +348,15 @@ export class ChildMachine implements StateMachine {
       case 'garbage':
         return this.fail(`it wrote ${message.why}`);
       case 'failed':
-        return this.fail(`it gave up on the lane: ${message.reason}`);
+        return this.fail(`the child process reported a failure in this lane: ${message.reason}`);
       case 'opened':
         return message.declined ? this.declined() : this.opened(message);
       case 'ack':
         return this.ack(message);
       case 'block':
-        return this.maker ? this.maker.made(message) : this.fail(`it sent block ${message.height} without a request`);
+        return this.maker
+          ? this.maker.made(message)
+          : this.fail(`the child process sent block ${message.height} without a request`);
       case 'answer':
         return this.answered(message.id, message.json);
       case 'digested':
@@ -367,22 +369,22 @@ export class ChildMachine implements StateMachine {
   private answered(id: number, json: string | null): void {
     // Readers must not be able to end a term, so a block's wait counts from the last answer that was ahead of it.
     if (this.queries.isAheadOf(id, this.feed.owed?.height ?? 0)) this.watchDelay();
-    if (!this.queries.answered(id, json)) this.fail(`it answered query ${id}, which it was not sent`);
+    if (!this.queries.answered(id, json)) this.fail(`the child process answered query ${id}, which it was not sent`);
   }
 
   private declined(): void {
     if (this.state.phase !== 'starting' || this.replica.offered === undefined)
-      return this.fail('it declined a snapshot, but was offered none');
+      return this.fail('the child process declined a snapshot, but was offered none');
     this.replica.unusable('declined');
     this.options.host.open(this.session);
   }
 
   private opened({ height, state, wakeAt }: Extract<LaneMessage, { type: 'opened' }>): void {
-    if (this.state.phase !== 'starting') return this.fail('it opened the lane twice');
+    if (this.state.phase !== 'starting') return this.fail('the child process opened the lane twice');
     if (height > this.feed.target)
       return this.fail(
-        `it says that it has applied block ${height}, but the chain here ends at ${this.feed.target}: its ` +
-          'state belongs to another chain, or this store was lost',
+        `the child process reports that it has applied block ${height}, but this sequencer's chain ends ` +
+          `at ${this.feed.target}: its state belongs to another chain, or this store was lost`,
       );
     this.feed.told = height;
     this.kept.opened(height);
@@ -397,7 +399,7 @@ export class ChildMachine implements StateMachine {
   private ack(message: Ack): void {
     const { results, wakeAt } = message;
     const block = this.feed.acknowledged();
-    if (block === undefined) return this.fail('it acknowledged a block that it was not sent');
+    if (block === undefined) return this.fail('the child process acknowledged a block that it was not sent');
     const { height, items } = block;
     const applied = appliedOf(message, items);
     const lacksDigest = applied.digest === undefined && this.has('digest');
@@ -419,7 +421,7 @@ export class ChildMachine implements StateMachine {
   /** A child keeps the order of its answers, so this is the state after its last acknowledgement. */
   private digested(state: string | undefined): void {
     if (!this.options.host.digests.answered(this.digestLane))
-      return this.fail('it sent a "digested" message without a request');
+      return this.fail('the child process sent a "digested" message without a request');
     if (this.undigested === undefined) return;
     const { height, applied } = this.undigested;
     this.undigested = undefined;
@@ -465,7 +467,8 @@ export class ChildMachine implements StateMachine {
     const { owed } = this.feed;
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
-    const why = `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged`;
+    const why =
+      `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child ` + 'process';
     this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => this.delayed(why));
   }
 
@@ -489,7 +492,9 @@ export class ChildMachine implements StateMachine {
     const leftMs = this.options.host.quarantine.remainingMs(this.session.lane);
     if (leftMs === 0) return this.start();
     const seconds = Math.ceil(leftMs / 1000);
-    const pause = `this lane crashed or hung the shared child process, so the lane stays closed for ${seconds} s`;
+    const pause =
+      'this lane crashed or hung the shared child process, so the lane is suspended on this sequencer ' +
+      `for ${seconds} s`;
     this.state = { phase: 'down', why: `the producer failed: ${this.failure?.why} (${pause})` };
     this.restarts.later(() => this.start(), leftMs);
   }

@@ -198,7 +198,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       return { type: message.type, ...digestOf(message.state) };
     case 'block': {
       if (!isCount(message.height)) return garbage('block without a height');
-      if (!isCount(message.taken)) return garbage('a "block" message without a number of taken items');
+      if (!isCount(message.taken)) return garbage('a "block" message without a valid "taken" count of items');
       const data = typeof message.data === 'string' ? fromBase64(message.data) : null;
       if (data === null) return garbage('a "block" message whose data is not base64');
       const refused = refusalsOf(message.refused ?? [], message.taken);
@@ -213,7 +213,9 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
 
 function parseHello({ protocol, height, features: list, version }: Record<string, unknown>): ChildMessage {
   if (!isCount(protocol) || protocol === 0)
-    return garbage(`hello with protocol ${excerpt(words(protocol))}; this version speaks 1 and 2`);
+    return garbage(
+      `a hello message with protocol ${excerpt(words(protocol))}; this release supports protocols 1 ` + 'and 2',
+    );
   // Earlier releases ignored this field, so no value of it may end a child.
   const isNamed = (typeof version === 'string' && version !== '') || typeof version === 'number';
   const named = isNamed ? { version: firstBytes(String(version), MAX_VERSION_BYTES) } : {};
@@ -281,8 +283,8 @@ function refusalsOf(refused: unknown, taken: number): Map<number, string> | stri
     const { index, reason } = (one ?? {}) as Record<string, unknown>;
     if (!isCount(index) || index >= taken)
       return (
-        `a "block" message that refuses index ${excerpt(words(index))}; refused items are required to be ` +
-        `among the ${taken} taken items`
+        `a "block" message that refuses index ${excerpt(words(index))}; a refused item must be one of ` +
+        `the ${taken} items that the message counts as "taken"`
       );
     reasons.set(index, words(reason ?? 'no reason was given').slice(0, MAX_REASON_LENGTH));
   }

@@ -14,7 +14,7 @@ export type Phase =
   | { phase: 'down'; why: string }
   | { phase: 'closed' };
 
-export const BUSY = 'the producer is busy with a snapshot or other work';
+export const BUSY = 'the child process is busy with a snapshot or other work';
 
 interface Progress {
   /** The snapshot that the child was offered. */
@@ -42,6 +42,6 @@ export function whyNotUp(state: Exclude<Phase, { phase: 'up' }>, progress: Progr
     case 'down':
       return state.why;
     case 'closed':
-      return 'the producer is closed';
+      return 'the child process has been shut down';
   }
 }

@@ -185,7 +185,8 @@ export class ChildReplica implements ChildState {
   }
 
   snapshotted(state: string | undefined): void {
-    if (this.writing?.height === undefined) this.options.fail('it sent a "snapshotted" message without a request');
+    if (this.writing?.height === undefined)
+      this.options.fail('the child process sent a "snapshotted" message without a request');
     else this.writing.end({ state });
   }
 

@@ -27,7 +27,7 @@ export class ChildRestarts {
   /** What to add to the reason of the failure, when the next start waits for the cool-down. */
   get coolDown(): string | undefined {
     if (this.failures < MAX_FAILURES) return undefined;
-    return `${this.failures} times in a row; started again after ${this.coolDownMs} ms`;
+    return `${this.failures} failures in a row; the next restart is in ${this.coolDownMs} ms`;
   }
 
   started(): void {

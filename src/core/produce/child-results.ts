@@ -66,7 +66,9 @@ export class ChildResults {
       return { unknown, code: 'RESULT_NOT_KEPT' };
     }
     if (height <= this.droppedUpTo) {
-      const unknown = `the results of block ${height} were dropped while the state of the child process was in doubt`;
+      const unknown =
+        `the results of block ${height} were dropped while the state of the child process was suspected ` +
+        'of having diverged';
       return { unknown, code: 'RESULT_NOT_KEPT' };
     }
     return { unknown: `the child process gave no results for block ${height}`, code: 'RESULT_NOT_GIVEN' };

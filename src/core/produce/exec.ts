@@ -73,7 +73,7 @@ class ExecProducer implements Producer {
       this.ask();
       // The child's own time is for the host to enforce. A request that has to wait may use up the lease before that.
       if (wasIdle && build.sent) return;
-      const why = `block ${request.height} was not made within ${Math.floor(deadlineMs)} ms`;
+      const why = `block ${request.height} was not built by the child process within ${Math.floor(deadlineMs)} ms`;
       build.cancelDeadline = clock.after(deadlineMs, () => this.machine.delayed(why));
     });
   }
@@ -93,7 +93,7 @@ class ExecProducer implements Producer {
       build.reject(
         new SeqError({
           code: 'PRODUCER_REVOKED',
-          message: `block ${build.request.height} is no longer wanted from the producer`,
+          message: `block ${build.request.height} no longer needs to be built by the block producer`,
           why: reason,
           changed: 'nothing',
           next: [advice('no action is needed; the block is produced in a later term')],
@@ -112,7 +112,7 @@ class ExecProducer implements Producer {
   }
 
   close(): Promise<void> {
-    this.dropBuilds('the producer is closed');
+    this.dropBuilds('the child process has been shut down');
     return this.machine.close();
   }
 
@@ -135,13 +135,19 @@ class ExecProducer implements Producer {
       this.voidBuild = null;
       return this.ask();
     }
-    if (build === null || !build.sent) return machine.fail(`it sent block ${height} without a request`);
+    if (build === null || !build.sent) return machine.fail(`the child process sent block ${height} without a request`);
     const { request, offered } = build;
-    if (height !== request.height) return machine.fail(`it sent block ${height} when asked for ${request.height}`);
-    if (taken > offered.length) return machine.fail(`it says that it took ${taken} of ${offered.length} items`);
+    if (height !== request.height)
+      return machine.fail(`the child process sent block ${height} when asked for ${request.height}`);
+    if (taken > offered.length)
+      return machine.fail(
+        `the child process reports that it took ${taken} items, but it was offered ${offered.length}`,
+      );
     const data = encodeExec(offered.filter((_, at) => at < taken && !refused?.has(at)).map(takenItem), own);
     if (data.length > maxBlockBytes)
-      return machine.fail(`its block ${height} takes ${data.length} bytes; ${maxBlockBytes} are allowed`);
+      return machine.fail(
+        `the child process built block ${height} with ${data.length} bytes, but the maximum is ` + `${maxBlockBytes}`,
+      );
     build.cancelDeadline();
     this.build = null;
     this.suspects.passed(offered, taken);
@@ -187,7 +193,7 @@ function takenItem(item: Item): TakenItem {
 function failed(why: string): SeqError {
   return new SeqError({
     code: 'PRODUCER_FAILED',
-    message: 'the producer made no block',
+    message: 'the child process did not build a block',
     why,
     changed: 'nothing',
     next: [

@@ -185,7 +185,10 @@ export class Queries {
     const within = `within ${Math.round(limitMs)} ms`;
     query.resolve(
       this.waiting.delete(query) && applied < query.atLeast
-        ? { outcome: 'behind', why: `its state is at block ${applied}, and did not reach ${query.atLeast} ${within}` }
+        ? {
+            outcome: 'behind',
+            why: `its application state is at block ${applied}, and did not reach block ${query.atLeast} ${within}`,
+          }
         : { outcome: 'busy', why: `its child process did not start on this query ${within}` },
     );
   }

@@ -56,16 +56,18 @@ export function describeTimeout({ kind, id, timeoutMs }: Request, hasAcknowledge
   const within = `within ${timeoutMs} ms`;
   switch (kind) {
     case 'open':
-      return `it did not answer the "open" message ${within}; ${FLUSH_HINT}`;
+      return `the child process did not answer the "open" message ${within}; ${FLUSH_HINT}`;
     case 'committed':
-      return `it did not acknowledge block ${id} ${within}${hasAcknowledged ? '' : `; ${FLUSH_HINT}`}`;
+      return (
+        `the child process did not acknowledge block ${id} ${within}` + `${hasAcknowledged ? '' : `; ${FLUSH_HINT}`}`
+      );
     case 'produce':
-      return `it did not answer for block ${id} ${within}`;
+      return `the child process did not answer the request to build block ${id} ${within}`;
     case 'query':
-      return `it did not answer a query ${within}`;
+      return `the child process did not answer a query ${within}`;
     case 'snapshot':
-      return `it did not finish the snapshot ${within}`;
+      return `the child process did not finish the snapshot ${within}`;
     case 'digest':
-      return `it did not send the state digest ${within}`;
+      return `the child process did not send the state digest ${within}`;
   }
 }

@@ -23,7 +23,7 @@ export function adoptAfterClaims(context: StepContext): void {
     );
     return damaged.length > 0
       ? end(context, 'DAMAGED_HEADS', `too few nodes have a valid newest block (${damaged.join('; ')})`)
-      : end(context, 'CLAIM_LOST', 'too many nodes lost data during the promotion');
+      : end(context, 'CLAIM_LOST', 'too many nodes lost data during the election');
   }
   if (state.nodes.some((progress) => progress.busy?.kind === 'read')) return;
   const local = chain.head();
@@ -40,8 +40,8 @@ export function adoptAfterClaims(context: StepContext): void {
       return end(
         context,
         'CHOICE_OVERTAKEN',
-        `block ${best.hash.slice(0, 8)} was proposed at height ${height} in epoch ${best.epoch} after ` +
-          'this sequencer made its choice of block for that height, and may be committed',
+        `block ${best.hash.slice(0, 8)} was proposed at height ${height} in epoch ${best.epoch} after a ` +
+          'different block had been chosen for that height, so it may be committed',
       );
     // Two blocks of one epoch break I2. No rule of the protocol says which one was acknowledged, so a person decided.
     state.committed = { height: local.height, hash: local.hash };
@@ -147,7 +147,7 @@ export function onCandidateRead(context: StepContext, event: Extract<TermEvent, 
   const read =
     event.reply.incarnation === progress.incarnation
       ? checkRead(event.reply, first, height, best.hash)
-      : { verdict: 'gone' as const, why: 'it lost its data during the promotion' };
+      : { verdict: 'gone' as const, why: 'it lost its data during the election' };
   if (read.verdict === 'damaged') {
     out.push({ type: 'alarm', code: 'DAMAGED_ENTRY', node: event.node, height, reason: read.why });
     setStanding(context, event.node, 'quarantined', `its block at height ${height} is damaged: ${read.why}`);
@@ -166,7 +166,7 @@ export function onCandidateRead(context: StepContext, event: Extract<TermEvent, 
     return end(
       context,
       'FENCED',
-      `${nodeName(state.settings, event.node)} received a different block at height ${height} during the promotion`,
+      `${nodeName(state.settings, event.node)} received a different block at height ${height} during ` + 'the election',
     );
   takeOver(context, read.blocks, local);
 }
@@ -220,7 +220,7 @@ function checkRead(
   for (let height = from; height <= to; height++) {
     const entry = entries[height - from];
     if (!entry || (height === from && entry.height > from))
-      return { verdict: 'gone', why: `it lost its block at height ${height} during the promotion` };
+      return { verdict: 'gone', why: `it lost its block at height ${height} during the election` };
     if (entry.height !== height || !entry.data) return { verdict: 'damaged', why: `no block at height ${height}` };
     if (height > from && entry.parent !== blocks.at(-1)!.hash)
       return { verdict: 'damaged', why: `the block at height ${height} does not link to its parent` };

@@ -246,7 +246,7 @@ export function parseVersion(text: string): Version | null {
   return epoch === undefined ? null : { epoch: Number(epoch), turn: Number(turn) };
 }
 
-export const NO_TERM_MADE_IT = 'no leader can have written it';
+export const NO_TERM_MADE_IT = 'it cannot have come from a leader';
 
 /**
  * Why no term can have made the configuration of a node that counts; '' when one can have. It reaches such a node only
@@ -261,7 +261,10 @@ export function whyStray(config: string, epoch: Epoch): string {
     return parseConfiguration(config) === null
       ? `its membership record ${words} cannot be parsed, so ${NO_TERM_MADE_IT}`
       : '';
-  return `its membership record has version ${words.slice(0, 40)} but its epoch is ${epoch}, so ${NO_TERM_MADE_IT}`;
+  return (
+    `its membership record has version ${words.slice(0, 40)} but the node's epoch is only ${epoch}, ` +
+    `so ${NO_TERM_MADE_IT}`
+  );
 }
 
 export function compareVersions(a: Version, b: Version): number {

@@ -106,6 +106,6 @@ function besides(v: HeightVerdict): string[] {
   if (v.trimmed.length > 0 && v.verdict !== 'trimmed')
     out.push(`${listed(v.trimmed)} ${v.trimmed.length === 1 ? 'has' : 'have'} trimmed it`);
   if (v.leftOut.length > 0) out.push(`${listed(v.leftOut)} ${v.leftOut.length === 1 ? 'is' : 'are'} not admitted`);
-  if (v.unknown.length > 0) out.push(`it is unknown what ${listed(v.unknown)} accepted`);
+  if (v.unknown.length > 0) out.push(`it is unknown which block ${listed(v.unknown)} accepted`);
   return out;
 }

@@ -76,7 +76,7 @@ export function propose(context: StepContext, block: Block): void {
     return end(
       context,
       'BAD_PROPOSAL',
-      `block ${block.height} has parent ${block.parent.slice(0, 8)}, but the committed head is ` +
+      `block ${block.height} has parent ${block.parent.slice(0, 8)}, but the newest committed block is ` +
         `${state.committed.hash.slice(0, 8)}`,
     );
   }
@@ -122,7 +122,7 @@ export function pump(context: StepContext, node: NodeIndex): void {
       context,
       node,
       'AHEAD_OF_LEADER',
-      `it holds height ${progress.head}, but the leader expects at most ${highest}`,
+      `it holds a block at height ${progress.head}, but the leader expects none above height ${highest}`,
     );
   }
   const next = nextFor(state, node, chain);
@@ -307,8 +307,8 @@ function catchUp(context: StepContext, node: NodeIndex, from: number): void {
       context,
       node,
       'FLOOR_MISMATCH',
-      `its floor (the last trimmed block) at height ${progress.floor} (` +
-        `${progress.floorHash.slice(0, 8)}) is not on this chain`,
+      `its last trimmed block at height ${progress.floor} (${progress.floorHash.slice(0, 8)}) is not ` +
+        'on this chain',
     );
   }
   callSent(progress, { id: state.nextId, kind: 'backfill', height: from, startedAt: now });
@@ -385,7 +385,7 @@ export function onRebased(context: StepContext, node: NodeIndex, reply: NodeRepl
   }
   if (reply.outcome === 'unknown') return notAnswered(context, node, reply);
   if (reply.reason === 'NOT_BEHIND')
-    return lost(context, node, 'its head changed while the leader was resetting its stream');
+    return lost(context, node, "the node's newest block changed while the leader was rebuilding the node's stream");
   refused(context, node, reply, 0);
 }
 
@@ -440,7 +440,11 @@ function endIfFenced(context: StepContext, why: string): void {
   const { state } = context;
   const fenced = state.nodes.filter((progress, node) => progress.fenced && isMember(state, node)).length;
   if (fencedOut(fenced, membersOf(state)))
-    end(context, 'FENCED', `fenced by so many nodes that no quorum remains (${why})`);
+    end(
+      context,
+      'FENCED',
+      `so many nodes rejected this leader's writes (it was fenced) that no quorum remains (${why})`,
+    );
 }
 
 /** A refusal that only corrects our view of the node is followed up at once, unless it keeps coming. */
@@ -536,7 +540,8 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
   const stray = view.epoch > state.epoch + MAX_EPOCH_LEAP;
   const why = stray
     ? `its epoch ${view.epoch} is too high to come from any term (the leader's is ${state.epoch})`
-    : `it has epoch ${view.epoch} from another term, so the leader must renew its term (epoch ${state.epoch})`;
+    : `it has epoch ${view.epoch} from another term, so the leader (epoch ${state.epoch}) must start a ` +
+      'new term with a higher epoch';
   if (!stray) markWantsRenewal(progress);
   else if (state.settings.readmit && view.headEpoch <= state.epoch) {
     // No claim can take it back. The proof that q others can do without it also shows that no successor leads.

@@ -206,7 +206,7 @@ function breakLinks(valid: Map<Height, LedgerEntry[]>, damaged: Map<Height, stri
   for (const [height, [entry]] of valid) {
     if (entry === undefined || damaged.has(height)) continue;
     if (facts !== null && height === facts.floor + 1 && entry.parent !== facts.floorHash) {
-      damaged.set(height, 'its parent is not the block at the floor (the last trimmed block)');
+      damaged.set(height, "its parent is not the node's last trimmed block");
       continue;
     }
     const below = valid.get(height - 1);
@@ -556,7 +556,7 @@ export function committedPrefix(
         anomalies.push({
           kind: 'not-retained',
           height: next,
-          why: `no node shows height ${next}, though it is committed`,
+          why: `height ${next} is committed, but no node returned its block`,
           nodes: beyond.map((node) => node.id),
         });
       }
@@ -569,7 +569,7 @@ export function committedPrefix(
       anomalies.push({
         kind: 'not-retained',
         height: next,
-        why: `${short(proof.hash)} is committed at height ${next}, and no node shows it`,
+        why: `${short(proof.hash)} is committed at height ${next}, but no node returned that block`,
         nodes: [],
       });
       break;

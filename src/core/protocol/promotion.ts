@@ -113,7 +113,7 @@ export function onClaimed(context: StepContext, node: NodeIndex, reply: NodeRepl
   const progress = state.nodes[node]!;
   if (reply.outcome === 'accepted' && reply.incarnation !== progress.incarnation) {
     // The node was re-admitted between promotion and claim: another incarnation made the promise (I11).
-    setStanding(context, node, 'unclaimed', 'it was re-admitted during the promotion');
+    setStanding(context, node, 'unclaimed', 'it was re-admitted during the election');
   } else if (reply.outcome === 'accepted') {
     takeFacts(progress, reply.value);
     setStanding(context, node, 'claimed', '');

@@ -139,7 +139,7 @@ function answering(state: TermState, configuration: Configuration): number {
 }
 
 function tooFewHealthy(healthy: number, needed: number, margin: number): string {
-  const spare = margin === 0 ? '' : ` (a quorum and ${margin} spare, as confirmed)`;
+  const spare = margin === 0 ? '' : ` (a quorum plus ${margin} spare, as in the confirmed plan)`;
   return `${needed} healthy nodes are needed${spare}, but the leader has ${healthy}`;
 }
 

@@ -34,7 +34,8 @@ export function refusalText(reply: Refused): string {
         : `CONFIG_STALE: it has a newer membership (${d.actual || 'none'})`;
     case 'NOT_MEMBER':
       return (
-        `NOT_MEMBER: its incarnation ${d.actual || '?'} (the id of its copy of the data) is not the ` + 'admitted one'
+        `NOT_MEMBER: its copy of the data (incarnation ${d.actual || '?'}) is not the one that was ` +
+        'admitted to the cluster'
       );
     default:
       // A server's own message often begins with the word.

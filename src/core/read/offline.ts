@@ -47,8 +47,8 @@ function notInArchive({ name }: Archive, { height }: Cursor): SeqError {
     code: 'HEIGHT_NOT_FOUND',
     message: `${name} does not have the block that the cursor refers to at height ${height}`,
     why:
-      'it ends below that height or holds a different block there, and with --offline no node can ' +
-      'confirm the chain',
+      'the source ends below that height or holds a different block there, and with --offline no node ' +
+      'can confirm the chain',
     changed: 'nothing',
     next: [advice('specify the cluster, and leave out --offline')],
   });

@@ -73,8 +73,8 @@ export async function* readArchives(
     message: `height ${range.from} was trimmed; the nodes keep ${range.to + 1} and above`,
     why:
       reasons.length > 0
-        ? `no other source has it; ${reasons.join('; ')}`
-        : 'no sequencer offers a block feed, and no store was named',
+        ? `no other source has that block; ${reasons.join('; ')}`
+        : 'no sequencer offers a block feed, and no --store was given',
     changed: 'nothing',
     next: [seq('stream tail', { from: range.to + 1 }), seq('stream tail', { from: range.from, store: blank('DIR') })],
   });
@@ -98,7 +98,7 @@ async function verifyChain(archive: Archive, range: Range, signal: AbortSignal |
   try {
     for await (const block of archive.read(range.from, range.to, signal)) {
       if (block.height !== next)
-        return { ok: false, why: `it gave height ${block.height} when it was asked for height ${next}` };
+        return { ok: false, why: `the source returned height ${block.height} when it was asked for height ${next}` };
       if (blockHash(block) !== block.hash)
         return { ok: false, why: `its block ${block.height} does not match its hash` };
       if (parent !== null && block.parent !== parent)
@@ -119,13 +119,16 @@ async function verifyChain(archive: Archive, range: Range, signal: AbortSignal |
     return { ok: false, why: error instanceof Error ? error.message : String(error), error };
   }
   if (next <= range.to)
-    return { ok: false, why: next === range.from ? 'it has no block there' : `it ends at height ${next - 1}` };
+    return {
+      ok: false,
+      why: next === range.from ? 'the source has no block at that height' : `the source ends at height ${next - 1}`,
+    };
   if (parent !== range.anchor)
     return {
       ok: false,
       why:
-        `its block ${range.to} is ${String(parent).slice(0, 12)}, but the nodes prove ` +
-        `${range.anchor.slice(0, 12)} to be the committed block`,
+        `its block ${range.to} is ${String(parent).slice(0, 12)}, but the committed block on the nodes ` +
+        `is ${range.anchor.slice(0, 12)}`,
     };
   return { ok: true, hashes, kept };
 }

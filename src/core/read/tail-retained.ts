@@ -157,7 +157,7 @@ function conflict(height: Height, one: Hash, nodes: string[], other: Hash): SeqE
   return new SeqError({
     code: 'CONFLICT',
     message:
-      `height ${height}: two blocks are proven committed, ${one.slice(0, 12)} and ` +
+      `height ${height}: two different blocks both count as committed, ${one.slice(0, 12)} and ` +
       `${other.slice(0, 12)} (${nodes.join(', ')})`,
     why: 'an entry was edited by hand, or a node was restored from the data of another chain',
     changed: 'nothing',

@@ -270,8 +270,10 @@ function unproven(height: Height, view: ClusterView): SeqError {
   return new SeqError({
     code: 'NO_QUORUM',
     exit: EXIT.noQuorum,
-    message: `it is not known yet whether block ${height} of the cursor is committed`,
-    why: `some of the ${view.answered} nodes that answered have that height, and fewer than ${view.quorum} agree on it`,
+    message: `it is not known yet whether block ${height}, which the cursor points to, is committed`,
+    why:
+      `some of the ${view.answered} nodes that answered have a block at that height, but fewer than ` +
+      `${view.quorum} agree on it`,
     changed: 'nothing',
     next: [seq('status'), advice('try again, or wait for the block with --follow')],
     retryable: true,

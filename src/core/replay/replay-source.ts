@@ -121,7 +121,7 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
       const manifest = decodeManifest(id, await source.snapshots.manifest(id));
       for await (const { block } of source.read(height + 1, Math.min(height + 1, source.head)))
         if (block.parent !== manifest.hash)
-          throw snapshotDamaged(id, 'it belongs to a different chain than the blocks');
+          throw snapshotDamaged(id, 'the snapshot belongs to a different chain than the blocks');
       const copies = scratch.snapshots({ cluster, lane });
       await copies.install(source.snapshots, id);
       yield {
@@ -181,16 +181,14 @@ function beyondHead({ name, head }: Source, request: ReplayRequest): SeqError {
   return new SeqError({
     code: 'HEIGHT_NOT_FOUND',
     message: `block ${request.to} is not in ${name}`,
-    why: `it ends at block ${head}`,
+    why: `the chain there ends at block ${head}`,
     changed: 'nothing',
     next: [replayStep(request)],
   });
 }
 
 function trimmed({ name, first }: Source, height: Height, damages: readonly string[]): SeqError {
-  const why =
-    'the older blocks were removed, and the child process has not loaded a snapshot from which it ' +
-    'can continue with the rest of the blocks';
+  const why = 'the older blocks were removed, and the child process could not load a snapshot that covers them';
   const elsewhere =
     damages.length > 0
       ? "replay another sequencer's store, or a backup that has an intact snapshot or the older blocks"

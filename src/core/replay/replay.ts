@@ -122,8 +122,8 @@ class Replay {
     const { version, openedAt, applied, compared, whyNoSnapshot, loadedAsSaved } = this;
     if (outcome.end === 'through' && compared.blocks > 0 && this.uncheckedFrom !== undefined)
       this.options.warn(
-        `no digest was compared from block ${this.uncheckedFrom} on, so the resulting application state ` +
-          'is unchecked',
+        `no state digest was compared from block ${this.uncheckedFrom} on, so the resulting application ` +
+          'state is unchecked',
       );
     const snapshot = this.offered?.height;
     const onlyLoaded = snapshot !== undefined && openedAt === snapshot && !this.hasAppliedItem;
@@ -164,8 +164,8 @@ class Replay {
     const { height } = changed.block;
     if (digest === undefined) {
       options.warn(
-        `the empty blocks from ${height} on are unchecked: the original child process may have changed ` +
-          'its state in those blocks, and the replayed build does not ask for empty blocks',
+        `the replay did not check the empty blocks from height ${height} on, because the new build does ` +
+          'not request empty blocks; the original build may have changed its state in those blocks',
       );
       return { end: 'through' };
     }
@@ -178,18 +178,20 @@ class Replay {
     if (message.type === 'ack') this.compare(message);
     else if (message.type === 'opened') this.opened(message);
     else if (message.type === 'snapshotted' && this.isSaving) this.finish({ end: 'through' });
-    else if (message.type === 'failed') this.fail(`it gave up on the lane: ${message.reason}`);
+    else if (message.type === 'failed')
+      this.fail(`the child process reported a failure in this lane: ${message.reason}`);
     else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} without a request`}`);
   }
 
   private opened({ height, declined, state }: Extract<LaneMessage, { type: 'opened' }>): void {
     const { head, warn } = this.options;
-    if (this.openedAt !== undefined) return this.fail('it opened the lane twice');
+    if (this.openedAt !== undefined) return this.fail('the child process opened the lane twice');
     if (declined && this.offered) {
       warn(`the child process declined the snapshot at block ${this.offered.height}`);
       return this.host.open(this.session);
     }
-    if (height > head) return this.fail(`it says that it has applied block ${height}, but the chain ends at ${head}`);
+    if (height > head)
+      return this.fail(`the child process reports that it has applied block ${height}, but the chain ends at ${head}`);
     this.openedAt = height;
     this.digest = state;
     const { saved } = this;
@@ -206,7 +208,7 @@ class Replay {
 
   private compare(ack: Ack): void {
     const owed = this.feed.owed;
-    if (owed === undefined) return this.fail('it acknowledged a block that it was not sent');
+    if (owed === undefined) return this.fail('the child process acknowledged a block that it was not sent');
     const { block, record } = this.sent.shift()!;
     this.digest = ack.state;
     if (owed.items > 0) {
@@ -236,8 +238,8 @@ class Replay {
     const { uncheckedFrom = height } = this;
     if (uncheckedFrom < height)
       this.options.warn(
-        `the application state may differ from block ${uncheckedFrom} on: no digest of the state was ` +
-          `compared until block ${height}`,
+        `the application state may differ from block ${uncheckedFrom} on: no state digest was compared ` +
+          `until block ${height}`,
       );
   }
 
@@ -247,9 +249,9 @@ class Replay {
     if (recorded === undefined || (wish ?? Infinity) <= recorded || this.hasDroppedWish) return;
     this.hasDroppedWish = true;
     this.options.warn(
-      `after block ${height}, the original child process asked for a block with wakeAt ${recorded}, ` +
-        `and the replayed build asks for ${wish ?? 'none'}: in a resting lane (one that produces no ` +
-        'empty blocks), its timers would fire late or never',
+      `after block ${height}, the original build requested a timer (wakeAt ${recorded}), but the new ` +
+        `build requests ${wish ?? 'none'}; in a lane that produces no empty blocks, the new build's ` +
+        'timers would fire late or never',
     );
   }
 
@@ -271,7 +273,8 @@ class Replay {
     const { trialFolder, warn } = this.options;
     if (trialFolder === undefined) {
       warn(
-        'the trial snapshot was skipped, so the saving of snapshots is unchecked; set TMPDIR to a ' + 'writable folder',
+        'the test snapshot was skipped, so the replay did not check that this build can save snapshots; ' +
+          'set TMPDIR to a writable folder',
       );
       return this.finish(outcome);
     }

@@ -117,7 +117,8 @@ const REFUSED: Record<
     code: 'ITEM_SET_ASIDE',
     message: 'the block producer fails on this item, so it was not sequenced',
     retryable: false,
-    next: 'change the item and send it alone, or fix the producer and start the sequencers again',
+    next:
+      'change the item and send it alone, or fix the child process that builds blocks and restart the ' + 'sequencers',
   },
   'by-producer': {
     status: 422,
@@ -170,7 +171,7 @@ export function failureFrom(error: unknown): HttpFailure {
       status: statusCode,
       code: 'BAD_REQUEST',
       message: String(message),
-      why: 'the request does not follow HTTP or this API',
+      why: 'the request is not valid HTTP, or is not valid for this API',
       next: [],
       retryable: false,
     };

@@ -55,7 +55,8 @@ export class ReadIndex {
       if (typeof head !== 'string') return head;
       const { id, role } = this.api.status();
       if (role === 'stopping') throw unavailable('STOPPING', `${id} is stopping`, 'ask another sequencer');
-      if (clock.now() >= until) throw unavailable('NOT_CONFIRMED', 'the committed head is not confirmed', head);
+      if (clock.now() >= until)
+        throw unavailable('NOT_CONFIRMED', 'the newest committed block could not be confirmed', head);
     }
   }
 
@@ -80,10 +81,10 @@ export class ReadIndex {
     throw new HttpError({
       status: 404,
       code: 'NO_BLOCK',
-      message: `the parameter "from" is ${from}, but the head is at height ${head}`,
+      message: `the parameter "from" is ${from}, but the newest block is at height ${head}`,
       why:
-        `a block feed can start at most ${MOST_AHEAD} blocks ahead of the head; the height may belong to ` +
-        'another cluster or lane',
+        `a block feed can start at most ${MOST_AHEAD} blocks above the newest block; the height may ` +
+        'belong to another cluster or lane',
       next: ['compare the height with GET /v1/sync'],
       retryable: false,
     });
@@ -116,7 +117,7 @@ export class ReadIndex {
     this.running = confirmed.catch(() => undefined);
     return confirmed.then(async (head) => {
       if (typeof head === 'string' || (await this.hashAt(head.height)) === head.hash) return head;
-      return `the leader's block ${head.height} is not the one in this store`;
+      return `the leader's block ${head.height} differs from the block in this sequencer's store`;
     });
   }
 
@@ -128,7 +129,7 @@ export class ReadIndex {
       const head = await this.api.confirmHead();
       return head.confirmed ? { height: head.height, hash: head.hash } : head.why;
     }
-    if (leader === null || leader.id === id) return `no sequencer leads right now${why === '' ? '' : `: ${why}`}`;
+    if (leader === null || leader.id === id) return `there is no leader right now${why === '' ? '' : `: ${why}`}`;
     const url = leader.url || this.options.addressOf(leader.id, status.lane);
     if (url === undefined)
       return `the leader ${leader.id} advertises no HTTP address; it may be running without --http`;
@@ -140,7 +141,7 @@ export class ReadIndex {
     const beganAt = clock.now();
     const useless = new AbortController();
     const stop = this.api.onLeadership((status) => {
-      if (status.leader?.id !== leader.id) useless.abort('it no longer leads');
+      if (status.leader?.id !== leader.id) useless.abort('that sequencer is no longer the leader');
     });
     const answer = await leaders.head({
       url: leader.url,

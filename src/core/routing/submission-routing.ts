@@ -90,14 +90,14 @@ function nobody(status: SequencerStatus): HttpError {
     return unavailable(
       'NO_LEADER',
       `the leader ${leader.id} has no address to forward to`,
-      'it runs without --http, or its heartbeat has not been seen yet',
+      'the leader runs without --http, or its heartbeat has not been seen yet',
     );
   return unavailable(
     'NO_LEADER',
-    'no sequencer leads right now',
+    'there is no leader right now',
     role === 'promoting'
       ? `${id} is being promoted`
-      : why || 'the last lease ended or was released; a successor is about to be promoted',
+      : why || 'the last lease expired or was released; a new leader is about to be elected',
     500,
   );
 }
@@ -245,7 +245,7 @@ function settle(
 ): Promise<SubmitOutcome[]> {
   return new Promise((resolve, reject) => {
     const cancelTimer = clock.after(Math.max(0, limitMs), () => {
-      const why = `its commit was not confirmed within ${Math.round(limitMs)} ms`;
+      const why = `the item's commit was not confirmed within ${Math.round(limitMs)} ms`;
       resolve(new Array<SubmitOutcome>(count).fill({ outcome: 'unknown', why }));
     });
     submitted.finally(cancelTimer).then(resolve, reject);

@@ -111,8 +111,8 @@ function outOfOrder(name: string, receipt: Receipt, last: Receipt): SeqError {
     code: 'OUT_OF_ORDER',
     exit: EXIT.bug,
     message:
-      `${name} was sequenced at (${receipt.height}, ${receipt.index}), not after the previous item at ` +
-      `(${last.height}, ${last.index})`,
+      `${name} was sequenced out of order, at height ${receipt.height} index ${receipt.index}, ` +
+      `although the previous item is at height ${last.height} index ${last.index}`,
     why:
       "either an earlier submission used this item's key, the block producer accepted the previous " +
       'item only on a retry, or the sequencer reordered a request',

@@ -123,7 +123,7 @@ export function keyConflictFault(name: string, key: string, why: string): Fault 
 export function itemRefusedFault(name: string, why: string): Fault {
   return {
     code: 'ITEM_REFUSED',
-    message: `the producer refused ${name}`,
+    message: `the application refused ${name}`,
     why,
     next: [advice('fix the item and submit it separately; its key can be reused')],
   };
@@ -133,7 +133,9 @@ export function itemChangedFault(name: string): Fault {
   return {
     code: 'USAGE',
     message: `the buffer of ${name} was modified before the item was sent`,
-    why: 'the client had reached its limit for copied data, so it kept a reference to this buffer instead of a copy',
+    why:
+      'the client copies item data only up to a memory limit; above that limit it sends from your ' +
+      'buffer, so the buffer must not change',
     next: [advice('give each item its own buffer, or wait for the receipt before you reuse the buffer')],
   };
 }

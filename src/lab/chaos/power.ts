@@ -31,7 +31,7 @@ export class Power {
   /** A recovery waits only for the stores of the roster. */
   async allOnRoster(): Promise<void> {
     await this.askUntil(
-      'every store to be on the automatic recovery roster',
+      'every store to be registered for automatic recovery',
       ['store', 'forget', '--dry-run'],
       (data) => {
         const { stores } = data as { stores: { state: string }[] };
@@ -61,8 +61,8 @@ export class Power {
     const at = now.findIndex(({ height }, lane) => height > stored[lane]!.height);
     if (at >= 0)
       throw new Error(
-        `block ${now[at]!.height} of ${this.lanes[at]!.name || 'the default lane'} was committed without ` +
-          'the store that the recovery must wait for',
+        `block ${now[at]!.height} of ${this.lanes[at]!.name || 'the default lane'} was committed ` +
+          "although the recovery should still have been waiting for a stopped sequencer's store",
       );
   }
 

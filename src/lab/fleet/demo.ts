@@ -63,7 +63,7 @@ export function labWithLanes(directory: string, lanes: number): LabState {
     ...(state === null
       ? { code: 'NO_LAB', exit: EXIT.notFound, message: 'there is no lab' }
       : { code: 'LAB_DIFFERS', exit: EXIT.precondition, message: `the lab has ${has} lanes, not ${lanes}` }),
-    why: 'the demo needs a running lab with at least that many lanes',
+    why: 'the demo needs a running lab with at least the requested number of lanes',
     changed: 'nothing',
     next: [...(state !== null && has === 0 ? [seq('lab down')] : []), seq('lab up', { lanes })],
   });

@@ -61,7 +61,7 @@ function noSequencer(): SeqError {
   return new SeqError({
     code: 'LAB_NO_SEQUENCER',
     message: 'no sequencer of the lab is running',
-    why: 'all of them are dead or paused',
+    why: "all of the lab's sequencers are dead or paused",
     changed: 'some',
     next: [seq('lab status'), seq('lab logs', 'seq-a')],
   });

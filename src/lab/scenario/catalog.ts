@@ -105,8 +105,8 @@ export const SCENARIOS = {
       return {
         headline: `${record.name} is empty and has lost its data.`,
         story: [
-          `${record.name} was killed, its files were deleted, and it was restarted. It does not count toward the ` +
-            `quorum until it is refilled from ${idsOf(nodes.slice(0, -1))}.`,
+          `${record.name} was killed, its files were deleted, and it was restarted. It does not count ` +
+            `toward the quorum until it is backfilled from ${idsOf(nodes.slice(0, -1))}.`,
         ],
         affected: [record.name],
         next: REPAIR_STEPS,

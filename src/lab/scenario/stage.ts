@@ -27,7 +27,7 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
     throw new SeqError({
       code: 'LAB_UNFINISHED',
       message: 'the lab is not up',
-      why: kept ? 'it was taken down with --keep' : 'the last seq lab up was interrupted',
+      why: kept ? 'the lab was taken down with --keep' : 'the last seq lab up was interrupted',
       changed: 'nothing',
       next: [seq('lab up')],
     });
@@ -44,7 +44,7 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
   if (settings.nodes < minNodes)
     throw unsuitable(
       `at least ${minNodes} nodes`,
-      `this lab's node count is ${settings.nodes}, so its quorum needs every node`,
+      `this lab's node count is ${settings.nodes}, so it cannot lose a node and keep its quorum`,
     );
   if (settings.sequencers < minSequencers)
     throw unsuitable(

@@ -16,7 +16,7 @@ export interface Room {
 const TONES = { OK: 'ok', WARN: 'warn', CRIT: 'crit', UNKNOWN: 'unknown' } as const;
 const KEYS = [
   ['Enter, Esc', 'open the selected lane, go back'],
-  ['j k g G', 'move; on the top row, the cursor tracks the worst lane'],
+  ['j k g G', 'move the cursor; on the top row, it stays on the worst lane'],
   ['/', 'filter by name, leader, verdict or code; Esc clears it'],
   ['s', 'sort by severity, name or rate'],
   ['Space, r', 'freeze the screen, poll now'],

@@ -383,9 +383,9 @@ export function helpRows(
     ...HELP.map(([keys, text]) => fact(keys, text)),
     EMPTY,
     ...wrap(
-      'No key changes the cluster. A value with ? is the last one from an unreachable node, ' +
-        'and SEEN is its age. In AGREEMENT, equal letters are the same block, and A is the committed ' +
-        'or leading one. The other signs are . no block, - trimmed, _ hole, ! damaged and ? unknown.',
+      'No key changes the cluster. A value marked ? is the last known value of an unreachable node, and SEEN is ' +
+        'its age. In AGREEMENT, equal letters are the same block, and A is the committed or most widely held one. ' +
+        'The other signs are . no block, - trimmed, _ hole, ! damaged and ? unknown.',
       Math.max(10, width),
     ).map((text): Line => [{ text }]),
   ];

@@ -121,7 +121,7 @@ class Lane {
   private noteFailure(why: string, failure: ChildFailure | undefined): void {
     // A lane that is only delayed gives up the lead, and stays open.
     if (this.producer.machine.isOpen) return this.producer.revoked(why);
-    const isOwn = /; it was |did not |gave up/.test(failure!.why);
+    const isOwn = /; it was |did not |reported a failure/.test(failure!.why);
     const blamed = failure!.otherLane ?? (isOwn ? this.name : undefined);
     if (failure!.why !== this.lastFailure) this.failures.push({ lane: this.name, at: this.clock.now(), why, blamed });
     this.lastFailure = failure!.why;

@@ -24,13 +24,13 @@ test.each([3, 5, 5011, 700999, 703022])(
   async (seed) => {
     const { lanes } = await runFleet(drawAutoFleet(seed));
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
-    expect(JSON.stringify(lanes[0]!.history.entries)).toContain('with every block of the stores on the roster');
+    expect(JSON.stringify(lanes[0]!.history.entries)).toContain('keeping every block from every store');
   },
 );
 
 test.each([
-  [2, 'missing', 'with every block of the stores on the roster'],
-  [709587, 'missing', 'with every block of the stores on the roster'],
+  [2, 'missing', 'keeping every block from every store'],
+  [709587, 'missing', 'keeping every block from every store'],
   [4, 'missing', 'was not read'],
   [10, 'restored', 'was not read'],
   [22, 'emptied', 'was not read'],
@@ -51,7 +51,7 @@ test('lanes: the power is cut before any store has joined → an operator is ask
   const at = Math.min(...plan.processes.map(({ startAt }) => startAt)) - 2 * cut.forMs;
   const { lanes } = await runFleet({ ...plan, faults: [{ ...cut, at }] });
   expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
-  expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no store had joined the roster yet');
+  expect(JSON.stringify(lanes[0]!.history.entries)).toContain('no store was registered for automatic recovery yet');
 });
 
 test('lanes: one seed twice → one history', async () => {

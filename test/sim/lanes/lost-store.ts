@@ -52,7 +52,8 @@ function checkWaiting(fleet: SimFleet, { id, round }: Membership): boolean {
   const isKnown = fleet.processes.some(
     ({ rosterDisk: { text } }) => text?.includes(id) && !text.includes(`"id":"${id}"`),
   );
-  if (told?.is === 'fault' && told.text.includes(isKnown ? `store ${id}` : 'has no roster')) fleet.note(WAITED);
+  if (told?.is === 'fault' && told.text.includes(isKnown ? `store ${id}` : 'does not have the list of stores'))
+    fleet.note(WAITED);
   else fleet.trouble(id, 'nobody says that the recovery waits for this store');
   return true;
 }
@@ -62,8 +63,8 @@ export function helpWithoutMember(fleet: SimFleet): void {
   const { entries } = fleet.lanes[0]!.wire.history;
   const hasNote = (text: string): boolean => entries.some((entry) => entry.is === 'fault' && entry.text.includes(text));
   const help = (): void => {
-    if (hasNote('is on the roster as')) return;
-    if (hasNote('no store had joined')) void recoverFleet(fleet);
+    if (hasNote('is registered for automatic recovery as')) return;
+    if (hasNote('no store was registered')) void recoverFleet(fleet);
     else fleet.clock.after(500, help);
   };
   help();

@@ -39,8 +39,8 @@ export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
             ? {
                 verdict: 'WARN' as const,
                 reason:
-                  `the epoch of ${above.join(', ')} is above the leader's (${reference}), so writes are rejected ` +
-                  'there until the leader renews its term',
+                  `the epoch of ${above.join(', ')} is above the leader's (${reference}), so the leader's writes ` +
+                  'are rejected there until it starts a new term with a higher epoch',
                 reasonCode: 'NODE_FENCED',
               }
             : below.length > 0

@@ -33,7 +33,7 @@ export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, 
 
 export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep): Result {
   const { before, after, leader, nodes, warnings } = done;
-  const rest = `a partial hold on ${done.heldOn.join(', ')}`;
+  const rest = `a failover pause (seq hold) that reached only ${done.heldOn.join(', ')}`;
   const none = done.heldOn.length === 0 ? 'there was none' : dryRun ? rest : `ended (${rest})`;
   const missed = nodes.filter(({ outcome }) => outcome !== 'accepted').map(({ id }) => id);
   const again =
@@ -54,9 +54,9 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep
         before === null
           ? none
           : dryRun
-            ? `the hold by ${before.by} (${before.reason})`
+            ? `the failover pause set by ${before.by} (${before.reason})`
             : after === null
-              ? `ended (was by ${before.by}: ${before.reason})`
+              ? `ended (it was set by ${before.by}: ${before.reason})`
               : `set again by ${after.by}`,
       ],
     ],

@@ -9,7 +9,7 @@ import type { Result } from '../result.js';
 
 const HOW: Record<Added, string> = {
   made: 'made and listed',
-  found: 'was made before, and is listed now',
+  found: 'already existed, and is now in the lane registry',
   listed: 'was listed before',
 };
 
@@ -54,7 +54,7 @@ export function removeEffect({ lanes }: RemovePlan): string[] {
       ? []
       : [
           `  lanes that still have a leader: ${namesText(led)}; you must stop any sequencer that was ` +
-            'started with --lane for one of them',
+            'started with --lane for one of these lanes',
         ]),
   ];
 }

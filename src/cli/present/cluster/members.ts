@@ -10,8 +10,8 @@ import type { Result } from '../result.js';
 
 const RETIRED: Record<Retired, string> = {
   none: '',
-  retired: 'retired; it now rejects every request',
-  gone: 'it does not respond, and no longer has a vote',
+  retired: 'retired, so the server now rejects every request',
+  gone: 'the server does not respond, and no longer has a vote',
   unknown: 'not retired, because its server was not found or did not accept the request',
 };
 
@@ -64,7 +64,7 @@ function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
       '  running sequencers apply a new de-duplication window immediately, and a new max block size after a restart',
       ...(change.settings.producer === undefined
         ? []
-        : ['  sequencers that use a different producer exit immediately']),
+        : ['  sequencers that use a different --producer exit immediately']),
     ];
   return [
     `  members ${before.members.join(', ')} → ${after.members.join(', ')}`,
@@ -74,8 +74,8 @@ function changeEffect({ change, before, after, leader }: ChangePlan): string[] {
     change.kind === 'add'
       ? `  ${leader} backfills and admits ${change.id} first; the node gets a vote once quorums of the ` +
         'old and new members have recorded the change'
-      : `  ${change.id} loses its vote once quorums of the old and new members have recorded the change; its ` +
-        'server is then retired',
+      : `  ${change.id} loses its vote once quorums of the old and new members have recorded the change; ` +
+        'its server then rejects every request',
   ];
 }
 

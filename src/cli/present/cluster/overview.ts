@@ -78,7 +78,7 @@ export function besideLanes(
 ): Result {
   const { verdict, reason, counts } = survey?.whole ?? {
     verdict: 'UNKNOWN',
-    reason: 'the lane timed out before it was read',
+    reason: 'reading the lane timed out',
     counts: null,
   };
   const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
@@ -129,8 +129,8 @@ function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, la
 function marginText(margin: number): string {
   if (margin > 0) return `${count(margin, 'more node')} can fail in every lane`;
   return margin === 0
-    ? 'no more nodes can fail in the weakest lane'
-    : `the weakest lane is ${count(-margin, 'node')} short of a quorum`;
+    ? 'no more nodes can fail in the lane with the fewest healthy nodes'
+    : `the lane with the fewest healthy nodes is ${count(-margin, 'node')} short of a quorum`;
 }
 
 function laneTable(lanes: readonly LaneRow[]): Table {

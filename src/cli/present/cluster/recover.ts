@@ -87,7 +87,7 @@ function planLines(plan: RecoveryPlan): string[] {
     `chain: ${chainText(plan)}`,
     ...plan.nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
     ...plan.stores.map((store) => `  store of ${store.id}  ${store.finding}`),
-    `The cluster becomes ${plan.cluster}. Running sequencers exit, and must be started again.`,
+    `The cluster id becomes ${plan.cluster}. Running sequencers exit, and must be started again.`,
   ];
 }
 
@@ -117,7 +117,7 @@ function planResult(plan: RecoveryPlan, { digest, doubts }: Recovery, { dryRun, 
   return {
     data: { cluster, epoch, fence: fenceOf(plan), head: top.height, hash: top.hash, floor: chain.floor, nodes, stores },
     facts: [
-      [dryRun ? 'would become' : 'recovered', `cluster ${cluster}, above epoch ${epoch}`],
+      [dryRun ? 'would become' : 'recovered', `cluster ${cluster}, with epochs continuing above ${epoch}`],
       ['chain', chainText(plan)],
       ['plan', digest],
       ...(isBrief ? [] : evidence),

@@ -7,7 +7,7 @@ import type { Result } from '../result.js';
 import { KEEP_SERVER } from './members.js';
 
 const OLD = {
-  retire: 'reachable; once retired, it rejects every request',
+  retire: 'reachable; it will be retired, and will then reject every request',
   gone: 'unreachable; you confirmed that it is permanently gone',
   done: 'already retired',
 } as const;

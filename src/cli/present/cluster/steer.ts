@@ -57,7 +57,8 @@ function laneTable(lanes: readonly PlacedLane[]): Table {
 
 export function drainEffect({ id, led, successors }: Drained): string[] {
   return [
-    `${id} hands over its ${led} lanes to ${successors.join(', ') || 'nobody'}, redirects its clients, and exits.`,
+    `${id} hands over its ${led} lanes to ${successors.join(', ') || 'nobody'}, redirects its ` +
+      'clients to the new leaders, and exits.',
   ];
 }
 

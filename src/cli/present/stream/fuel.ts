@@ -252,9 +252,9 @@ export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptio
     facts: [
       [
         'normal here',
-        `${normal.duplicates} heights twice with the same bytes, ${normal.unindexed} not in an index, ` +
-          `${normal.orphans} with other bytes beside the committed ones, ${normal.leftBehind} below a ` +
-          'quorum under the head',
+        `${normal.duplicates} heights stored twice with identical bytes, ${normal.unindexed} missing ` +
+          `from a height index, ${normal.orphans} with a different block beside the committed one, ` +
+          `${normal.leftBehind} older heights on fewer than a quorum of nodes`,
       ],
     ],
     tables: verifyTables(nodes, violations),
@@ -275,7 +275,7 @@ export function fuelDiffResult(
   options: Pick<FuelOptions, 'leaseKey' | 'quorum'>,
 ): Result {
   const { differences, total, compared, range } = diff;
-  const what = on.length === 1 ? `${on[0]} and what is committed` : `${on[0]} and ${on[1]}`;
+  const what = on.length === 1 ? `${on[0]} and the committed chain` : `${on[0]} and ${on[1]}`;
   const [first] = differences;
   const differ = differences.find((one) => one.kind !== 'unknown');
   const untold = diff.untold === 0 ? '' : `${diff.untold} of ${compared} heights could not be compared`;
@@ -289,14 +289,18 @@ export function fuelDiffResult(
       : total === diff.untold
         ? {
             verdict: 'UNKNOWN' as const,
-            reason: `${what}: ${untold}, the highest is ${first?.height}: ${first?.node}: ${KIND['unknown']}`,
+            reason:
+              `${what}: ${untold}; the highest such height is ${first?.height}: ${first?.node}: ` +
+              `${KIND['unknown']}`,
             reasonCode: 'NOT_COMPARED',
           }
         : {
             verdict: 'WARN' as const,
             reason:
               `${what} differ at ${total - diff.untold} of ${compared} heights` +
-              (differ === undefined ? '' : `, the highest is ${differ.height}: ${differ.node}: ${KIND[differ.kind]}`) +
+              (differ === undefined
+                ? ''
+                : `; the highest such height is ${differ.height}: ${differ.node}: ${KIND[differ.kind]}`) +
               (untold === '' ? '' : `; ${untold}`),
             reasonCode: 'DIFFERENT',
           };

@@ -24,7 +24,7 @@ export async function peerSource(address: string, access: SequencerAccess, signa
   const { lanes, wanted } = (answer.outcome === 'answered' && parseObject(answer.body)) || {};
   if (!Array.isArray(lanes)) throw unanswered(url, own);
   if (Number(wanted) > lanes.length)
-    throw unanswered(url, `it runs only ${lanes.length} of its ${Number(wanted)} lanes`);
+    throw unanswered(url, `the sequencer runs only ${lanes.length} of its ${Number(wanted)} lanes`);
   const chains: SourceChain[] = [];
   for (const name of [HELD_LANE, ...lanes.map((one: { lane?: unknown }) => String(one.lane))]) {
     const chain = await chainAt(`${url}/lanes/${encodeURIComponent(name)}`, access, signal);
@@ -39,7 +39,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
   const answer = await askStatus(url, access, LIMIT_MS, signal);
   if (!answer.answered) return answer.why;
   const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
-  if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'it reports an invalid lane name';
+  if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'the sequencer reports an invalid lane name';
   const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS, isReplication: true });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },
@@ -65,7 +65,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
         throw unanswered(url, (error as Error).message);
       }
       signal.throwIfAborted();
-      throw unanswered(url, `its block feed ended before block ${next}`);
+      throw unanswered(url, `the sequencer's block feed ended before block ${next}`);
     },
   };
 }

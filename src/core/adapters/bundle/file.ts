@@ -49,9 +49,17 @@ export class BundleFile {
       const stat = await handle.stat();
       // Reading a pipe or a device may never end.
       if (!stat.isFile())
-        throw bundleError('NOT_A_BUNDLE', path, stat.isDirectory() ? 'it is a directory' : 'it is not a regular file');
+        throw bundleError(
+          'NOT_A_BUNDLE',
+          path,
+          stat.isDirectory() ? 'it is a directory' : 'the path is not a regular file',
+        );
       if (stat.size > LIMITS.fileBytes)
-        throw bundleError('BUNDLE_TOO_LARGE', path, `it has ${stat.size} bytes, and the limit is ${LIMITS.fileBytes}`);
+        throw bundleError(
+          'BUNDLE_TOO_LARGE',
+          path,
+          `the file has ${stat.size} bytes, and the limit is ${LIMITS.fileBytes}`,
+        );
       const { head, facts, passes } = await scan(handle, path, signal);
       return new BundleFile(handle, path, head, facts, passes);
     } catch (error) {
@@ -94,7 +102,8 @@ export class BundleFile {
         const at = offsets[height - first] as number;
         const end = offsets[height - first + 1] as number;
         const line = asLine(JSON.parse(await this.textAt(at, end)), this.head.nodes.length);
-        if (line.height !== height) throw bundleError('BUNDLE_DAMAGED', this.path, 'it was changed while it was read');
+        if (line.height !== height)
+          throw bundleError('BUNDLE_DAMAGED', this.path, 'the file was changed while it was being read');
         found.set(height, [...(found.get(height) ?? []), line]);
       }
     }
@@ -109,7 +118,8 @@ export class BundleFile {
     if (at < span.at || end > span.at + span.bytes.length) {
       const bytes = Buffer.allocUnsafe(Math.max(PIECE, end - at));
       const { bytesRead } = await this.handle.read(bytes, 0, bytes.length, at);
-      if (bytesRead < end - at) throw bundleError('BUNDLE_DAMAGED', this.path, 'it was truncated while being read');
+      if (bytesRead < end - at)
+        throw bundleError('BUNDLE_DAMAGED', this.path, 'the file was truncated while being read');
       this.span = { at, bytes: bytes.subarray(0, bytesRead) };
     }
     return this.span.bytes.toString('utf8', at - this.span.at, end - this.span.at);
@@ -140,7 +150,7 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
         throw bundleError(
           'BUNDLE_DAMAGED',
           path,
-          `line ${count}: the presence of payloads does not match the bundle header`,
+          `line ${count}: this line and the bundle header disagree on whether block payloads are included`,
         );
       const pass = passes.at(-1);
       if (pass !== undefined && pass.from + pass.offsets.length - 1 === height)
@@ -156,16 +166,17 @@ async function scan(handle: FileHandle, path: string, signal: AbortSignal | unde
   const found = facts as BundleFacts['facts'] | null;
   const last = end as BundleEnd | null;
   if (start === null) throw bundleError('NOT_A_BUNDLE', path, 'it is empty');
-  if (found === null || last === null) throw bundleError('BUNDLE_DAMAGED', path, `it is truncated after line ${count}`);
+  if (found === null || last === null)
+    throw bundleError('BUNDLE_DAMAGED', path, `the file is truncated after line ${count}`);
   if (last.lines !== count - 1)
-    throw bundleError('BUNDLE_DAMAGED', path, `it has ${count - 1} lines, but its end marker says ${last.lines}`);
+    throw bundleError('BUNDLE_DAMAGED', path, `the file has ${count - 1} lines, but its end marker says ${last.lines}`);
   if (last.sha256 !== digest.digest('hex'))
-    throw bundleError('BUNDLE_DAMAGED', path, 'its content does not match its digest (checksum)');
+    throw bundleError('BUNDLE_DAMAGED', path, "the file's content does not match its checksum");
   if (
     found.nodes.length !== start.nodes.length ||
     new Set(start.nodes.map((node) => node.id)).size !== start.nodes.length
   )
-    throw bundleError('BUNDLE_DAMAGED', path, 'its lists of nodes are inconsistent with each other');
+    throw bundleError('BUNDLE_DAMAGED', path, 'the lists of nodes in the file are inconsistent with each other');
   return { head: start, facts: found, passes };
 }
 
@@ -204,12 +215,12 @@ async function eachLine(
       if (held > most()) throw tooLong(path, most(), lineAt === 0);
     }
   }
-  if (held > 0 && lineAt === 0) throw bundleError('NOT_A_BUNDLE', path, 'it has no complete line');
+  if (held > 0 && lineAt === 0) throw bundleError('NOT_A_BUNDLE', path, 'the file has no complete line');
 }
 
 function tooLong(path: string, most: number, first: boolean): SeqError {
   return first
-    ? bundleError('NOT_A_BUNDLE', path, 'it has no bundle header')
+    ? bundleError('NOT_A_BUNDLE', path, 'the file has no bundle header')
     : bundleError('BUNDLE_TOO_LARGE', path, `a line of more than ${most} bytes`);
 }
 
@@ -218,15 +229,20 @@ function parsed(bytes: Buffer, count: number, path: string): unknown {
     return JSON.parse(bytes.toString('utf8')) as unknown;
   } catch {
     throw count === 1
-      ? bundleError('NOT_A_BUNDLE', path, 'it has no bundle header')
+      ? bundleError('NOT_A_BUNDLE', path, 'the file has no bundle header')
       : bundleError('BUNDLE_DAMAGED', path, `line ${count} cannot be read`);
   }
 }
 
 function headOf(line: unknown, path: string): BundleHead {
-  if (!isObject(line) || line['format'] !== FORMAT) throw bundleError('NOT_A_BUNDLE', path, 'it has no bundle header');
+  if (!isObject(line) || line['format'] !== FORMAT)
+    throw bundleError('NOT_A_BUNDLE', path, 'the file has no bundle header');
   if (line['version'] !== VERSION)
-    throw bundleError('BUNDLE_VERSION', path, `it has version ${String(JSON.stringify(line['version'])).slice(0, 20)}`);
+    throw bundleError(
+      'BUNDLE_VERSION',
+      path,
+      `the bundle has version ${String(JSON.stringify(line['version'])).slice(0, 20)}`,
+    );
   return formed(() => asHead(line), 1, path);
 }
 

@@ -85,8 +85,8 @@ export function lineOf(event: SeqEvent): LogLine {
       return {
         level: 'warn',
         message:
-          `replaced orphan block ${shortHash(event.orphan)} at height ${event.height} on node ${event.node} with ` +
-          `block ${shortHash(event.hash)}; the orphan was never committed`,
+          `replaced orphan block ${shortHash(event.orphan)} at height ${event.height} on node ${event.node}` +
+          ` with block ${shortHash(event.hash)}; the orphan block was never committed`,
         fields,
       };
     case 'proposed':
@@ -117,7 +117,9 @@ export function lineOf(event: SeqEvent): LogLine {
     case 'backfill':
       return {
         level: 'info',
-        message: `backfilled heights ${event.from} to ${event.to} on node ${event.node} (the head is ${event.head})`,
+        message:
+          `backfilled heights ${event.from} to ${event.to} on node ${event.node} (the newest height is ` +
+          `${event.head})`,
         fields,
         same: sameness(type, event.node),
         topic: { subject: `node ${event.node}` },

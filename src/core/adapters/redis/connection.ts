@@ -262,7 +262,7 @@ export class Connection {
       // waits its whole limit again.
       waitMs = this.opening.startedAt + limitMs - now;
       if (waitMs <= 0) {
-        const cause = `connecting for ${Math.round(now - this.opening.startedAt)} ms already`;
+        const cause = `still connecting after ${Math.round(now - this.opening.startedAt)} ms`;
         return { failed: { ...unknown(this.opening.step, cause, limitMs), late: 'opening' } };
       }
     }
@@ -435,7 +435,7 @@ function lossCause(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code;
   if (typeof code === 'string' && code !== '') return tlsCause(code) ?? code;
   if (error.name === 'ParserError' || /Protocol error/.test(error.message))
-    return 'it does not speak the Redis protocol';
+    return 'the server does not speak the Redis protocol';
   if (/closed|writeable|aborted/i.test(error.message)) return 'the connection was lost';
   return error.message.split('\n', 1)[0]?.slice(0, 120) ?? 'the connection was lost';
 }

@@ -21,7 +21,7 @@ const NO_DATA_ID = /^UNSUPPORTED no-memory-id (\S+)/;
 const NO_INFO = /^UNSUPPORTED no-info (.*)/;
 /** In place of the server's own text, which names its remedies after 300 characters. */
 const PROTECTED_MODE =
-  'it is in protected mode and rejects remote connections; set a password on that server (requirepass)';
+  'the server is in protected mode and rejects remote connections; set a password on that server ' + '(requirepass)';
 const MOST_CHARACTERS = 200;
 
 /** The server has answered, so the connection is fine. */
@@ -38,20 +38,22 @@ export function parseErrorReply(message: string): Refused | Unknown {
 
 /** A server that answers and cannot be a node, however long one waits. */
 function unsupportedBy(line: string): Refused | null {
-  if (CLUSTER_MODE.test(line)) return refusal('UNSUPPORTED', 'it is part of a Redis Cluster', 'cluster-mode');
+  if (CLUSTER_MODE.test(line)) return refusal('UNSUPPORTED', 'the server is part of a Redis Cluster', 'cluster-mode');
   const field = NO_DATA_ID.exec(line)?.[1];
-  if (field !== undefined) return refusal('UNSUPPORTED', `its INFO shows no ${field}`, 'no-memory-id');
+  if (field !== undefined) return refusal('UNSUPPORTED', `the server's INFO output lacks ${field}`, 'no-memory-id');
   const infoError = NO_INFO.exec(line)?.[1];
   if (infoError !== undefined) {
     // A missing right can be granted. Every other wording is a vendor's own.
     const reply = parseErrorReply(infoError);
     if (reply.outcome === 'refused' && reply.reason !== 'UNSUPPORTED') return reply;
-    return refusal('UNSUPPORTED', `it does not allow INFO in a script (${infoError})`, 'no-memory-id');
+    return refusal('UNSUPPORTED', `the server does not allow INFO in a script (${infoError})`, 'no-memory-id');
   }
   // The rest of this error quotes the arguments, which may be a password.
   const command = UNKNOWN_COMMAND.exec(line)?.[1];
-  if (command !== undefined) return refusal('UNSUPPORTED', `it has no command ${command.toUpperCase()}`, 'command');
-  if (UNKNOWN_IN_SCRIPT.test(line)) return refusal('UNSUPPORTED', `a script lacks a command (${line})`, 'command');
+  if (command !== undefined)
+    return refusal('UNSUPPORTED', `the server has no command ${command.toUpperCase()}`, 'command');
+  if (UNKNOWN_IN_SCRIPT.test(line))
+    return refusal('UNSUPPORTED', `a command that the Lua scripts need is not available (${line})`, 'command');
   return null;
 }
 

@@ -19,6 +19,6 @@ export function parseLocks(values: unknown[]): LocksView {
 
 function fenceIn(raw: unknown): string {
   const digits = text(raw);
-  if (!/^\d+$/.test(digits)) throw new UnreadableReply(`a fence was expected, not '${digits.slice(0, 40)}'`);
+  if (!/^\d+$/.test(digits)) throw new UnreadableReply(`a fencing token was expected, not '${digits.slice(0, 40)}'`);
   return digits;
 }

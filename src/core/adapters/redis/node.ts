@@ -261,7 +261,7 @@ export class RedisNode implements NodePort {
     const user = missing?.user ?? asked.user;
     const words = missing?.words.length ? missing.words : wordsOfDenial(denial.detail.message ?? '', asked);
     const message =
-      words === null ? `user ${user} lacks an ACL permission that the server does not name` : lackText(user, words);
+      words === null ? `user ${user} lacks an ACL permission (the server did not say which)` : lackText(user, words);
     const grant = grantCommand(
       user,
       words ?? ['resetkeys', 'resetchannels', ...allRights(asked.keys, asked.channel, asked.db)],
@@ -356,7 +356,9 @@ export class RedisNode implements NodePort {
               if (flushed) loadedOn.delete(client); // nothing ran: the next batch loads it again
               answers[index] = {
                 answered: false,
-                reply: flushed ? unknown('load', 'its scripts were flushed') : parseErrorReply(error.message),
+                reply: flushed
+                  ? unknown('load', "the server's cached Lua scripts were flushed")
+                  : parseErrorReply(error.message),
               };
             }
           }),

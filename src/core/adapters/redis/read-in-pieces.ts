@@ -19,7 +19,11 @@ export async function readInPieces(limit: number, read: ReadPiece): Promise<Node
     }
     whole = whole === null ? piece : joined(whole, piece);
     if (whole === null)
-      return unknown('call', 'a long read was cut off, and the chunks that were read do not form one chain');
+      return unknown(
+        'call',
+        'a long read was cut off, and the smaller reads that replaced it returned blocks that do not ' +
+          'link to each other',
+      );
     left -= count;
     if (left === 0 || piece.value.entries.length + piece.value.damaged.length < count) return whole;
   }

@@ -137,9 +137,10 @@ export function parseReply<T>(raw: unknown, parse: (values: unknown[]) => T): No
     const parts = list(raw);
     const word = text(parts[0]);
     if (word === 'accepted') return { outcome: 'accepted', incarnation: text(parts[1]), value: parse(parts.slice(2)) };
-    if (word !== 'refused') throw new UnreadableReply(`it starts with '${word.slice(0, 40)}'`);
+    if (word !== 'refused') throw new UnreadableReply(`the reply starts with '${word.slice(0, 40)}'`);
     const reason = text(parts[1]);
-    if (!scriptReasons.has(reason)) throw new UnreadableReply(`it was refused with '${reason.slice(0, 40)}'`);
+    if (!scriptReasons.has(reason))
+      throw new UnreadableReply(`the reply is a rejection with the unknown code '${reason.slice(0, 40)}'`);
     return { outcome: 'refused', reason: reason as RefusalReason, detail: detailOf(parts.slice(2)) };
   });
 }

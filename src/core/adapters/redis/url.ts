@@ -50,7 +50,7 @@ function decoded(text: string, part: string): string {
   try {
     return decodeURIComponent(part);
   } catch {
-    throw badUrl(text, 'its user or password has a broken %-escape');
+    throw badUrl(text, 'the user name or password has a broken %-escape');
   }
 }
 
@@ -60,7 +60,10 @@ export function parseNodeUrl(text: string): NodeUrl {
   const address = named?.[2] ?? text;
   const id = named?.[1];
   if (id !== undefined && !ID.test(id))
-    throw badUrl(text, `its id '${id.slice(0, 70)}' must be made of only A-Z, a-z, 0-9, dot, underscore and hyphen`);
+    throw badUrl(
+      text,
+      `the node id '${id.slice(0, 70)}' must be made of only A-Z, a-z, 0-9, dot, underscore and hyphen`,
+    );
   const url = addressOf(text, address);
   return id === undefined ? url : { id, ...url };
 }
@@ -72,7 +75,7 @@ function addressOf(text: string, address: string): NodeUrl {
   if (scheme !== 'redis' && scheme !== 'rediss')
     throw badUrl(text, `the scheme '${scheme}' is not one of redis, rediss, unix`);
   if (schemed === null && !/^(\[[^\]]+\]|[^:/@\s]+):\d+$/.test(address))
-    throw badUrl(text, 'without a scheme it must be host:port');
+    throw badUrl(text, 'without a scheme the address must be host:port');
   let url: URL;
   try {
     url = new URL(schemed === null ? `redis://${address}` : address);

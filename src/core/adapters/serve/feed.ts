@@ -294,7 +294,10 @@ export class Feed {
 
 /** A heartbeat says that the lane rests. A sequencer that cannot know this sends its readers to another one. */
 function whyCutOff({ nodes, height, seenHeight }: SequencerStatus): string | undefined {
-  if (seenHeight > height) return `its store is stuck at block ${height}, but the nodes have block ${seenHeight}`;
+  if (seenHeight > height)
+    return `this sequencer's store is stuck at block ${height}, but the nodes have block ${seenHeight}`;
   const answering = nodes.filter(({ state }) => state !== 'unknown' && state !== 'refused').length;
-  return answering < quorumOf(nodes.length) ? `it can reach only ${answering} of ${nodes.length} nodes` : undefined;
+  return answering < quorumOf(nodes.length)
+    ? `this sequencer can reach only ${answering} of ${nodes.length} nodes`
+    : undefined;
 }

@@ -74,7 +74,11 @@ function lanesReadyOf(
     const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
     const counts = { wanted, running, ready };
     const apis = lanes.list().map(({ api }) => api);
-    const told = explained(draining ? 'it is being drained' : why, apis, readable(request));
+    const told = explained(
+      draining ? 'the process is handing over its lanes before it exits (it is being drained)' : why,
+      apis,
+      readable(request),
+    );
     return health(reply, could, { ready: could, ...told, lanes: counts });
   };
 }

@@ -65,7 +65,7 @@ export class HttpLeaders implements LeaderPort {
     let keepAliveTimer: NodeJS.Timeout | undefined;
     const dropConnections = (): void => {
       this.agents.dropIdle();
-      cancel.abort(`its connection was silent for ${Math.round(keepAliveMs)} ms`);
+      cancel.abort(`no data arrived on the connection to the leader for ${Math.round(keepAliveMs)} ms`);
     };
     const answer = await httpCall({
       ...this.access(),

@@ -50,7 +50,7 @@ export function laneOf(directory: LaneDirectory) {
       status: 404,
       code: 'LANE_NOT_FOUND',
       message: `lane ${lane} does not run here`,
-      why: 'it is not one of the lanes of this process, or it has not been started yet',
+      why: 'the lane is not assigned to this process by --lanes, or has not been started yet',
       next: ['GET /v1/lanes lists the running lanes', stepLine(seq('status', { lane })).text],
       retryable: true,
     });
@@ -128,6 +128,6 @@ export function countLanes(directory: LaneDirectory): LaneCounts {
     inboxBytes += status.inbox.bytes;
   }
   if (counts.running < counts.wanted) why ||= `${counts.wanted - counts.running} lanes are not running yet`;
-  if (!directory.isListed()) why = 'it has not read the list of lanes yet';
+  if (!directory.isListed()) why = 'this process has not read the list of lanes yet';
   return { ...counts, why, inboxItems, inboxBytes };
 }

@@ -44,7 +44,11 @@ const NOT_READY = { status: 503, retryable: true, next: ['ask another sequencer,
 const FAILURES: Record<Exclude<QueryOutcome['outcome'], 'answered'>, Omit<HttpFailure, 'why'>> = {
   behind: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'is behind' },
   down: { ...NOT_READY, code: 'STATE_NOT_READY', message: 'has no application state available for queries' },
-  diverged: { ...NOT_READY, code: 'STATE_DIVERGED', message: 'has a state that differs from another replica' },
+  diverged: {
+    ...NOT_READY,
+    code: 'STATE_DIVERGED',
+    message: "has an application state that differs from another sequencer's",
+  },
   busy: { ...NOT_READY, code: 'BUSY', message: 'has more queries than its child process can keep up with' },
   unsupported: {
     status: 501,
@@ -109,7 +113,7 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
         options.authorize(request);
         const json = queryOf(body);
         if (machine === undefined)
-          throw failure(lane, { outcome: 'unsupported', why: 'it runs without a child process' });
+          throw failure(lane, { outcome: 'unsupported', why: 'the sequencer runs without a child process' });
         const { after } = request.query as { after?: unknown };
         const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
         if (outcome.outcome !== 'answered') throw failure(lane, outcome);

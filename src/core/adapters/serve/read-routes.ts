@@ -41,9 +41,9 @@ function blockRoute(app: FastifyInstance, { apiOf, prefix, closing }: ReadRouteO
     throw new HttpError({
       status: 404,
       code: 'NO_BLOCK',
-      message: `there is no block ${height} here`,
+      message: `this sequencer has no block ${height}`,
       retryable: true,
-      why: `the highest committed block here is ${facts.head}`,
+      why: `this sequencer's highest committed block is ${facts.head}`,
       next: [`GET /v1/blocks?from=${height} waits for it`],
       facts,
     });
@@ -55,14 +55,14 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
     const api = apiOf(request);
     refuseOtherChain(request, api);
     let timer: NodeJS.Timeout | undefined;
-    let why = `no quorum confirmed the head within ${headMs} ms`;
+    let why = `no quorum confirmed the newest committed block within ${headMs} ms`;
     const late = new Promise<{ confirmed: false; why: string }>((resolve) => {
       timer = setTimeout(() => resolve({ confirmed: false, why }), headMs);
     });
     // A power cut may take a block that no store has, and a later head would then be lower or another one.
     const stored = api.confirmHead().then(async (head) => {
       if (!head.confirmed || (request.query as { synced?: unknown }).synced === 'false') return head;
-      why = `its store did not sync block ${head.height} within ${headMs} ms`;
+      why = `the leader's store did not sync block ${head.height} to disk within ${headMs} ms`;
       return api.synced().then(
         () => head,
         () => late,

@@ -50,10 +50,12 @@ const health = (yes: string, no: string, name: string): Route['answers'] => ({
 });
 
 const CHAIN = text('The expected CLUSTER/LANE. A sequencer of a different chain responds with 421 WRONG_CLUSTER.');
-const TO = height('The last height. Without it the feed is live.');
+const TO = height(
+  'The last height to return. Without it, the response stays open and delivers new blocks as they ' + 'are committed.',
+);
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
-  '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child's result of each item." },
+  '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child process's result of each item." },
   '?chain': CHAIN,
 };
 const RECEIPT_HEADERS = {
@@ -107,11 +109,11 @@ export const ROUTES: readonly Route[] = [
     kind: 'feed',
     summary: 'Read items with their cursors, each once and in order',
     parameters: {
-      '?from': height('The first height. Without from and after it is 1.'),
+      '?from': height('The first height to return. The default is 1, unless `after` is given.'),
       '?after': text('The cursor of the last item that the consumer has received.'),
       '?to': TO,
       '?chain': CHAIN,
-      'Last-Event-ID': text('A cursor. It overrides from and after.'),
+      'Last-Event-ID': text('The cursor of the last item received. It overrides `from` and `after`.'),
     },
     answers: {
       200: {
@@ -121,7 +123,8 @@ export const ROUTES: readonly Route[] = [
           [JSON_TYPE]: {
             type: 'array',
             description:
-              "Used when Accept lists only this type. Without `to`, the response ends at this sequencer's head.",
+              "Used when Accept lists only this type. Without `to`, the response ends at this sequencer's " +
+              'newest block.',
             items: { anyOf: [named('Item'), named('Error')] },
           },
           [EVENT_STREAM]: text(
@@ -129,7 +132,7 @@ export const ROUTES: readonly Route[] = [
           ),
         },
       },
-      204: { description: 'Server-sent events only: no item is left up to the last height.' },
+      204: { description: 'Server-sent events only: there are no more items up to the height in `to`.' },
     },
     errors: [307, 409, 421],
   },
@@ -141,7 +144,9 @@ export const ROUTES: readonly Route[] = [
     needs: 'read',
     summary: "Query the application's state machine",
     parameters: {
-      '?after': text('A height or a cursor that the state must include. Without it the read is linearizable.'),
+      '?after': text(
+        'A height or a cursor that the application state must have reached. Without it the read is ' + 'linearizable.',
+      ),
       '?chain': CHAIN,
     },
     body: { 'application/json': { description: 'Any JSON value of up to 1 MiB, nested at most 60 deep.' } },
@@ -190,9 +195,12 @@ export const ROUTES: readonly Route[] = [
     path: '/head',
     ofLane: true,
     needs: 'token',
-    summary: 'Ask the leader for the head, confirmed on a quorum',
+    summary: 'Ask the leader for the newest committed block, confirmed by a quorum of nodes',
     parameters: {
-      '?synced': { type: 'boolean', description: "false: do not wait for the sync of the leader's store." },
+      '?synced': {
+        type: 'boolean',
+        description: 'If false, the leader responds without waiting until the block is synced to its disk.',
+      },
       '?chain': CHAIN,
     },
     answers: ok('The head.', 'Head'),
@@ -247,7 +255,7 @@ export const ROUTES: readonly Route[] = [
     path: '/snapshots',
     ofLane: true,
     needs: 'submit',
-    summary: "Take a snapshot of the child's state",
+    summary: "Take a snapshot of the child process's state",
     answers: ok('The snapshot.', 'TakenSnapshot'),
     errors: [409],
   },

@@ -31,8 +31,10 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
     throw new HttpError({
       status: 404,
       code: 'NOT_FOUND',
-      message: 'there is no such snapshot here',
-      why: 'newer snapshots have replaced that snapshot, or its state may have diverged',
+      message: 'this sequencer has no such snapshot',
+      why:
+        'newer snapshots have replaced that snapshot, or the application state in it may differ from ' +
+        'that of other sequencers',
       next: ['GET /v1/snapshots lists the available snapshots'],
       retryable: false,
     });

@@ -33,7 +33,7 @@ function isObject(line: string): boolean {
 
 function checkKey(key: unknown, at: string, facts?: Record<string, number>): string {
   const problem =
-    typeof key === 'string' ? keyProblem(key) : 'a key is a string; an item without one has no field "key"';
+    typeof key === 'string' ? keyProblem(key) : '"key" must be a string; for an item without a key, omit the field';
   if (problem !== null) throw malformed(`${at}: invalid key`, problem, [], facts);
   return key as string;
 }
@@ -106,7 +106,8 @@ function isBatch(body: Buffer, type: string): boolean {
 
 /** The whole body is the item. `keys` are the values of the Idempotency-Key header. */
 export function parseSingle(body: Buffer, keys: readonly string[], limits: HttpLimits, receipts?: Receipts): Item {
-  if (keys.length > 1) throw malformed('there is more than one Idempotency-Key header', 'one item has one key');
+  if (keys.length > 1)
+    throw malformed('there is more than one Idempotency-Key header', 'an item can have only one idempotency key');
   const item: Item = keys[0] === undefined ? { data: body } : { ...keyOfHeader(keys[0], body, receipts), data: body };
   checkSize(item, 'the item', limits);
   return item;
@@ -139,7 +140,7 @@ function dataOf(
     if (escaped && LONE_SURROGATE.test(data))
       throw malformed(
         `${at}: "data" is not valid Unicode`,
-        'it holds half of a surrogate pair; send such bytes as base64',
+        'the string contains an unpaired UTF-16 surrogate; send such bytes as base64',
         [],
         facts,
       );
@@ -165,7 +166,8 @@ export function* parseLines(body: Buffer, limits: HttpLimits): Interruptible<Ite
     const at = `line ${number}`;
     const facts = { line: number };
     const text = body.toString('utf8', start, end);
-    if (isOvergrown(text)) throw malformed(`${at} has too many values for an item`, LINE_FORM, [], facts);
+    if (isOvergrown(text))
+      throw malformed(`${at} contains too many JSON values to be a single item`, LINE_FORM, [], facts);
     let value: unknown;
     try {
       value = JSON.parse(text);

@@ -41,7 +41,7 @@ export class TokenAccess {
       code: 'TOKEN_SCOPE',
       message: `this token does not allow ${request.method} ${request.url.split('?', 1)[0]!.slice(0, 100)}`,
       why: `the token has the scopes ${granted.join(', ').slice(0, 300)}, but this request needs ${needed}`,
-      next: ['send another token', `or add ${needed} to its line in the file of --http-token-file`],
+      next: ['send another token', `or add ${needed} to the token's line in the file of --http-token-file`],
       retryable: false,
     });
   };

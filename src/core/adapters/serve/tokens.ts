@@ -105,7 +105,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
   let text: string;
   try {
     if (statSync(path).size > MOST_BYTES)
-      throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'a token is one short line');
+      throw refuse(`the token file ${path} is larger than ${MOST_BYTES} bytes`, 'each token should be one short line');
     text = readFileSync(path, 'utf8');
   } catch (error) {
     if (error instanceof SeqError) throw error;
@@ -130,7 +130,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
           `${SCOPES.join(',')}; submit and read may name lanes, as in submit:t-*,read:t-1`,
       );
     });
-  if (first === undefined) throw refuse(`the token file ${path} is empty`, 'it needs at least one token');
+  if (first === undefined) throw refuse(`the token file ${path} is empty`, 'the file needs at least one token');
   return [first, ...others];
 }
 
@@ -161,7 +161,7 @@ function refusal(path: string, message: string, why: string, cause?: unknown): S
 function stepsFor(path: string, cause: string | undefined): NextStep[] {
   if (cause === 'ENOENT')
     return [
-      advice('if other sequencers have a token file, copy it. For a new cluster, make one'),
+      advice('if other sequencers have a token file, copy it. For a new cluster, create a token file'),
       shellLine(`(umask 077 && set -C && head -c 32 /dev/urandom | base64 > ${shellWord(path)})`),
     ];
   const remedy = cause === 'EACCES' ? `let user ${process.getuid?.()} read the file` : 'correct the file';

@@ -22,7 +22,8 @@ export async function listTree(root: string): Promise<{ folders: string[]; files
         );
       if (!entry.isDirectory() && !entry.isFile()) throw new Error(`${quoted(path)} is neither a file nor a folder`);
       (entry.isFile() ? files : folders).push(path);
-      if (files.length + folders.length > MOST_ENTRIES) throw new Error(`it has more than ${MOST_ENTRIES} files`);
+      if (files.length + folders.length > MOST_ENTRIES)
+        throw new Error(`the snapshot has more than ${MOST_ENTRIES} files`);
     }
   return { folders: folders.slice(1).sort(), files: files.sort() };
 }

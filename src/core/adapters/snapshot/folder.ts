@@ -71,7 +71,8 @@ class Folder implements SnapshotFolder {
   async manifest(id: string): Promise<Buffer> {
     const path = join(this.name, id, MANIFEST);
     try {
-      if ((await stat(path)).size > MOST_MANIFEST_BYTES) throw snapshotDamaged(id, 'its manifest is too large');
+      if ((await stat(path)).size > MOST_MANIFEST_BYTES)
+        throw snapshotDamaged(id, "the snapshot's manifest (its list of files) is too large");
       return await readFile(path);
     } catch (error) {
       throw asDamage(id, error);
@@ -97,7 +98,7 @@ class Folder implements SnapshotFolder {
     const found = await listTree(this.pathOf(id)).catch((error: unknown) => Promise.reject(asDamage(id, error)));
     const named = new Set(manifest.files.map(({ path }) => path));
     const added = found.files.find((path) => !named.has(path));
-    if (added !== undefined) throw snapshotDamaged(id, `the file ${quoted(added)} was added to it`);
+    if (added !== undefined) throw snapshotDamaged(id, `the file ${quoted(added)} was added to the snapshot`);
     await proveContent(id, manifest, this.content(id));
     return manifest;
   }
@@ -113,7 +114,7 @@ class Folder implements SnapshotFolder {
         for (const file of tree.files) files.push(await describeFile(path, file));
         const manifest = { ...this.chain, ...about, folders: tree.folders, files };
         const { id, bytes } = encodeManifest(manifest);
-        if (bytes.length > MOST_MANIFEST_BYTES) throw new Error('its file names are too long in total');
+        if (bytes.length > MOST_MANIFEST_BYTES) throw new Error("the snapshot's file names are too long in total");
         await this.publish(draft, id, manifest, bytes);
         return { id, height: about.height, files: files.length, bytes: bytesOf(manifest), version: about.version };
       },
@@ -133,7 +134,7 @@ class Folder implements SnapshotFolder {
       // A disk that is filled up would stop the chains of all lanes.
       const { bavail, bsize } = await statfs(draft);
       if (bytesOf(manifest) > bavail * bsize)
-        throw new Error(`it has ${bytesOf(manifest)} bytes, and the disk has room for ${bavail * bsize}`);
+        throw new Error(`the snapshot has ${bytesOf(manifest)} bytes, and the disk has room for ${bavail * bsize}`);
       await writeFiles(join(draft, FILES), manifest, provenContent(id, manifest, source.content(id)));
       await this.publish(draft, id, manifest, bytes);
     } finally {
@@ -165,7 +166,7 @@ class Folder implements SnapshotFolder {
     const { format, dispute, digest } = parseObject(text) ?? {};
     if (typeof format === 'number' && format > STATE_FORMAT)
       throw formatNewer(`${path} has format ${format}; this version knows ${STATE_FORMAT}`);
-    if (!isDispute(dispute) || digest !== digestOf(dispute)) throw new Error(`${path} does not match its digest`);
+    if (!isDispute(dispute) || digest !== digestOf(dispute)) throw new Error(`${path} does not match its checksum`);
     return dispute;
   }
 
@@ -184,7 +185,10 @@ class Folder implements SnapshotFolder {
   private ofThisChain(id: string, bytes: Buffer): SnapshotManifest {
     const manifest = decodeManifest(id, bytes);
     if (manifest.cluster === this.chain.cluster && manifest.lane === this.chain.lane) return manifest;
-    throw snapshotDamaged(id, `it belongs to lane ${quoted(manifest.lane)} of cluster ${quoted(manifest.cluster)}`);
+    throw snapshotDamaged(
+      id,
+      `the snapshot belongs to lane ${quoted(manifest.lane)} of cluster ${quoted(manifest.cluster)}`,
+    );
   }
 
   private async names(): Promise<string[]> {

@@ -188,7 +188,7 @@ export async function commitReason(error: unknown): Promise<unknown> {
 export function readAbout(file: ChainFile, dir: string): About | undefined {
   const text = file.meta.get(META.about);
   if (text === undefined) {
-    if (lastHeight(file) > 0) throw unreadable(dir, 'it has blocks but no record of their cluster and lane');
+    if (lastHeight(file) > 0) throw unreadable(dir, 'the store has blocks but no record of their cluster and lane');
     return undefined;
   }
   if (isMarker(file)) throw firstFileGone(dir);
@@ -196,13 +196,13 @@ export function readAbout(file: ChainFile, dir: string): About | undefined {
   try {
     about = JSON.parse(text.toString()) as Partial<About>;
   } catch (error) {
-    throw unreadable(dir, 'its format record is corrupt', error);
+    throw unreadable(dir, "the store's format record is corrupt", error);
   }
   if (!Number.isSafeInteger(about.format) || typeof about.cluster !== 'string' || typeof about.lane !== 'string') {
-    throw unreadable(dir, 'its format record is corrupt');
+    throw unreadable(dir, "the store's format record is corrupt");
   }
   if (about.format! > JOURNAL_FORMAT) throw newerFormat(dir, about.format!, JOURNAL_FORMAT);
-  if (about.format! < 1) throw unreadable(dir, `its format number, ${about.format}, is invalid`);
+  if (about.format! < 1) throw unreadable(dir, `the store's format number, ${about.format}, is invalid`);
   return { generation: 0, ...about } as About;
 }
 
@@ -219,8 +219,9 @@ export function verifiedHead(
     if (!counted.every((count) => count === height - first + 1) || first > Math.max(1, height)) {
       throw unreadable(
         dir,
-        `its recorded head is ${height}${first === 1 ? '' : ` and its first block is ${first}`}, but it has ` +
-          `${counted[0]} headers and ${counted[1]} payloads, and ends at height ${lastHeight(file)}`,
+        `the store's recorded newest height is ${height}` +
+          `${first === 1 ? '' : ` and its first block is ${first}`}, but it has ${counted[0]} headers and ` +
+          `${counted[1]} payloads, and ends at height ${lastHeight(file)}`,
       );
     }
     if (height === 0) return undefined;

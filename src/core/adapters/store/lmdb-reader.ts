@@ -167,7 +167,10 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       const recorded = Number(file.meta.get(META.head)?.toString());
       const height = lastHeight(file);
       if (recorded > height)
-        throw unreadable(dir, `its recorded head is ${recorded}, but its headers end at height ${height}`);
+        throw unreadable(
+          dir,
+          `the store's recorded newest height is ${recorded}, but its block headers end at height ${height}`,
+        );
       if (height === 0) return { height, hash: genesisHash(about.cluster, about.lane) };
       const header = readHeader(file, height);
       if (header === undefined) throw unreadable(dir, `the header at height ${height} is damaged`);
@@ -209,7 +212,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
       for (let height = Math.max(1, from); height <= to; height++) {
         const block = get(height);
         if (block === undefined && height < first()) throw new BlockTrimmed(height, first(), `the store ${dir}`);
-        if (block === undefined && height <= held) throw damagedBlock(height, dir, 'its record is missing');
+        if (block === undefined && height <= held) throw damagedBlock(height, dir, "the block's record is missing");
         if (block === undefined) return;
         yield block;
       }

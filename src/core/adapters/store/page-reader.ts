@@ -81,7 +81,7 @@ class Snapshot {
     // The name is stored with the zero that ends a string in C.
     const name = Buffer.from(`${table}\0`);
     const [head] = main === NO_ROOT ? [] : this.walk(Number(main), name, 1, DEEPEST);
-    if (head?.key.equals(name) !== true) throw new Error(`it has no table '${table}'`);
+    if (head?.key.equals(name) !== true) throw new Error(`the database has no table '${table}'`);
     root = head.data.readBigUInt64LE(TREE_ROOT);
     this.roots.set(table, root);
     return root;

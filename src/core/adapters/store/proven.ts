@@ -28,7 +28,10 @@ export class ProvenBlocks {
     try {
       const block = readBlock(this.file, height);
       if (block !== undefined && blockHash(block) === block.hash) return block;
-      why = block === undefined ? 'its record is missing or cannot be read' : 'its bytes do not match its hash';
+      why =
+        block === undefined
+          ? "the block's record is missing or cannot be read"
+          : "the block's bytes do not match its hash";
     } catch (error) {
       why = lmdbSays(error);
     }

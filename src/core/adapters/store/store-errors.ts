@@ -14,8 +14,8 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
     ? [
         advice('check that this is the right directory, and that this user can read and write it'),
         advice(
-          'if the directory and its permissions are correct, move it aside and restart; the sequencer ' +
-            'fetches the chain again from the nodes and other sequencers',
+          'if the directory and its permissions are correct, rename the directory and restart the ' +
+            'sequencer; it then fetches the chain again from the nodes and other sequencers',
         ),
         // As given, `DIR/` and `.` would name a place inside the store.
         program('mv', resolve(dir), `${resolve(dir)}.damaged`),
@@ -33,9 +33,11 @@ function cannotRead(dir: string, why: string, next: NextStep[], cause?: unknown)
 }
 
 export function noLocks(dir: string): SeqError {
-  return cannotRead(dir, 'file locking is not available there, so seq cannot prevent a second writer', [
-    advice('install the program flock (util-linux or BusyBox), or point --store to a local disk'),
-  ]);
+  return cannotRead(
+    dir,
+    'file locking is not available in the store directory, so seq cannot prevent a second writer',
+    [advice('install the program flock (util-linux or BusyBox), or point --store to a local disk')],
+  );
 }
 
 export function firstFileGone(dir: string): SeqError {
@@ -47,9 +49,15 @@ export function firstFileGone(dir: string): SeqError {
 const mib = (bytes: number): string => `${Math.ceil(bytes / 1024 ** 2)} MiB`;
 
 export function noAddressSpace(dir: string, { needed, left }: { needed: number; left: number }): SeqError {
-  return cannotRead(dir, `it needs ${mib(needed)} of address space, but the process limit leaves only ${mib(left)}`, [
-    advice('raise the address space limit (ulimit -v, or LimitAS in a systemd unit), then run the same command again'),
-  ]);
+  return cannotRead(
+    dir,
+    `the store needs ${mib(needed)} of address space, but the process limit leaves only ${mib(left)}`,
+    [
+      advice(
+        'raise the address space limit (ulimit -v, or LimitAS in a systemd unit), then run the same command again',
+      ),
+    ],
+  );
 }
 
 export function mapIsFull(dir: string, mapBytes: number): SeqError {
@@ -68,7 +76,7 @@ export function mapIsFull(dir: string, mapBytes: number): SeqError {
 }
 
 /** For readers of one block. The rest of the store is good. */
-export function damagedBlock(height: number, dir: string, why = 'its bytes do not match its hash'): SeqError {
+export function damagedBlock(height: number, dir: string, why = "the block's bytes do not match its hash"): SeqError {
   return new SeqError({
     code: 'STORE_DAMAGED',
     message: `block ${height} in the store in ${dir} is damaged`,
@@ -101,7 +109,7 @@ export function lmdbSays(error: unknown): string {
   return (
     causeOf(error)?.means ??
     (DAMAGE.test(textOf(error))
-      ? 'its file is damaged, or is not a seq store'
+      ? 'the database file is damaged, or is not a seq store'
       : 'LMDB failed with an unrecognised error (--trace shows it)')
   );
 }
@@ -117,7 +125,7 @@ const DAMAGE = /MDB_CORRUPTED|MDB_PAGE_NOTFOUND|MDB_INVALID|not an LMDB/i;
 const CAUSES: readonly Cause[] = [
   {
     says: /ENOSPC|EDQUOT|No space left|MDB_MAP_FULL|buffer sizes/i,
-    means: 'no space is left on its disk',
+    means: "no space is left on the store's disk",
     next: (dir) => [
       advice(`free up disk space for ${dir}, then run the same command again; the store does not need to be moved`),
     ],
@@ -138,13 +146,13 @@ const CAUSES: readonly Cause[] = [
   },
   {
     says: /EROFS|Read-only file system/i,
-    means: 'its file system is read-only',
+    means: "the store's file system is read-only",
     next: (dir) => [advice(`make the file system of ${dir} writable, or point --store to another directory`)],
   },
   {
     says: /EIO\b|Input\/output error/i,
     // LMDB says the same of a write of which only a part found room.
-    means: 'its disk reports I/O errors, or is full',
+    means: "the store's disk reports I/O errors, or is full",
     next: (dir) => [
       advice(`check the disk of ${dir}, then run the same command again`),
       advice(
@@ -155,7 +163,7 @@ const CAUSES: readonly Cause[] = [
   },
   {
     says: /EACCES|EPERM|Permission denied/i,
-    means: 'this user lacks read or write permission for it',
+    means: 'this user lacks read or write permission for the store',
     next: (dir) => [
       advice(`give this user read and write permission for ${dir}, or point --store to another directory`),
     ],
@@ -248,13 +256,18 @@ export function ofFleet(dir: string, lane: string): SeqError {
   return new SeqError({
     code: 'STORE_OF_FLEET',
     message: `cannot downgrade ${named(lane)} alone, because the store in ${dir} was last used with --lanes`,
-    why: 'release 0.1.0 with --lanes reads every lane from its current file, and would not find a lane that was moved',
+    why:
+      'release 0.1.0 with --lanes expects all lanes in the shared file, and would not find a lane that ' +
+      'the downgrade has moved to a separate file',
     changed: 'nothing',
     next: [
-      advice('to keep using --lanes, run the same command without a lane; it checks that every lane can be read'),
       advice(
-        'to run only this lane, start the current release once on this store with --lane, stop it, and then ' +
-          'downgrade',
+        'to keep using --lanes, run the same command without --lane; the command then only checks that ' +
+          'every lane can be read',
+      ),
+      advice(
+        'to run only this lane, start the current release once on this store with --lane, stop the ' +
+          'sequencer, and then downgrade',
       ),
     ],
   });
@@ -266,7 +279,7 @@ export function notEmpty(dir: string): SeqError {
     message: `a store already exists in ${dir}`,
     why: 'a restore never overwrites a store, because the store may have blocks that the backup lacks',
     changed: 'nothing',
-    next: [advice('name a new directory with --store')],
+    next: [advice('specify a new directory with --store')],
   });
 }
 
@@ -287,7 +300,7 @@ export function locked(dir: string, lockFile: string, holder: string): SeqError 
     why: 'only one process can write to a store at a time',
     changed: 'nothing',
     next: [
-      advice('stop that process, or give this one a different --store'),
+      advice('stop that process, or give this process a different --store'),
       advice(`if no such process exists any more, remove ${lockFile}`),
     ],
   });

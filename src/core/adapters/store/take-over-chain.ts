@@ -51,12 +51,15 @@ async function copy(folder: StoreFolder, store: ChainStore, options: TakeOverOpt
   if (chain === undefined || total <= from) return undefined;
   // A recovery may have gone on below that store's head. The first release recorded no generation.
   if (Math.max(1, chain.generation) !== generation)
-    return `its ${total} blocks predate a recovery; to use them, pass that directory as --store`;
+    return (
+      `the ${total} blocks in that store are from before a cluster recovery; to use them, pass that ` +
+      'directory as --store'
+    );
   if (from === 0 && chain.first() > 1)
     await store.begin(chain.get(chain.first())!, Math.max(chain.head().height, chain.keysWholeAt()));
   const { height: held, hash } = store.head();
   if (held < total && chain.get(held + 1)?.parent !== hash)
-    return `its block ${held + 1} does not follow the head of this store`;
+    return `block ${held + 1} of that store does not link to the newest block of this store`;
   let synced: Promise<void>[] = [];
   let bytes = 0;
   try {

@@ -71,14 +71,14 @@ export function damagedPage(fd: number, snapshot: Snapshot, mostPages: number): 
 
 function pageIsWrong(fd: number, bytes: Buffer, { page, levels }: Visit, { txnid }: Snapshot): string | undefined {
   if (readSync(fd, bytes, 0, bytes.length, Number(page) * bytes.length) < bytes.length) return 'it is truncated';
-  if (bytes.readBigUInt64LE(0) !== page) return `its header has page number ${bytes.readBigUInt64LE(0)}`;
-  if (bytes.readBigUInt64LE(AT.txnid) > txnid) return 'its transaction id is newer than the last commit';
+  if (bytes.readBigUInt64LE(0) !== page) return `the page header has page number ${bytes.readBigUInt64LE(0)}`;
+  if (bytes.readBigUInt64LE(AT.txnid) > txnid) return "the page's transaction id is newer than the last commit";
   const kind = bytes.readUInt16LE(AT.flags) & KIND;
   if (kind !== (levels > 1 ? BRANCH : LEAF)) return `page type ${kind} is invalid at tree level ${levels}`;
   const lower = bytes.readUInt16LE(AT.lower);
   const upper = bytes.readUInt16LE(AT.upper);
   if (lower % 2 !== 0 || lower === 0 || lower > upper || PAGE_HEADER + upper > bytes.length)
-    return `its free-space bounds (${lower} to ${upper}) are invalid`;
+    return `the page's free-space bounds (${lower} to ${upper}) are invalid`;
   return undefined;
 }
 
@@ -109,10 +109,12 @@ function gapBetween(spans: { start: number; end: number }[], from: number, to: n
   let at = from;
   for (const { start, end } of spans.sort((a, b) => a.start - b.start)) {
     if (start !== at)
-      return `its entries are not contiguous (one begins at offset ${start}, and the previous one ends at ${at})`;
+      return (
+        `the page's entries are not contiguous (one begins at offset ${start}, and the previous one ends ` + `at ${at})`
+      );
     at = end;
   }
-  return at === to ? undefined : `its entries end at offset ${at} instead of ${to}`;
+  return at === to ? undefined : `the page's entries end at offset ${at} instead of ${to}`;
 }
 
 function dataInPage(bytes: Buffer, start: number): number {
@@ -122,7 +124,7 @@ function dataInPage(bytes: Buffer, start: number): number {
 function branchIsWrong(bytes: Buffer, start: number, levels: number, { snapshot, queue }: Walk): string | undefined {
   const child = BigInt(bytes.readUInt32LE(start)) + (BigInt(bytes.readUInt16LE(start + 4)) << 32n);
   if (child < 2n || child > snapshot.lastPage)
-    return `it points to the invalid page ${child} (the last page is ${snapshot.lastPage})`;
+    return `the entry points to the invalid page ${child} (the last page is ${snapshot.lastPage})`;
   queue.push({ page: child, levels: levels - 1 });
   return undefined;
 }
@@ -131,17 +133,17 @@ function leafIsWrong(bytes: Buffer, start: number, data: number, { snapshot, gro
   const size = bytes.readUInt32LE(start);
   const flags = bytes.readUInt16LE(start + 4);
   const room = bytes.length - data;
-  if (flags === 0) return size > room ? `its ${size} bytes are outside of the page` : undefined;
+  if (flags === 0) return size > room ? `the entry's ${size} bytes are outside of the page` : undefined;
   if (flags === SUB_TREE) {
-    if (size !== TREE_BYTES || size > room) return 'it is not a valid subtree record';
+    if (size !== TREE_BYTES || size > room) return 'the entry is not a valid subtree record';
     return grown({ root: bytes.readBigUInt64LE(data + 40), depth: bytes.readUInt16LE(data + 6) });
   }
-  if (flags !== BIG_DATA) return `its flags (${flags}) are invalid`;
+  if (flags !== BIG_DATA) return `the entry's flags (${flags}) are invalid`;
   if (room < BIG_BYTES) return 'it is truncated';
   const first = bytes.readBigUInt64LE(data);
   const pages = bytes.readBigUInt64LE(data + 16);
   if (first < 2n || pages < 1n || first + pages - 1n > snapshot.lastPage)
-    return `its data starts at the invalid page ${first}`;
+    return `the entry's data starts at the invalid page ${first}`;
   const needed = BigInt(Math.ceil((PAGE_HEADER + size) / bytes.length));
-  return needed > pages ? `its ${size} bytes do not fit in ${pages} pages` : undefined;
+  return needed > pages ? `the entry's ${size} bytes do not fit in ${pages} pages` : undefined;
 }

@@ -141,9 +141,9 @@ function cautions(made: readonly (MadeLane & { name: string })[]): string[] {
   const absent = [...new Set(made.flatMap((one) => one.absent))];
   return [
     anew.length > 0 &&
-      `${namesText(anew)}: started as a new chain with its own cluster id, because a lane of this name may ` +
-        'have existed before. Receipts, cursors and stores of an earlier lane are not valid for it, and ' +
-        'sequencers of release 0.1.0 do not run it',
+      `${namesText(anew)}: started as a new chain with its own cluster id, because a lane of this name ` +
+        'may have existed before. Receipts, cursors and stores of the earlier lane are not valid for the ' +
+        'new chain, and sequencers of release 0.1.0 cannot run the new lane',
     absent.length > 0 &&
       `created without ${absent.join(', ')}; each lane's leader admits a missing node when it returns`,
   ].filter((text) => text !== false);

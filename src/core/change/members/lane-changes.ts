@@ -126,7 +126,7 @@ export function changingSettings(settings: SettingsChange): LaneUseCase<ChangeDo
   return {
     isDone: (found) => isAgreed(found, (known) => isNoted(known, wanted)),
     run: (options) => changeMembers({ ...options, wanted, confirm: async () => undefined }),
-    text: () => "the lane's leader records the settings",
+    text: () => "the lane's leader will write the new settings to the nodes",
   };
 }
 

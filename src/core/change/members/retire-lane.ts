@@ -36,7 +36,9 @@ export async function retireLane(options: Options, lane: string): Promise<string
       return why === undefined ? [] : [`${member.id} still has data of the removed lanes: ${why}`];
     }),
   );
-  const unseen = `no node had any data of lane ${lane}; if the lane was left on other servers, it still exists there`;
+  const unseen =
+    `no node had any data of lane ${lane}; if the lane uses other Redis servers, it was not removed ` +
+    'from those servers';
   return [...left.flat(), ...(found.cluster === '' ? [unseen] : [])];
 }
 
@@ -54,7 +56,7 @@ async function retire(
   if (view.cluster === '')
     return agreed === url ? undefined : `${url} is empty, and the lane expects ${id} at ${agreed}`;
   const own = clusterNamed(view.cluster);
-  if (clusterIdOf(own) !== clusterIdOf(options.cluster)) return `it belongs to cluster ${own}`;
+  if (clusterIdOf(own) !== clusterIdOf(options.cluster)) return `the node belongs to cluster ${own}`;
   if (isRetired(view)) return undefined;
   const expect = view.pending || view.incarnation;
   return callOn(options, lane, member, { script: 'retire_node', expect, movedTo: REMOVED });

@@ -36,7 +36,7 @@ export function requireWithinReach(
     message:
       `the lane would have a quorum (${away(after).sort().join(', ')}) ` +
       `on servers that the default lane does not use`,
-    why: 'seq finds each lane through the servers of the default lane',
+    why: "commands discover lanes by querying the default lane's servers, so they might no longer find " + 'this lane',
     changed: 'nothing',
     next: [
       advice("first apply this lane's earlier membership change to all lanes, with --lanes '*'"),
@@ -61,7 +61,7 @@ export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string
 
 export function lanesLeft(message: string, next: NextStep[]): SeqError {
   const why =
-    'seq finds each lane through the nodes of the default lane, so the default lane must be the last ' +
-    'lane to stop using a server';
+    "commands discover lanes by querying the default lane's nodes, so the default lane must be the " +
+    'last lane to stop using a server';
   return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
 }

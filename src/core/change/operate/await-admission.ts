@@ -51,7 +51,7 @@ export async function awaitAdmission(
         throw refused(
           'NODE_FOREIGN',
           `${row.id} (${row.url}) cannot be admitted to this cluster: ${row.note}`,
-          'seq never takes over a server that belongs to another cluster or has another node id',
+          'seq never overwrites a server that belongs to another cluster or has another node id',
           [advice('check the address of this node'), seq('node list')],
         );
       if (row.admitted && !done.has(row.id))

@@ -68,7 +68,7 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
       'WRONG_CLUSTER',
       `${names(foreign)} already ${foreign.length === 1 ? 'belongs' : 'belong'} to another cluster or node id ` +
         `(${foreign.map(({ port, view }) => `${port.id}: ${view.admissionWhy || view.cluster}`).join('; ')})`,
-      'seq never takes over a server that belongs to another cluster or has another node id',
+      'seq never overwrites a server that belongs to another cluster or has another node id',
       [
         advice('leave that node out, or use its original node id'),
         seq('status', { node: foreign.map(({ port }) => port.url) }),
@@ -129,11 +129,11 @@ function findNonce(seen: readonly Seen[], quorum: number): string | null {
         [...nonces]
           .map(
             (nonce) =>
-              `the marker of the run with nonce ${nonce} is on ` +
+              `the marker of the run with id ${nonce} is on ` +
               `${names(seen.filter(({ view }) => nonceOf(markOf(view)) === nonce))}`,
           )
           .join('; '),
-      "neither run admitted every node, and neither can finish while the other's records remain",
+      "neither run admitted every node, and neither can finish while the other run's keys remain on " + 'the nodes',
       begun
         .filter(({ view }) => nonceOf(markOf(view)) !== [...nonces][0])
         .map(({ port }) => forgetRecord(port.url, port.lane ?? DEFAULT_LANE)),

@@ -51,7 +51,7 @@ export interface BootstrapResult {
 
 /** How often a call is made again when no answer came. */
 const ATTEMPTS = 3;
-const PHASES = { 1: 'phase 1 (marking every node)', 2: 'phase 2 (admission)' };
+const PHASES = { 1: 'phase 1 (reserving every node)', 2: 'phase 2 (admission)' };
 
 export async function bootstrap(options: BootstrapOptions): Promise<BootstrapResult> {
   const { nodes, cluster, random } = options;
@@ -263,7 +263,7 @@ async function phase(
       why: 'all nodes were empty when this command checked them, but they then rejected its first write',
       changed: 'nothing',
       retryable: true,
-      next: [advice('run the command again; it finishes the other initialisation if that is incomplete')],
+      next: [advice('run the command again; if the other initialisation is incomplete, the command finishes it')],
     });
   }
   const done = [
@@ -316,7 +316,9 @@ function brokenOff(phase: string, reasons: string[], done: string[]): SeqError {
     code: 'BOOTSTRAP_BROKEN_OFF',
     exit: done.length > 0 ? EXIT.partial : EXIT.outcomeUnknown,
     message: `initialisation stopped in ${phase}: ${reasons.join('; ')}`,
-    why: 'every node must complete both phases; the cluster has no data yet, so nothing can be lost',
+    why:
+      'every node must complete both phases of the initialisation; the cluster has no data yet, so ' +
+      'nothing can be lost',
     changed: done.length > 0 ? 'some' : 'unknown',
     changedNodes: done,
     retryable: true,

@@ -249,7 +249,7 @@ async function untilMade(
       throw refused(
         'REQUEST_REFUSED',
         refusal,
-        'only the leader can make this change, and retrying will not change its answer',
+        'only the leader can make this change, and retrying will not help, because the leader has ' + 'refused it',
       );
     const said =
       asker.waits === undefined ? filled.text : `${filled.text}; the leader ${leader?.id} is waiting: ${asker.waits}`;

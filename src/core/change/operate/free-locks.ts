@@ -94,7 +94,7 @@ export function requireTimeToWatch(neededMs: number, { mostWatchMs = Infinity }:
   throw refused(
     'DEADLINE',
     `--timeout is ${mostWatchMs} ms, but checking that the lock holder has stopped takes ${Math.round(neededMs)} ms`,
-    'the holder is considered stopped only after it has missed a lease renewal',
+    'a lock holder is considered stopped only after it has missed a lease renewal',
     [seq('stepdown', { revoke: true, timeout: `${Math.ceil(neededMs / 1000) + 10}s` })],
   );
 }

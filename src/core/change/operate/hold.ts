@@ -55,12 +55,12 @@ async function mark(
     refuseNoAnswer(view);
     return view;
   };
-  options.step('reading the leader and the current hold (pause of elections)');
+  options.step('reading the leader and whether failover is paused');
   const before = await probe();
   const leader = before.leader?.id ?? null;
   const { heldOn } = before;
   if (options.dryRun) return { leader, heldOn, before: before.hold, after: before.hold, nodes: [], warnings: [] };
-  options.step(`${what === 'hold' ? 'setting' : 'removing'} the hold on every node`);
+  options.step(`${what === 'hold' ? 'setting' : 'removing'} the failover pause on every node`);
   options.changing('unknown', []);
   const changes = await changeNodes(nodes, call, limitMs, clock);
   requireAccepted(changes, quorumOf(nodes.length), `the ${what}`, [seq('status'), seq('resume')]);

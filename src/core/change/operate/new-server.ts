@@ -84,7 +84,8 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
     if (!(error instanceof SeqError)) throw error;
     throw new SeqError({
       code: 'NOT_ADMITTED_YET',
-      message: `${server.url} could not be moved to the cluster's current recovery generation: ${error.message}`,
+      message:
+        `${server.url} could not be updated to the cluster id that the last recovery assigned: ` + `${error.message}`,
       why: 'a recovery interrupted the backfill of this server; run the same command again to retry',
       changed: error.changed,
       next: [seq('status')],
@@ -138,7 +139,7 @@ export async function requireLeaderReaches(
   throw refused(
     'NODE_UNREACHABLE',
     `the leader ${leader} cannot reach ${server.url}, although this command can: ${what}`,
-    'the leader backfills the new server, so the old one is kept until the leader can reach the new one',
+    'the leader backfills the new server, so the old server is kept until the leader can reach the ' + 'new server',
     [
       advice(
         `give --to an address that every sequencer can reach, or allow connections from ${leader} to the new server`,

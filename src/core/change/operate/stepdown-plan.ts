@@ -124,8 +124,8 @@ function refuseHeld({ hold }: ClusterView): void {
   if (hold === null) return;
   throw refused(
     'HELD',
-    `no sequencer can take over, because ${hold.by} has set a hold (${hold.reason})`,
-    'a hold (set with seq hold) prevents every sequencer from becoming the leader',
+    `no sequencer can take over, because ${hold.by} has paused failover with seq hold (${hold.reason}` + ')',
+    'while failover is paused, no sequencer can become the leader',
     [seq('resume')],
   );
 }
@@ -136,7 +136,8 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     throw refused(
       'CANDIDATE_NOT_READY',
       `${to} is already the leader`,
-      `the ID argument is the successor; to make ${to} step down, give the id of another sequencer, or ` + 'no id',
+      `the ID argument selects the next leader; to make ${to} step down, give the id of another ` +
+        'sequencer, or no id',
       [seq('stepdown', { 'expect-leader': to })],
     );
   const chosen = candidates.find((one) => one.id === to);

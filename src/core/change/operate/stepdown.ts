@@ -133,7 +133,7 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
       message:
         `${leader.id} no longer holds the lease of epoch ${leader.epoch}; ` +
         `${now === null ? 'there is no leader' : `${now.id} leads in epoch ${now.epoch}`}`,
-      why: 'its lease has expired or its term was renewed while this command was running',
+      why: "the leader's lease expired, or it started a new term, while this command was running",
       changed: 'nothing',
       next: [seq('status')],
     });
@@ -147,7 +147,7 @@ async function refuseAliveLeader(options: StepdownOptions, plan: StepdownPlan): 
       `${leader.id} is alive; ` +
       `${renewed ? 'it renewed its lease' : `it committed height ${view.committed?.height}`} within ` +
       `${Math.round(watchMs)} ms`,
-    why: '--revoke is only for a leader that does not respond, and this one can hand over normally',
+    why: '--revoke is only for a leader that does not respond, and this leader can hand over normally',
     changed: 'nothing',
     next: [seq('stepdown', { to: plan.to })],
   });
@@ -171,7 +171,7 @@ async function settle(
       message: `${leader.id} stepped down, but ${outcome}${plan.named ? ` instead of ${to}` : ''}`,
       why:
         successor === null
-          ? 'no node returned that block, so the new leader is unknown'
+          ? 'no node returned the first block after the handover, so the new leader is unknown'
           : `${to} did not take over within the time reserved for the chosen successor`,
       changed: 'some',
       next: [seq('status'), ...(plan.named ? [seq('stepdown', { to })] : [])],
@@ -224,8 +224,8 @@ async function explainSilence(
     why:
       view.hold === null
         ? 'the request was sent, but its outcome is unknown'
-        : `the request was sent, but ${view.hold.by} has since set a hold (${view.hold.reason}), and ` +
-          'no sequencer takes over until it ends',
+        : `the request was sent, but ${view.hold.by} has since paused failover with seq hold (` +
+          `${view.hold.reason}), so no sequencer takes over until the pause ends`,
     changed: 'unknown',
     next: [...(view.hold === null ? [] : [seq('resume')]), seq('status'), seq('history')],
     retryable: true,
@@ -249,8 +249,8 @@ async function cameBack(
     return new SeqError({
       code: 'EXPECTATION',
       message:
-        `${leader.id} renewed its term from epoch ${leader.epoch} to ` +
-        `${succession.epoch} before it saw the request`,
+        `${leader.id} started a new term (epoch ${leader.epoch} to ${succession.epoch}) before it saw ` +
+        'the request to step down',
       why: 'a request to step down is valid only in the epoch for which it was made',
       changed: 'nothing',
       next: [seq('stepdown')],

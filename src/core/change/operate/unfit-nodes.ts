@@ -19,7 +19,8 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
       throw unfit(
         'SAME_SERVER',
         `${other.port.id} (${other.port.url}) and ${port.id} (${port.url}) are the same server`,
-        'both report the same run id, and a server that votes twice would let a minority of servers form a quorum',
+        'both addresses report the same run id, and a server that votes twice would let a minority of ' +
+          'servers form a quorum',
         advice('list each server only once'),
       );
     }

@@ -41,12 +41,14 @@ export function dataLossOf(plans: readonly LanePlan[], durableUrls: readonly str
   const storesRead = [...new Set(plans.flatMap((plan) => plan.storesRead))].sort();
   const compare =
     storesRead.length === 0
-      ? 'No store was read, so check whether any sequencer still has one.'
-      : `Compare the stores that were read with your sequencers: ${storesRead.join(', ')}.`;
+      ? "No store was read, so check whether any sequencer's host still has a store."
+      : `Check that every sequencer's store is among those that were read: ${storesRead.join(', ')}.`;
   const mayMissStores = risk === 'unknown' || plans.some(({ hasRoster }) => !hasRoster);
   const sentences = [
     ...(holders.length > 0 ? [holdersText(holders)] : []),
-    ...(mayMissStores ? ['Nothing proves which stores exist, so the plan may have missed a store.', compare] : []),
+    ...(mayMissStores
+      ? ["There is no complete list of the sequencers' stores, so the plan may have missed a store.", compare]
+      : []),
   ];
   return { risk, statement: risk === 'none' ? proofText(plans) : sentences.join(' '), holders, storesRead };
 }
@@ -65,7 +67,7 @@ function holdersOf({ lane, doubts, unproven, top }: LanePlan): DataLoss['holders
 function proofText(plans: readonly LanePlan[]): string {
   if (plans.length === 0) return 'No lane needs a recovery.';
   return plans.every((plan) => riskOf(plan, []) === 'none')
-    ? 'Every store on the roster for automatic recovery was read, so the plan keeps every acknowledged ' + 'item.'
+    ? 'Every store that is registered for automatic recovery was read, so the plan keeps every ' + 'acknowledged item.'
     : 'Every node syncs each write (appendfsync always), so the plan keeps every acknowledged item. ' +
         'This assumes that the nodes had that setting before the outage, and were not restored from older files.';
 }

@@ -144,5 +144,5 @@ function shownBy(
     return headEvidence(id, seat.isRunning ? head : { ...head, provenance: undefined });
   }
   if (lane === DEFAULT_LANE || !fits?.(lane) || announced.length > 0) return undefined;
-  return { id, url: '', cluster: '', chain: null, why: 'its process is running, but has not opened this lane' };
+  return { id, url: '', cluster: '', chain: null, why: 'the sequencer is running, but has not opened this lane' };
 }

@@ -34,7 +34,7 @@ export interface JudgedNode extends Judged {
   action: 'keep' | 'fill' | 'refill';
 }
 
-const TOO_LOW = 'which is too low to be compared with the chain';
+const TOO_LOW = 'which is too old to be compared with the chain being recovered';
 
 export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yardstick: Yardstick): JudgedNode {
   const { chain, below } = yardstick;
@@ -46,17 +46,18 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
   const top = topOf(chain);
   const state = doubtOfState(node.view, head.epoch);
   const says = `ends in ${blockText(head)}`;
-  if (head.hash === top.hash) return { action: 'keep', finding: `${says}, the head of the chain`, doubt: state };
+  if (head.hash === top.hash)
+    return { action: 'keep', finding: `${says}, the newest block of the chain`, doubt: state };
   const there = hashAt(chain, head.height);
   if (there === head.hash) {
     const behind = top.height - head.height;
-    const far = doubt('gap', `is ${behind} blocks behind, although at most one block can be in flight`);
+    const far = doubt('gap', `is ${behind} blocks behind, although a healthy node is at most one block behind`);
     const finding = `${says}, ${behind} ${behind === 1 ? 'block' : 'blocks'} behind`;
     return { action: 'fill', finding, doubt: behind > 1 ? far : state };
   }
   if (isGivenUp(own, yardstick)) {
-    const finding = `${says}, in generation ${own.provenance.generation}, which has ended`;
-    return { action: 'refill', finding, doubt: doubt('gap', `${finding}, and has no blocks of the later generation`) };
+    const finding = `${says}, from before an earlier recovery (generation ${own.provenance.generation})`;
+    return { action: 'refill', finding, doubt: doubt('gap', `${finding}, and has no blocks from after that recovery`) };
   }
   const parent = own.chain.links.at(-1)?.parent;
   const parentThere = hashAt(chain, head.height - 1) ?? hashAt(below, head.height - 1);
@@ -65,9 +66,10 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     // the next one proves.
     const isRival = head.height === top.height && head.epoch >= top.epoch;
     const rival =
-      `holds another block at height ${head.height} (${head.hash.slice(0, 8)}, epoch ${head.epoch}) ` +
-      `than the chain does (${there.slice(0, 8)})`;
-    const finding = `${says}, where the chain has ${there.slice(0, 8)}; its head is set aside`;
+      `holds block ${head.hash.slice(0, 8)} (epoch ${head.epoch}) at height ${head.height}, but the ` +
+      `chain has block ${there.slice(0, 8)} there`;
+    const finding =
+      `${says}, where the chain has ${there.slice(0, 8)}; the node's newest block is removed and kept ` + 'as evidence';
     return { action: 'refill', finding, doubt: isRival ? doubt('gap', rival) : state };
   }
   if (there === undefined && head.height < top.height) {
@@ -83,7 +85,10 @@ function doubtOfState(view: NodeView, headEpoch: number): Doubt | undefined {
   if (view.admission === 'damaged') return doubt('gap', `is damaged: ${view.admissionWhy}`);
   if (isBeingFilled(view)) return doubt('gap', 'had lost its data earlier, and was still being backfilled');
   if (headEpoch > view.epoch && view.epoch > 0)
-    return doubt('gap', `has a head block of epoch ${headEpoch}, above its own epoch ${view.epoch}`);
+    return doubt(
+      'gap',
+      `has a newest block from epoch ${headEpoch}, which is above the node's own epoch ${view.epoch}`,
+    );
   return undefined;
 }
 
@@ -123,7 +128,10 @@ export function judgeStore(
     return { finding, doubt: doubt('unread', finding, { holder: { name, aboveHeight: 0 } }) };
   }
   if (isGivenUp(own, yardstick))
-    return { finding: `${says}, on a chain of generation ${own.provenance.generation} that a recovery has abandoned` };
+    return {
+      finding:
+        `${says}, on an old chain (generation ${own.provenance.generation}) that an earlier recovery ` + 'abandoned',
+    };
   if (store.isHeadOnly && own.chain.links.length === 0 && there === undefined)
     return {
       finding: `${says}, above the chain`,

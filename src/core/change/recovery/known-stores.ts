@@ -99,6 +99,6 @@ export function leastRetention(known: readonly KnownStore[], records: readonly P
 /** A store as its posted head shows it. A head that its store could not read is no head, and not a low one. */
 export function headEvidence(id: string, { cluster, height, hash, config, provenance }: Head): StoreEvidence {
   const shown = { id, url: '', cluster, config };
-  if (height === MAX_NUMBER) return { ...shown, chain: null, why: 'its head cannot be read' };
+  if (height === MAX_NUMBER) return { ...shown, chain: null, why: 'its newest block cannot be read' };
   return { ...shown, chain: { floor: height, floorHash: hash, links: [] }, why: '', provenance, isHeadOnly: true };
 }

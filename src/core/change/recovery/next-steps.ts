@@ -54,7 +54,9 @@ export function stepsToApply(plan: Planned, command: GivenStep, idleHere: readon
   const confirm = recovers.length > 0 && digest.slice(0, 8);
   const confirmed = withFlags(command, { 'accept-possible-loss': needsAcceptance, confirm });
   const apply =
-    needsAcceptance || dataLoss.risk === 'possible' ? advice('only if you accept this risk', confirmed) : confirmed;
+    needsAcceptance || dataLoss.risk === 'possible'
+      ? advice('only if you accept the risk of data loss', confirmed)
+      : confirmed;
   // The stores that are passed choose the side of a fork, so no step may add one.
   if (plans.some(({ isForked }) => isForked)) return [advice('to keep the other chain instead', seq('status')), apply];
   const doubts = dataLoss.risk === 'none' ? [] : plans.flatMap((one) => [...one.unproven, ...one.doubts]);
@@ -145,7 +147,7 @@ export function lostTogether<Result>(lanes: readonly LaneOutcome<Result>[]): Lan
   const isAnew = (step: NextStep): boolean => isSeq(step, 'lane add');
   const lost = lanes.filter(({ error }) => error?.steps.some(isAnew));
   const names = lost.slice(0, MAX_LANES_NAMED).map(({ lane }) => lane);
-  const anew = advice('only if no store and no backup has the chain, start a new one', {
+  const anew = advice('only if no store and no backup has the chain, start a new, empty chain', {
     ...seq('lane add', ...names, { anew: true }),
     lane: DEFAULT_LANE,
   });

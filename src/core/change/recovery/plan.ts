@@ -193,7 +193,7 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
   if (leader === undefined) return null;
   return impossible(
     'STILL_LED',
-    `${leader.id} (${leader.url}) is still the leader, on a quorum that this command cannot see`,
+    `${leader.id} (${leader.url}) is still the leader, with a quorum of nodes that this command ` + 'cannot reach',
   );
 }
 
@@ -216,7 +216,9 @@ function strayEpoch({ ours }: Scene): Impossible | null {
   const most = MAX_NUMBER / 2 - MAX_EPOCH_LEAP;
   const stray = ours.find(({ view }) => reached(view.epoch) > Math.max(most, view.headEpoch + MAX_EPOCH_LEAP));
   if (stray === undefined) return null;
-  const why = `${stray.id} has epoch ${stray.view.epoch}, which no leader has reached; delete its epoch key first`;
+  const why =
+    `${stray.id} has epoch ${stray.view.epoch}, which is higher than any leader's epoch; delete its ` +
+    'epoch key first';
   return { ...impossible('NO_QUORUM', why), strayAt: stray.url };
 }
 
@@ -301,7 +303,9 @@ function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
 /** Nothing shows whether a copy was taken before its sequencer stopped. */
 function copiedStores({ roster }: Scene): Doubt[] {
   return (roster?.copies ?? []).map((store) =>
-    doubt('unread', `only a copy of ${store} was read`, { holder: { name: `the original of ${store}` } }),
+    doubt('unread', `only a copy of ${store} was read, not the original`, {
+      holder: { name: `the original of ${store}` },
+    }),
   );
 }
 
@@ -328,7 +332,8 @@ function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
       host && dir
         ? passStore({ name: id, host, dir })
         : advice(`run this command on the host of ${id}, and pass its store with --store`);
-    const text = `${id} runs with ${own} blocks and cannot be queried (${store?.why ?? 'it has no --http'})`;
+    const text =
+      `${id} is running and has ${own} blocks, but cannot be queried (` + `${store?.why ?? 'it has no --http'})`;
     return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
   });
 }

@@ -62,10 +62,10 @@ async function readChain(node: NodePort, view: NodeView): Promise<Chain | string
   if (first !== undefined) {
     return view.length === links.length
       ? { floor: first.height - 1, floorHash: first.parent, links }
-      : 'its stream has holes, or entries that are not linked';
+      : 'its stream has holes, or entries whose hashes do not link';
   }
-  if (view.cluster === '') return 'it holds no key of ours';
+  if (view.cluster === '') return 'it is empty';
   if (view.length !== 0 || view.head !== view.floor || !/^[0-9a-f]{64}$/.test(view.floorHash))
-    return `its stream is missing, although its record has head ${view.head}`;
+    return `its stream is missing, although the node has recorded blocks up to height ${view.head}`;
   return { floor: view.floor, floorHash: view.floorHash, links: [] };
 }

@@ -147,7 +147,8 @@ async function oneBlock(
   if (answer.outcome !== 'answered') throw new Error(answer.why);
   const said = parseObject(answer.body);
   const error = sequencerErrorOf(said);
-  if (error) throw new Error(`it answered ${answer.status} for block ${height}: ${error.message}`);
+  if (error)
+    throw new Error(`the sequencer responded with HTTP ${answer.status} for block ${height}: ${error.message}`);
   if (answer.status !== 200) throw new Error(describeForeignAnswer(answer));
   const value = said as (Omit<CommittedBlock, 'data'> & { data: string }) | undefined;
   const block = value === undefined ? undefined : { ...value, data: Buffer.from(String(value.data), 'base64') };

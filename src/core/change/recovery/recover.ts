@@ -60,7 +60,7 @@ export async function carryOut(
     })),
   });
 
-  step('marking every node with the new recovery generation');
+  step('writing the new cluster id (generation) to every node');
   await everywhere(work, options, 'marked', async ({ one, node }) => {
     const reply = await once(
       node,
@@ -117,7 +117,11 @@ export async function carryOut(
       : {
           outcome: 'refused',
           reason: 'EXPECTATION',
-          detail: { why: `it shows ${view.admission} in ${view.cluster}, head ${view.head}` },
+          detail: {
+            why:
+              `the node's admission state is "${view.admission}" in cluster ${view.cluster}, at height ` +
+              `${view.head}`,
+          },
         };
   });
   return { admitted: work.map(({ one }) => one.id) };
@@ -212,7 +216,8 @@ async function blocksFrom(
     // `height-0`, so they would never get such an entry.
     batch.push({ block: { height, hash, parent, timestamp, data }, entryEpoch: epoch || plan.epoch });
   }
-  if (batch.length === 0) throw brokenOff(options, [`block ${from} is no longer where the plan found it`]);
+  if (batch.length === 0)
+    throw brokenOff(options, [`block ${from} is no longer on the node or in the store where the plan found it`]);
   return batch;
 }
 

@@ -397,20 +397,20 @@ function cautions(plans: ReturnType<typeof plansOf>, knownLanes: KnownLanes, { s
       `no node or store has the cluster-wide settings of ${laneNamesText(unset)}, so the first leader ` +
         'sets them; start it with the former --dedup-window, --dedup-items and --max-block-bytes',
     unlisted.length > 0 &&
-      `only stores have a record of ${laneNamesText(unlisted)}, so pins of lanes to sequencers are ` +
-        'lost, and a removed lane comes back; to keep a lane removed, repeat seq lane rm before the ' +
-        'sequencers start',
+      `only stores have a record of ${laneNamesText(unlisted)}, because the lane registry is lost. ` +
+        'Lane pins are therefore lost, and a lane that you had removed is restored too; to remove such a ' +
+        'lane again, run seq lane rm before the sequencers start',
     isAssumed &&
       unlisted.length === 1 &&
       `the plan assumes that seq lane add created ${unlisted[0]!.lane}, and starts an empty default ` +
         `lane; if seq cluster init --lane created that lane, add --lane ${unlisted[0]!.lane} to this ` +
         'command',
     leaderless.length > 0 &&
-      `no store that was read reaches the oldest block on the nodes in ${laneNamesText(leaderless)}; ` +
-        'no sequencer can lead there until another store or a backup supplies the missing blocks',
+      `in ${laneNamesText(leaderless)}, every store that was read ends below the oldest block on the ` +
+        'nodes; no sequencer can lead there until another store or a backup supplies the missing blocks',
     shortOfKeys.length > 0 &&
-      `a store may lack de-duplication keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING), ` +
-        'so a retry of an item older than its first block would be sequenced again',
+      `a store may lack de-duplication keys of ${laneNamesText(shortOfKeys)} (KEYS_MISSING), so a ` +
+        "retry of an item older than that store's first block would be sequenced again",
   ].filter((text) => text !== false);
 }
 

@@ -51,8 +51,8 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
   if (unlisted.length === 0) return [];
   const names = namesText(unlisted.map(({ id }) => id));
   const text =
-    `a store also lists ${names} as members; the plan leaves those nodes out, and the chain can fork ` +
-    'if they still have their data';
+    `a store also lists ${names} as members; the plan does not include those nodes, and the chain ` +
+    'can fork if they still have their data';
   const holder = { name: `the unlisted nodes ${names}` };
   const listed = unlisted.map(({ id, url }) => `${id}=${url}`).join(' ');
   const { members } = stored!;

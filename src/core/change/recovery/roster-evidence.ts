@@ -88,8 +88,8 @@ export function losslessRecord(
 
 const PASS_FORMER_STORE = manual(
   { type: 'pass-stores' },
-  'if a store that was drained or forgotten (seq store forget) still exists, start its sequencer, ' +
-    'or pass the store with --store DIR',
+  'if a store that was taken out of service (seq lane drain or seq store forget) still exists, ' +
+    'start its sequencer, or pass the store with --store DIR',
 );
 
 type StoresRead = Pick<Evidence, 'roster' | 'without'> & {
@@ -129,9 +129,10 @@ export function rosterDoubts(
     lacksBlocks(least, plan.top, plan.provenances) &&
       doubt(
         'unread',
-        'a store that has left the roster for automatic recovery may hold acknowledged blocks above ' + `${plan.top}`,
+        'a store that is no longer registered for automatic recovery may hold acknowledged blocks above ' +
+          `height ${plan.top}`,
         {
-          holder: { name: 'a store that was drained or forgotten' },
+          holder: { name: 'a store that was taken out of service by seq lane drain or seq store forget' },
           remedy: PASS_FORMER_STORE,
         },
       ),

@@ -42,7 +42,7 @@ export function sceneOf(
     rest.roster?.isVouched === true && generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
   const asked = told.map((node) =>
     node.chain && isPassed(node)
-      ? { ...node, chain: null, why: 'it is of an older generation, from before a recovery' }
+      ? { ...node, chain: null, why: 'its data is from before an earlier recovery (an older generation)' }
       : node,
   );
   const seen = asked.filter((node) => node.view !== null) as AnsweringNode[];
@@ -60,7 +60,13 @@ export function sceneOf(
   // The members were looked up before the evidence was gathered. A node that was silent then may know of one more.
   const unknown = (configuration?.members ?? [])
     .filter(({ id }) => !asked.some((node) => node.id === id))
-    .map(({ id, url }) => ({ id, url, view: null, chain: null, why: 'not known as a member when this command began' }));
+    .map(({ id, url }) => ({
+      id,
+      url,
+      view: null,
+      chain: null,
+      why: 'it was not known to be a cluster member when this command began',
+    }));
   const nodes = [...asked, ...unknown];
   return {
     ...rest,

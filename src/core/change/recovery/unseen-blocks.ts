@@ -87,7 +87,8 @@ function describeUnread(scene: Scene, top: Height): string | undefined {
   const heads = storeHeads(scene);
   if (heads.length + without.length === 0) return 'no store was read';
   // A leader syncs each block, and only the last one may have been in flight.
-  if (Math.max(0, ...heads.map(({ height }) => height)) < top - 1) return `no store that was read reaches block ${top}`;
+  if (Math.max(0, ...heads.map(({ height }) => height)) < top - 1)
+    return `no store that was read has blocks up to height ${top}`;
   const ids = withoutReadStore(scene, top);
   return ids.length === 0 ? undefined : `not every store of ${namesText(ids)} was read`;
 }

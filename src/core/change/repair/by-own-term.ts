@@ -193,7 +193,7 @@ async function runOne(driver: TermDriver, votes: Candidacy['votes'], work: Work)
   const watch = (): void => {
     if (driver.state.phase === 'ended') return;
     if (driver.state.phase === 'leading' && finished(driver, nodes, work.steps))
-      driver.stepdown('REPAIRED', 'every node of the plan is as planned');
+      driver.stepdown('REPAIRED', 'every node now matches the repair plan');
     else cancel = clock.after(CHECK_MS, watch);
   };
   watch();

@@ -64,7 +64,8 @@ export function firstCandidacy(plan: RepairPlan, evidence: RepairEvidence, optio
   if (plan.hand.by !== 'own-term')
     throw new SeqError({
       code: 'BUG',
-      message: 'a repair by its own term was asked for with another plan',
+      message:
+        'this command was asked to take the lease for the repair, but the plan assigns the repair ' + 'differently',
       why: plan.hand.by,
       changed: 'nothing',
       next: [],
@@ -183,7 +184,7 @@ async function fetchChosen(chosen: RepairPlan['chosen'][number], options: Repair
   throw new SeqError({
     code: 'CLUSTER_MOVES',
     message: `block ${chosen.height} ${chosen.hash.slice(0, 8)} is no longer on ${chosen.holders.join(', ')}`,
-    why: 'it was there when the plan was made',
+    why: 'the block was there when the plan was made',
     changed: 'nothing',
     next: [seq('repair plan')],
     retryable: true,

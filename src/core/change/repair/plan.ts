@@ -173,7 +173,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
         next: [seq('stream verify')],
         why:
           `${step.why}; only ${trusted.length} of the ${view.quorum} nodes needed to confirm the ` +
-          `replacement are trustworthy`,
+          'replacement have data that can be trusted',
       });
     }
   }
@@ -223,8 +223,8 @@ function stepFor(
   const { goal, floor, leads } = plan;
   const view = node.view as NodeView;
   const blocksFrom = (from: Height): string =>
-    leads ? `blocks from ${from} up to the leader's head` : span('block', from, Math.max(from, goal.height));
-  const setAside = `its stream of ${count(view.length, 'block')} is set aside for a day`;
+    leads ? `blocks from ${from} up to the leader's newest block` : span('block', from, Math.max(from, goal.height));
+  const setAside = `its stream of ${count(view.length, 'block')} is renamed and kept for a day`;
   const base = { node: node.id, incarnation: view.incarnation, to: goal.height };
   const anew = {
     from: floor.height + 1,
@@ -245,7 +245,9 @@ function stepFor(
       class: 'forgotten',
       removes: view.length > 0 ? setAside : '',
       why:
-        view.admission === 'admitted' ? 'its data is from an admission that the other nodes no longer accept' : state,
+        view.admission === 'admitted'
+          ? 'its data is outdated, because the other nodes have recorded a later admission of this node'
+          : state,
     };
   }
   const [worst] = node.damage;
@@ -287,7 +289,7 @@ function stepFor(
       blocks: 1,
       writes: `block ${goal.height} (hash ${goal.hash.slice(0, 8)}), to commit it`,
       removes: orphanText({ height: goal.height, ...copy }),
-      why: `block ${goal.hash.slice(0, 8)} is kept at that height`,
+      why: `block ${goal.hash.slice(0, 8)} is the one to keep at that height`,
     };
   }
   if (copy !== undefined) {
@@ -316,13 +318,13 @@ function stepFor(
     from: (rebased ? floor.height : view.head) + 1,
     blocks: goal.height - (rebased ? floor.height : view.head),
     writes: blocksFrom((rebased ? floor.height : view.head) + 1),
-    removes: rebased ? `${setAside}, because it ends below the retained range` : '',
+    removes: rebased ? `${setAside}, because it ends below the oldest block that the other nodes retain` : '',
     why: `its stream ends at height ${view.head}`,
   };
 }
 
 function orphanText({ height, hash, epoch, owner }: Omit<Copy, 'nodes'> & { height: Height }): string {
-  return `block ${height} ${hash.slice(0, 8)} (epoch ${epoch}, by ${owner}) is kept as an orphan`;
+  return `block ${height} ${hash.slice(0, 8)} (epoch ${epoch}, by ${owner}) is kept as an orphan block`;
 }
 
 /** A lock that was written by hand may never expire. */
@@ -399,7 +401,7 @@ function chooseBlocks(evidence: RepairEvidence, wish: RepairWish): RepairPlan['c
           (found.length === 0
             ? 'no conflicting block has that hash'
             : 'more than one conflicting block starts with those digits'),
-        why: 'only a block that competes with another block can be chosen',
+        why: 'only a block that conflicts with another block at the same height can be chosen',
         changed: 'nothing',
         next,
       });
@@ -474,8 +476,8 @@ function handOf({ view, nodes }: RepairEvidence, trusted: readonly EvidenceNode[
       by: 'nobody',
       code: 'HELD',
       why: view.hold
-        ? `elections are on hold (set by ${view.hold.by}: ${view.hold.reason})`
-        : `a hold is left on ${view.heldOn.join(', ')}`,
+        ? `elections are paused (seq hold by ${view.hold.by}: ${view.hold.reason})`
+        : `a failover pause (seq hold) is still set on ${view.heldOn.join(', ')}`,
       next: [seq('resume')],
       retryable: false,
     };

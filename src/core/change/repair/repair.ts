@@ -192,7 +192,9 @@ export function nobodyMay(hand: Extract<Hand, { by: 'nobody' }>): SeqError {
           ? EXIT.tryAgain
           : EXIT.precondition,
     message: `the repair cannot start; ${hand.why}`,
-    why: "a repair needs the lease, which is either the leader's or is taken by this command",
+    why:
+      'a repair needs the lease, so either the leader must do the repair or this command must be able ' +
+      'to take the lease',
     changed: 'nothing',
     next: hand.next,
     retryable: hand.retryable,
@@ -218,7 +220,7 @@ async function reread(
 function whatMoved(before: RepairPlan, now: RepairPlan): string {
   if (before.hand.by !== now.hand.by)
     return now.hand.by === 'leader' ? `${now.hand.leader.id} leads now` : 'the leader is gone';
-  if (before.goal.hash !== now.goal.hash) return `the head is ${now.goal.height} now`;
+  if (before.goal.hash !== now.goal.hash) return `the newest height is now ${now.goal.height}`;
   const steps = (plan: RepairPlan): string =>
     plan.steps.map((step) => `${step.node} ${step.kind}`).join(', ') || 'nothing to do';
   return steps(before) === steps(now) ? 'the state of a node has changed' : `the plan is now: ${steps(now)}`;
@@ -245,7 +247,7 @@ function refuseUndecided(plan: RepairPlan): void {
             `${hash.slice(0, 16)} of epoch ${epoch} by ${owner || 'an unknown writer'} on ${nodes.join(', ')}`,
         )
         .join('; '),
-    why: 'seq never chooses between conflicting blocks by itself; name the block to keep with --choose-block',
+    why: 'seq never chooses between conflicting blocks by itself; specify the block to keep with ' + '--choose-block',
     changed: 'nothing',
     next: conflict.next.length > 0 ? conflict.next : [seq('repair plan')],
   });

@@ -124,7 +124,7 @@ export class RepairScan {
     const scanned = this.nodes.get(node) as Scanned;
     if (this.views.get(node)?.head === height)
       scanned.orphan = { height, hash, epoch, owner: ownerOf(chunk, node, height) };
-    else this.damage(node, height, `another block (${hash.slice(0, 8)}) than the committed one`);
+    else this.damage(node, height, `block ${hash.slice(0, 8)} differs from the committed block`);
   }
 
   private damage(node: string, height: Height, why: string, isHole = false): void {
@@ -142,9 +142,10 @@ export class RepairScan {
     if (!ledger.answered || view === undefined || view.admission !== 'admitted') return ledger;
     const wrong = (entry: Pick<Entry, 'height' | 'epoch' | 'hash'>): string | undefined =>
       entry.height === view.head && entry.epoch === view.headEpoch && entry.hash !== view.headHash
-        ? `it is ${entry.hash.slice(0, 8)}, the node's record names ${view.headHash.slice(0, 8)}`
+        ? `the stream has block ${entry.hash.slice(0, 8)}, but the node has recorded ` +
+          `${view.headHash.slice(0, 8)} as its newest block`
         : entry.height < view.head && entry.epoch > view.epoch
-          ? `its epoch ${entry.epoch} is above the node's ${view.epoch}`
+          ? `the block's epoch ${entry.epoch} is above the node's epoch ${view.epoch}`
           : undefined;
     const bad = ledger.entries.filter((entry) => wrong(entry) !== undefined);
     if (bad.length === 0) return ledger;

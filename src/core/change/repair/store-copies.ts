@@ -61,7 +61,7 @@ async function askStore(archive: Archive, height: Height, signal: AbortSignal | 
   try {
     for await (const block of archive.read(height, height, limit))
       return { ...none, hash: block.hash, why: '', answered: true };
-    return { ...none, why: 'it does not hold that height', answered: true };
+    return { ...none, why: 'the store has no block at that height', answered: true };
   } catch (error) {
     const why = limit.aborted
       ? `no response within ${STORE_MS} ms`
@@ -87,8 +87,8 @@ export function refuseSilentStores(
     code: 'STORE_SILENT',
     message: `${what}; ${unknown.map(({ store, why }) => `${store} could not be read (${why})`).join('; ')}`,
     why:
-      'an unread store may hold the block that would be discarded; that block was acknowledged, ' +
-      'so the chain would fork',
+      'a store that could not be read may hold the block that the repair would discard; if so, that ' +
+      'block was acknowledged, and discarding it would fork the chain',
     changed: 'nothing',
     next: [
       advice('start these sequencers, or give their stores with --store or --peer, and try again'),

@@ -211,8 +211,8 @@ function refuseBuiltUpon(last: LastRepair, other: Block, evidence: RepairEvidenc
       : silent.length > 0
         ? `${silent.join(', ')} could not be read, and may hold blocks above the repaired one`
         : elsewhere.length > 0
-          ? `${elsewhere.join(', ')} moved on from block ${last.height} ${last.hash.slice(0, 8)}; ` +
-            `the head is height ${top.height} ${top.hash.slice(0, 8)} now`
+          ? `${elsewhere.join(', ')} moved on from block ${last.height} (${last.hash.slice(0, 8)}); the ` +
+            `newest block is now ${top.height} (${top.hash.slice(0, 8)})`
           : undefined;
   if (why !== undefined) throw refused(why);
 }
@@ -259,7 +259,7 @@ function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; 
         blocks: 1,
         incarnation,
         writes: `block ${block.height} (hash ${block.hash.slice(0, 8)}), to commit it`,
-        removes: there ? '' : `block ${block.height} ${headHash.slice(0, 8)} is kept as an orphan`,
+        removes: there ? '' : `block ${block.height} ${headHash.slice(0, 8)} is kept as an orphan block`,
         why: there ? 'an earlier undo was interrupted' : 'the repair is undone',
       };
     });

@@ -76,8 +76,8 @@ export async function undoDrain(options: Omit<DrainOptions, 'wait' | 'confirm' |
   }
   throw unknown(
     `${id} is still draining after ${timeoutMs} ms`,
-    'a drain cannot be cancelled if a signal started it or the process runs release 0.1.0; otherwise the ' +
-      'process may be hung',
+    'a drain cannot be cancelled if a signal started it or the process runs release 0.1.0; if ' +
+      'neither applies, the process may be hung',
   );
 }
 
@@ -165,7 +165,9 @@ async function watch(process: FleetMember, options: DrainOptions): Promise<Pick<
   throw new SeqError({
     code: 'LANES_NOT_MOVED',
     message: `${id} still has ${told} after ${timeoutMs} ms${held}`,
-    why: 'the drain continues until another process leads each lane, including lanes that have no leader now',
+    why:
+      "the drain continues until other processes lead all of this process's lanes, including those " +
+      'that currently have no leader',
     changed: 'some',
     next: [
       ...stuck.slice(0, 1).flatMap(({ lane }) => inLane(lane, [seq('status')])),

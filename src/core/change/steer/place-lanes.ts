@@ -74,8 +74,8 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
     left.length === 0
       ? []
       : [
-          `${namesText(left)}: not moved, because the lane is on hold, its leader does not use --lanes, or no ` +
-            '--lanes process runs it',
+          `${namesText(left)}: not moved, because failover is paused in the lane (seq hold), its leader ` +
+            'does not use --lanes, or no --lanes process runs it',
         ];
   if (!dryRun) {
     if (changed.length > 0) warnings.push(...(await write(wish, changed, registry, options)));
@@ -122,7 +122,7 @@ function withPlace(entry: LaneEntry, wish: PlaceWish): LaneEntry {
 
 /** Why no process of the fleet would hand this lane over; '' when one would. */
 function whyFixed({ held, leader, sequencers }: LaneLead, processes: readonly FleetMember[]): string {
-  if (held) return 'the lane is on hold';
+  if (held) return 'failover is paused in the lane (seq hold)';
   const outside =
     sequencers.some(({ id, alive }) => id === leader && alive) && !processes.some(({ id }) => id === leader);
   return outside ? `its leader ${leader} does not run with --lanes (use seq stepdown to move such a lane)` : '';
@@ -130,17 +130,17 @@ function whyFixed({ held, leader, sequencers }: LaneLead, processes: readonly Fl
 
 function whyNotReady({ sequencers }: LaneLead, id: string): string {
   const own = sequencers.find((one) => one.id === id);
-  return own === undefined ? 'it has no heartbeat in the lane' : own.ready ? '' : own.why;
+  return own === undefined ? 'that process sends no heartbeat for the lane' : own.ready ? '' : own.why;
 }
 
 /** A process that is only behind, or has not started the lane yet, is waited for. */
 function refuseUnmovable(to: FleetMember, leads: readonly LaneLead[], processes: readonly FleetMember[]): void {
   for (const lead of leads) {
     const unfit = to.draining
-      ? 'it is being drained'
+      ? 'that process is being drained'
       : to.runs(lead.lane)
         ? ''
-        : `it runs --lanes ${to.pattern.slice(0, 80)}`;
+        : `the lane does not match that process's --lanes ${to.pattern.slice(0, 80)}`;
     const why = unfit || (lead.leader === to.id ? '' : whyFixed(lead, processes));
     if (why !== '')
       throw refused(
@@ -185,7 +185,7 @@ async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options:
     if (first === undefined || clock.now() < endAt) continue;
     const to = open.get(first.lane)!;
     const starting = liveProcesses((await processViews(options)) ?? []).some((one) => one.id === to && one.starting);
-    const unready = whyNotReady(first, to) || (starting ? 'it has just started and is still catching up' : '');
+    const unready = whyNotReady(first, to) || (starting ? 'the process has just started and is still catching up' : '');
     throw new SeqError({
       code: 'LANES_NOT_MOVED',
       exit: wrote ? EXIT.partial : EXIT.tryAgain,

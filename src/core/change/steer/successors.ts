@@ -104,13 +104,13 @@ function whyStuck(id: string, { leader, held, sequencers }: LaneLead): string {
   const others = sequencers.filter((one) => one.id !== id && one.alive && one.role !== 'stopping');
   const [other] = others;
   const why = held
-    ? 'the lane is on hold'
+    ? 'failover is paused in the lane (seq hold)'
     : other === undefined
-      ? 'no other process runs it'
+      ? 'no other process runs the lane'
       : others.some(({ ready }) => ready)
-        ? 'no other process has taken it over'
+        ? 'no other process has taken the lane over'
         : `${other.id} is not ready: ${other.why}`;
-  return leader === null ? `it has no leader, and ${why}` : why;
+  return leader === null ? `the lane has no leader, and ${why}` : why;
 }
 
 function lanesWithout(processes: readonly FleetMember[], lanes: readonly string[]): string[] {

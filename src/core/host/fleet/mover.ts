@@ -92,7 +92,7 @@ export class Mover {
       await pause(clock, HOST_TIMES.handOverStepMs - (clock.now() % HOST_TIMES.handOverStepMs));
       if (over.aborted) return;
       const candidates = [...known.order(name)].sort((a, b) => starting(a) - starting(b));
-      this.note(name, seat, await sequencer.handOver(candidates, 'this process is drained', false));
+      this.note(name, seat, await sequencer.handOver(candidates, 'this process is being drained', false));
     };
     // The first hand-overs run cold code, here and in the successors. A small first batch keeps that delay to a few
     // lanes.

@@ -26,7 +26,9 @@ export class OwnMembership {
     const record = store.read();
     const said = record === undefined ? null : parsePost(record.text);
     if (said === 'newer')
-      throw formatNewer(`the automatic recovery roster in the store ${store.dir} was written by a newer seq`);
+      throw formatNewer(
+        `the list of stores for automatic recovery in the store ${store.dir} was written by a newer seq`,
+      );
     const kept = said?.cluster === cluster ? said.post : null;
     const { id, joined, round, roster } = kept ?? { id: '', joined: false, round: 0, roster: EMPTY_ROSTER };
     // A copy lacks what the original has acknowledged since, so it cannot speak for it.
@@ -78,7 +80,7 @@ export class OwnMembership {
   whyNotJoined(seen: Posts): string {
     const { id, roster } = this.synced;
     const absent = absentStores({ roster, posts: seen.posts }).filter((one) => one.id !== id);
-    const waits = 'its store is not on the roster yet';
+    const waits = 'its store is not registered for automatic recovery yet';
     if (absent.length > 0)
       return (
         `${waits}; start the sequencer with ${absent.map(seatText).join(', or ')}; ` +
@@ -86,8 +88,8 @@ export class OwnMembership {
       );
     if (seen.founding || seen.posts.some((post) => isMember(post, roster))) return waits;
     return (
-      `${waits}, and the nodes know no member; ` +
-      `start one, or if none is left, run seq cluster set --auto-recover on`
+      `${waits}, and the nodes know of no registered store; start a sequencer that has one, or if none ` +
+      'is left, run seq cluster set --auto-recover on'
     );
   }
 

@@ -53,7 +53,7 @@ export class RosterKeeper {
   private readAt = 0;
   private awayAt = 0;
   /** Why it has not read the roster since it was last away. An operator may have forgotten this store meanwhile. */
-  private unread = 'it has not asked the nodes yet';
+  private unread = 'the nodes have not been queried yet';
   /** Why it cannot read the roster now, if that has lasted long enough for others to take it for absent. */
   private cutOff = '';
   /** The highest generation that the store has a chain of. */
@@ -125,13 +125,13 @@ export class RosterKeeper {
     if (!autoRecover) return '';
     this.activate();
     this.noteAbsence();
-    if (this.own.isOutside) return 'its store is not on the roster yet';
+    if (this.own.isOutside) return 'its store is not registered for automatic recovery yet';
     // A lane on other servers may have a quorum while those of the roster have none. Its failover must go on.
     const unread = this.unread || (this.home.carries(members) ? this.cutOff : '');
-    if (unread !== '') return `it has not read the roster of stores: ${unread}`;
+    if (unread !== '') return `it has not read the list of stores for automatic recovery: ${unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
     return this.own.now.joined
-      ? `it has stopped generation ${generation} for a recovery`
+      ? `it has stopped writing to this chain (generation ${generation}), because a recovery is in ` + 'progress'
       : this.own.whyNotJoined(this.seen!);
   }
 
@@ -192,7 +192,7 @@ export class RosterKeeper {
         if (!(error instanceof SeqError) || error.code.startsWith('STORE_')) throw error;
         log.line(
           'warn',
-          `could not update the roster of stores for automatic recovery: ${error.message}`,
+          `could not update the list of stores for automatic recovery: ${error.message}`,
           { code: error.code },
           `roster ${error.code}`,
         );
@@ -233,10 +233,12 @@ export class RosterKeeper {
     // It must join again before it leads. While the roster is off, `cluster set` waits for that.
     const isOut = own.isOutside || (before.joined && !own.now.joined && isOn(own.now.roster));
     const running = isOut ? this.host.lanes.running().map(({ name }) => name) : [];
-    this.host.lanes.restart(running, 'its store was taken off the roster');
+    this.host.lanes.restart(running, 'its store is no longer registered for automatic recovery');
     if (own.now.roster.givenUp !== before.roster.givenUp) await this.host.stopGivenUp();
     if (own.now.joined && !before.joined)
-      this.host.ports.log.line('info', `this sequencer's store is on the roster as ${own.now.id}`, { event: 'roster' });
+      this.host.ports.log.line('info', `this sequencer's store is registered for automatic recovery as ${own.now.id}`, {
+        event: 'roster',
+      });
     if (isNews || seen.trouble !== '') return isNews;
     this.settle();
     await rounds.turn(seen, this.over.signal);
@@ -279,7 +281,7 @@ export class RosterKeeper {
     const now = this.host.ports.clock.now();
     if (this.seen !== null && now - this.postedAt > LIVE_MS) {
       this.awayAt = now;
-      this.unread = 'it was paused or cut off';
+      this.unread = 'the process was paused, or could not reach the nodes';
     }
   }
 
@@ -320,14 +322,14 @@ export class RosterKeeper {
     for (const until = clock.now() + HOST_TIMES.recovery.leaveMs; clock.now() < until;) {
       const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, this.own.now));
       if (others(seen).some((post) => post.roster.gone.has(id)))
-        return log.line('info', `this sequencer's store ${id} has left the roster for automatic recovery`, {
+        return log.line('info', `this sequencer's store ${id} is no longer registered for automatic recovery`, {
           event: 'roster',
         });
       await pause(clock, HOST_TIMES.recovery.urgentMs);
     }
     log.line(
       'warn',
-      `no other store has recorded yet that this sequencer's store ${id} has left the roster for ` +
+      `no other store has recorded yet that this sequencer's store ${id} is no longer registered for ` +
         'automatic recovery',
       {
         event: 'roster',

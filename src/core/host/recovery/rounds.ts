@@ -34,8 +34,9 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
 
-export const NO_ROSTER = 'this store has no roster yet; start a sequencer that has run before';
-export const NO_MEMBER = 'no store had joined the roster yet, so it needs seq cluster recover';
+export const NO_ROSTER =
+  'this store does not have the list of stores for automatic recovery yet; start a sequencer that ' + 'has run before';
+export const NO_MEMBER = 'no store was registered for automatic recovery yet, so run seq cluster recover';
 
 /** This store's part in the last call that it has answered. */
 interface Share {
@@ -153,7 +154,9 @@ export class Rounds {
     const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
     this.share = { call, answer: { ...answer, registry }, isCalled: true, answers: null, retryAt: 0 };
     this.doubts = new Map();
-    const text = `this sequencer has stopped ${lanesText(call.lanes)} for a recovery to generation ${call.round}`;
+    const text =
+      `this sequencer has stopped ${lanesText(call.lanes)} so that automatic recovery can start (new ` +
+      `generation ${call.round})`;
     this.host.ports.log.line('warn', `a quorum of nodes has lost its data; ${text}`, { event: 'recovery' });
   }
 
@@ -189,8 +192,8 @@ export class Rounds {
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
       const fields = { event: 'recovery', generation: share.call.round };
       const text =
-        `recovered ${lanesText(recovered)} as generation ${share.call.round}, with every block of the ` +
-        'stores on the roster for automatic recovery';
+        `recovered ${lanesText(recovered)} as generation ${share.call.round}, keeping every block from ` +
+        'every store that is registered for automatic recovery';
       if (recovered.length > 0) ports.log.line('info', text, fields);
       if (failure !== '')
         ports.log.line('warn', `the recovery failed and will be retried: ${failure}`, fields, 'recovery');
@@ -243,7 +246,7 @@ export class Rounds {
       lanes.get(lane) === undefined ? wasLost.has(lane) : lanes.get(lane)!.generation < generationOf(shown);
     lanes.restart(
       whole.filter(isOutdated).map(({ lane }) => lane),
-      'the lane continues in a new generation',
+      'the lane was recovered, and continues under a new cluster id (generation)',
     );
     await inTurns(whole, LANES_AT_ONCE, (one) => takeBack(one, leftBehind(one), home.access, ports.random));
     const { surveyMs, surveyLaneMs, calmMs } = HOST_TIMES.recovery;

@@ -90,9 +90,9 @@ export function adoptedDefaults(given: AgreedGiven): string {
   const defaults = COUNTS.filter(({ key }) => given[key].origin === 'default');
   if (defaults.length === 0) return '';
   return (
-    `adopting the nodes with the defaults ${flagsOf(defaults, given)}. If the former sequencers used ` +
-    'other values, specify them, because idempotency keys that drop out of a shorter de-duplication ' +
-    'window can be sequenced again'
+    `--adopt-nodes records the default settings ${flagsOf(defaults, given)}. If the former ` +
+    'sequencers used other values, specify those values, because idempotency keys that drop out of a ' +
+    'shorter de-duplication window can be sequenced again'
   );
 }
 
@@ -104,7 +104,8 @@ function flagsOf(counts: readonly (typeof COUNTS)[number][], given: AgreedGiven)
 function refuseProducer({ value, from, origin }: Given<string>, agreed: string): void {
   if (value === '' || agreed === '' || value === agreed) return;
   throw otherProducer(
-    `the producer of this lane is ${producerText(agreed)}, and ${producerText(value)} ` +
-      (origin === 'default' ? 'by what this sequencer was started with' : `by ${from}`),
+    `the block producer of this lane is ${producerText(agreed)}, but this sequencer is set to ` +
+      `${producerText(value)} ` +
+      (origin === 'default' ? 'by its command line' : `by ${from}`),
   );
 }

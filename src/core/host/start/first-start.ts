@@ -41,7 +41,8 @@ export async function firstBootstrap(
   }
   log.line(
     'info',
-    `the nodes are empty; checking for ${WATCH_MS} ms whether sequencers of an older chain are running`,
+    `the nodes are empty; checking for ${WATCH_MS} ms whether any running sequencer still has a ` +
+      'chain from these nodes',
     {},
   );
   await pause(clock, WATCH_MS, signal);

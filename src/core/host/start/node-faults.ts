@@ -77,14 +77,16 @@ export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[
     const ours = cluster.identity.cluster;
     if (isOfRemovedLane(view)) return [{ node: port, error: laneRemoved(cluster.identity.lane, port) }];
     if (isRetired(view)) {
-      const why = 'a retired server rejects every request, and can become a node again only after it has been emptied';
+      const why =
+        'a server that was removed or replaced (retired) rejects every request, and can become a node ' +
+        'again only after it has been emptied';
       return [{ node: port, error: notThisNode(`${port.id} (${port.url}): ${view.admissionWhy}`, port.url, why) }];
     }
     if (view.cluster !== '' && ours !== '' && familyOf(view.cluster) !== familyOf(ours)) {
       const error = notThisNode(
         `${port.id} (${port.url}) belongs to cluster ${view.cluster}, the others to ${ours}`,
         port.url,
-        'a node of another cluster cannot vote in this one',
+        'a node of another cluster cannot vote in this cluster',
       );
       return [{ node: port, error }];
     }
@@ -117,7 +119,7 @@ export async function nodesWithoutRights(cluster: FoundCluster): Promise<Fault[]
     const error = new SeqError({
       code: 'NODE_DENIED',
       message: `${node.id} (${node.url}): ${deniedText(reply.value.user, reply.value.denied)}`,
-      why: 'a script that is denied a command partway through would leave the node half-changed',
+      why: 'a Lua script that is denied a command partway through would leave the node half-changed',
       changed: 'nothing',
       next: [grantOn(node.url, reply.value.grant)],
     });

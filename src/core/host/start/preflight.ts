@@ -166,7 +166,7 @@ async function awaitsRecovery(
   const names = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name).sort();
   if (names.length === 0) return false;
   const text =
-    "the nodes have lost their data, and this sequencer's store is not on the roster for automatic " +
+    "the nodes have lost their data, and this sequencer's store is not registered for automatic " +
     `recovery; waiting until the cluster of ${names.join(', ')} is recovered (seq status shows what ` +
     'the recovery needs)';
   log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
@@ -203,7 +203,7 @@ function refuseStrangers(cluster: FoundCluster, log: HostLog, isLost: boolean): 
         'change it',
       changed: 'nothing',
       next: [
-        advice(`list only ${members}, or some of them; the other members are discovered automatically`),
+        advice(`list only ${members}, or some of these members; the other members are discovered automatically`),
         seq('status'),
       ],
     });
@@ -342,7 +342,7 @@ function refuseDrift(cluster: FoundCluster, seen: readonly Seen[], ownId: string
     if (other) {
       throw new SeqError({
         code: 'CONFIG_DRIFT',
-        message: `sequencer ${other.id} runs with a different node list than this one (seen on ${port.id})`,
+        message: `sequencer ${other.id} runs with a different node list than this sequencer (seen on ${port.id})`,
         why: 'two sequencers with different node lists could both reach a quorum',
         changed: 'nothing',
         next: [

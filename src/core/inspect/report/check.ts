@@ -132,7 +132,7 @@ function quorum({ view }: Seen, limits: Thresholds): Answer {
   // A node with a stuck lock votes for nobody.
   const stuck = view.nodes.filter((n) => canVote(n) && n.lockStuck !== '').map((n) => n.id);
   const missing =
-    stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'the others are behind or unavailable';
+    stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'the other nodes are behind or unavailable';
   const reason =
     `${voterCount(view)} of ${view.configured} nodes can vote; ` +
     (view.margin < 0 ? missing : marginText(view.margin, view.quorum));

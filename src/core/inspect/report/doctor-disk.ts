@@ -27,7 +27,7 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
   const severity = isShort(256 * MIB, 2 * HOUR_MS) ? 'CRIT' : isShort(1024 * MIB, 2 * DAY_MS) ? 'WARN' : 'INFO';
   // An earlier release does not tell its size.
   if (severity === 'INFO' && size === undefined) return [];
-  const pace = measured === undefined ? 'at the rate of the newest blocks' : 'at the rate of the last hour';
+  const pace = measured === undefined ? 'at the write rate of the newest blocks' : 'at the write rate of the last hour';
   const full = new Date((factOf(one, 'seenAtMs') ?? 0) + Math.min(lastsMs, FAR_MS)).toISOString().slice(0, 10);
   const parts = [
     `the disk of the store of ${one.id} has ${mib(free)} left` +
@@ -42,7 +42,8 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
       : stops
         ? 'nothing to do; the disk has enough space'
         : keep !== undefined
-          ? `--keep ${keep} may not stop it in time; a size such as --keep 10GiB limits the whole store`
+          ? `--keep ${keep} may not trim the store before the disk is full; a size such as --keep 10GiB ` +
+            'limits the whole store'
           : 'to limit the store, start the sequencer with --keep (docs/DISK.md)',
   );
   return [{ severity, check: 'disk', node: '', what: parts.join('; '), fix }];

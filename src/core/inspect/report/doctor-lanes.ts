@@ -47,7 +47,9 @@ function ofRetention(retained: readonly number[], servers: readonly CheckedFacts
   const bytes = retained.reduce((sum, one) => sum + one, 0);
   const room = Math.min(...servers.map(({ limitBytes }) => limitBytes ?? Infinity));
   if (bytes <= room) return [];
-  const what = `${retained.length} lanes may retain ${mib(bytes)} together; the smallest server has ${mib(room)}`;
+  const what =
+    `${retained.length} lanes may retain ${mib(bytes)} on each node in total, but the Redis server ` +
+    `with the least memory has only ${mib(room)}`;
   return [
     { severity: 'INFO', check: 'memory', node: '', what, fix: advice('lower --retain-bytes of every sequencer') },
   ];

@@ -70,8 +70,9 @@ export function ofForecast(nodes: readonly CheckedNode[]): DoctorFinding[] {
     const { url } = nodes.find(({ id }) => id === one.node)!;
     const need = Math.ceil((one.fullBytes * 1.25) / MIB);
     const what =
-      `memory use will grow from ${mib(one.usedBytes)} to about ${mib(one.fullBytes)} as the retained range fills; ` +
-      `90% of ${one.limited ? 'its maxmemory' : "its host's memory"} (${mib(one.limitBytes)}) ` +
+      `memory use will grow from ${mib(one.usedBytes)} to about ${mib(one.fullBytes)} as the node ` +
+      `fills up to its retention limit; 90% of ${one.limited ? 'its maxmemory' : "its host's memory"} (` +
+      `${mib(one.limitBytes)}) ` +
       `${one.reachedInMs === 0 ? 'is already used' : `will be used in about ${duration(one.reachedInMs)}`}`;
     return [
       {

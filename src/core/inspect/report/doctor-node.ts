@@ -67,7 +67,7 @@ function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, option
   const facts = checkup.value;
   const set: SetCommand = (setting, value) =>
     facts.managed
-      ? advice(`set ${setting} to ${value} in the parameters of the service, or in redis.conf`)
+      ? advice(`set ${setting} to ${value} in the parameters of your managed Redis service, or in redis.conf`)
       : redisAdmin(url, 'config', 'set', setting, value);
   return [
     ...ofKind(facts, judgedOf(id, options)),
@@ -163,11 +163,11 @@ function ofPersistence({ info, config, managed }: Facts, set: SetCommand): Remar
 /** Did its last writes succeed, and will it go on writing? */
 function ofWriting({ info, config }: Facts, set: SetCommand): Remark[] {
   const found: Remark[] = [];
-  const fix = advice('check its disk with df and dmesg');
+  const fix = advice("check the server's disk with df and dmesg");
   if (info['aof_last_write_status'] === 'err')
     found.push(remark('CRIT', 'disk', 'the last write to its append-only file failed', fix));
   if (info['rdb_last_bgsave_status'] === 'err')
-    found.push(remark('CRIT', 'disk', 'its last snapshot failed, so it may reject writes (MISCONF)', fix));
+    found.push(remark('CRIT', 'disk', 'its last RDB snapshot failed, so it may reject writes (MISCONF)', fix));
   if (info['aof_last_bgrewrite_status'] === 'err') {
     const what = 'its last rewrite of the append-only file failed, so the file grows without bound';
     found.push(remark('WARN', 'disk', what, fix));
@@ -190,7 +190,7 @@ function ofDisk({ info, config }: Facts, free: number | null | undefined): Remar
   const writes = info['aof_enabled'] === '1' || (config?.['save'] ?? '') !== '';
   const room = Math.max(64 * MIB, 2 * Number(info['used_memory'] ?? 0));
   if (!writes || typeof free !== 'number' || free >= room) return [];
-  const what = `${mib(free)} are free on its data disk; a rewrite or snapshot may need ${mib(room)}`;
+  const what = `${mib(free)} are free on its data disk; an AOF rewrite or RDB snapshot may need ${mib(room)}`;
   return [remark(free < room / 4 ? 'CRIT' : 'WARN', 'disk', what, advice(`df -h ${config?.['dir'] ?? ''}`.trim()))];
 }
 
@@ -243,8 +243,8 @@ function ofRights(url: string, { denied, user, grant, scriptsOnly }: NodeCheckup
   const [spared] = scriptsOnly ?? [];
   if (spared !== undefined) {
     const what =
-      `user ${user} may not run ${spared}, so each block is written by a script, which ` +
-      `takes about twice the CPU time`;
+      `user ${user} may not run ${spared}, so each block is written by a Lua script instead of native ` +
+      'commands, which takes about twice the CPU time';
     found.push(remark('INFO', 'rights', what, seq('doctor', { acl: true })));
   }
   return found;
@@ -260,7 +260,9 @@ function ofLatency({ roundTripsMs }: NodeCheckup, { nodeTimeoutMs }: DoctorOptio
     `round trips are slow for a node timeout of ${nodeTimeoutMs} ms (median ${middle.toFixed(1)} ms, ` +
     `p95 ${partOf(trips, 0.95).toFixed(1)} ms, max ${worst.toFixed(1)} ms)`;
   const severity = middle > nodeTimeoutMs / 2 ? 'CRIT' : 'WARN';
-  return [remark(severity, 'latency', what, advice('set --node-timeout to at least four times the median'))];
+  return [
+    remark(severity, 'latency', what, advice('set --node-timeout to at least four times the median round-trip time')),
+  ];
 }
 
 /** Did it restart a moment ago? */

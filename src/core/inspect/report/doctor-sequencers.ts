@@ -131,14 +131,14 @@ function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
   const shown = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value.config] : []));
   const agreed = newest(...shown)?.settings.producer;
   if (agreed !== '') return [];
-  const what = 'no producer (--producer) is recorded for this lane yet; the next leader records its own producer';
+  const what = 'this lane has no recorded --producer setting yet; the next leader records its own setting';
   return [
     {
       severity: 'INFO',
       check: 'sequencers',
       node: '',
       what,
-      fix: advice('start a sequencer whose --producer matches the producer of this lane'),
+      fix: advice('start a sequencer whose --producer matches the one recorded for this lane'),
     },
   ];
 }

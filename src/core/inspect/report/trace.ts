@@ -107,7 +107,7 @@ async function ask(url: string, options: TraceOptions): Promise<Heard | { url: s
   if (answer.outcome !== 'answered') return { url, why: answer.why };
   const said = parseObject(answer.body);
   const error = sequencerErrorOf(said);
-  if (error?.code === 'NO_ROUTE') return { url, why: 'its version is too old to keep traces' };
+  if (error?.code === 'NO_ROUTE') return { url, why: "the sequencer's release is too old to keep traces" };
   if (error) return { url, why: `it answered ${answer.status} ${error.code}: ${error.message}` };
   if (answer.status !== 200 || !isTold(said)) return { url, why: describeForeignAnswer(answer) };
   if (lane !== null && said.lane !== lane)

@@ -68,22 +68,27 @@ async function straysOf(node: NodePort, view: NodeView, { limitMs, clock }: Stra
     clock,
   );
   if (above.outcome !== 'accepted' || below.outcome !== 'accepted' || again.outcome !== 'accepted')
-    return { found: [], untold: [`${node.id}: the entries outside its recorded range could not be read`] };
+    return {
+      found: [],
+      untold: [`${node.id}: the stream entries outside the node's recorded range of heights could not be read`],
+    };
   if (!sameRecord(view, again.value)) return { found: [], untold: [] };
   const high = outside(node.id, above.value, (height, seq) =>
     height > view.head
-      ? `above the head ${view.head}-${view.headEpoch} of its record`
+      ? `above the node's recorded newest entry ${view.head}-${view.headEpoch}`
       : height === view.head && seq !== view.headEpoch
-        ? `beside the head ${view.head}-${view.headEpoch} of its record`
+        ? `at the same height as the node's recorded newest entry ${view.head}-${view.headEpoch}`
         : null,
   );
   const low = outside(node.id, below.value, (height) =>
-    height <= view.floor ? `at or below the floor ${view.floor} of its record` : null,
+    height <= view.floor ? `at or below height ${view.floor}, which the node has already trimmed` : null,
   ).filter((one) => !high.some((other) => other.id === one.id));
   const more = Math.max(high.length, low.length) > MOST;
   return {
     found: [...low.slice(0, MOST), ...high.slice(0, MOST)],
-    untold: more ? [`${node.id} holds more entries outside its recorded range; only ${MOST} are listed`] : [],
+    untold: more
+      ? [`${node.id} holds more stream entries outside its recorded range of heights; only ${MOST} are ` + 'listed']
+      : [],
   };
 }
 

@@ -71,14 +71,15 @@ export class NodeProof {
       this.found(
         highestEpoch.height,
         'EPOCH_ABOVE_FENCE',
-        `entry ${highestEpoch.height}-${highestEpoch.epoch} has an epoch above the node's ${fence}`,
+        `entry ${highestEpoch.height}-${highestEpoch.epoch} has an epoch above the node's epoch ${fence}`,
       );
     }
     if (last !== null && last.height === view.head && last.epoch === view.headEpoch && last.hash !== view.headHash) {
       this.found(
         view.head,
         'HEAD',
-        `the record says ${view.headHash.slice(0, 16)} at the head, the stream holds ${last.hash.slice(0, 16)}`,
+        `the node has recorded ${view.headHash.slice(0, 16)} as its newest block, but its stream holds ` +
+          `${last.hash.slice(0, 16)}`,
       );
     }
     const floor = Math.max(view.floor, later?.floor ?? 0);
@@ -99,16 +100,16 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `no block at ${span('height', expected, entry.height - 1)}, although the floor (highest trimmed ` +
-            `height) is ${view.floor}`,
+          `no block at ${span('height', expected, entry.height - 1)}, although the node has trimmed only ` +
+            `up to height ${view.floor}`,
           expected,
         );
       if (entry.height === view.floor + 1 && entry.parent !== view.floorHash) {
         this.found(
           entry.height,
           'FLOOR_LINK',
-          `entry ${id} has parent ${entry.parent.slice(0, 16)}, but the block at the floor (the last ` +
-            `trimmed block) is ${view.floorHash.slice(0, 16)}`,
+          `entry ${id} has parent ${entry.parent.slice(0, 16)}, but the last trimmed block is ` +
+            `${view.floorHash.slice(0, 16)}`,
         );
       }
     }
@@ -121,8 +122,8 @@ export class NodeProof {
       this.found(
         entry.height,
         'DOUBLE',
-        `entries ${last.height}-${last.epoch} (${last.hash.slice(0, 16)}) and ${id} ` +
-          `(${entry.hash.slice(0, 16)}) at one height`,
+        `entries ${last.height}-${last.epoch} (${last.hash.slice(0, 16)}) and ${id} (` +
+          `${entry.hash.slice(0, 16)}) are at the same height`,
       );
       return;
     }

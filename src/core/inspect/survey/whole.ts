@@ -54,7 +54,12 @@ export function judgeDrains(processes: readonly Pick<FleetMember, 'id' | 'draini
   const reasonCode = 'DRAINING';
   if (ids.length < processes.length)
     return { verdict: 'WARN', reasonCode, reason: told, next: [seq('lane drain', ids[0]!, { wait: true }), undo] };
-  return { verdict: 'CRIT', reasonCode, reason: `${told}, and no process is left to take the lanes`, next: [undo] };
+  return {
+    verdict: 'CRIT',
+    reasonCode,
+    reason: `${told}, and no process is left to take over the lanes`,
+    next: [undo],
+  };
 }
 
 /** The worse of the two decides. Of equally bad ones the drain does: it explains why lanes lack a standby. */

@@ -42,7 +42,7 @@ export function whyStuck(lock: NodeView['lock'], sequencers: readonly SequencerR
   if (lock === null) return '';
   const { owner, pttlMs } = lock;
   const holder = sequencerOf(owner);
-  if (pttlMs < 0) return `the lock of ${holder} never expires, so no sequencer wrote it`;
+  if (pttlMs < 0) return `the lock of ${holder} never expires, so it was not set by a sequencer`;
   const { ttlMs } = leaseTiming(holder, sequencers);
   if (ttlMs === null || pttlMs <= ttlMs + Math.max(COUNTDOWN_SLACK_MS, ttlMs / 100)) return '';
   return `the lock of ${holder} expires in ${inWords(pttlMs)}, but a lease lasts at most ${inWords(ttlMs)}`;

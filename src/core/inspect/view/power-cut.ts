@@ -41,10 +41,10 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   if (wasRemoved) return no('the lane was removed');
   if (!isAnswered) return unknown('fewer than a quorum of nodes respond');
   const isOfRoster = lane === DEFAULT_LANE || seen?.posts.some(({ lost }) => lost.includes(lane));
-  if (!isKnown && !(seen?.roster.switched && isOfRoster)) return unknown('the nodes hold nothing of this lane');
-  if (seen === undefined && isAgreed) return unknown('the roster of stores was not read');
+  if (!isKnown && !(seen?.roster.switched && isOfRoster)) return unknown('the nodes have no data for this lane');
+  if (seen === undefined && isAgreed) return unknown('the list of registered stores was not read');
   if (seen === undefined || (!isAgreed && !isOn(seen.roster))) return no('automatic recovery is off');
-  if (seen.trouble !== '') return unknown(`the roster of stores cannot be read: ${seen.trouble}`);
+  if (seen.trouble !== '') return unknown(`the list of registered stores cannot be read: ${seen.trouble}`);
   const { roster } = seen;
   const forked = [...openForks(roster).keys()].map((name) => name || 'the default lane');
   if (forked.length > 0) return no(`${namesText(forked)} has forked`);
@@ -53,7 +53,7 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   if (absent.length > 0) return no(`${namesText(absent.map(seatText))} ${verb(absent, 'is', 'are')} not running`);
   if (running.length === 0) return no('no sequencer is running');
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
-  if (!running.some((post) => isMember(post, roster))) return no('no running sequencer has a store on the roster');
+  if (!running.some((post) => isMember(post, roster))) return no('no running sequencer has a registered store');
   if (running.some((post) => post.roster.home.config === '')) return no('a store has not saved the list of nodes yet');
   if (foreign.length > 0) return no(`${namesText(foreign)} may restart with the data of another chain`);
   const [doubted, doubt] = running.flatMap(({ doubts }) => [...doubts])[0] ?? [];
@@ -61,16 +61,15 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   const lacking = (running[0]!.lacks ?? []).filter((lane) => running.every(({ lacks }) => lacks?.includes(lane)));
   if (lacking.length > 0) {
     const lanes = namesText(lacking.map((lane) => lane || 'the default lane'));
-    return no(`a store that has left the roster may hold blocks of ${lanes} that no running sequencer has`);
+    return no(`a store that is no longer registered may hold blocks of ${lanes} that no running sequencer has`);
   }
   const held = [...roster.holds].flatMap(([lane, { untilMs }]) => (untilMs > nowMs ? lane || 'the default lane' : []));
-  if (held.length > 0) return no(`a hold would keep every sequencer from leading ${namesText(held)}`);
+  if (held.length > 0)
+    return no(`a failover pause (seq hold) would keep every sequencer from leading ${namesText(held)}`);
   const late = running.flatMap(({ id, ageMs }) => (ageMs > LATE_MS ? roster.stores.get(id)!.name : []));
   if (late.length > 0) return unknown(`no recent heartbeat from ${namesText(late)}`);
   const stores =
-    running.length === 1
-      ? 'the only store on the roster is online'
-      : `all ${running.length} stores on the roster are online`;
+    running.length === 1 ? 'the only registered store is online' : `all ${running.length} registered stores are online`;
   return { recovers: true, why: stores };
 }
 

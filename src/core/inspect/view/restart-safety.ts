@@ -35,7 +35,8 @@ export function restartRisk(view: ClusterView): string {
   if (view.leader === null && !view.locksOnly) return view.leaderKnown ? 'there is no leader' : 'the leader is unknown';
   const lease = view.findings.find((finding) => RISKS.has(finding.code));
   if (lease !== undefined) return lease.reason;
-  if (view.hold === null && view.heldOn.length > 0) return `a hold is left on ${view.heldOn.join(', ')}`;
+  if (view.hold === null && view.heldOn.length > 0)
+    return `a failover pause (seq hold) is still set on ${view.heldOn.join(', ')}`;
   const members = view.nodes.filter((node) => node.state !== 'STRANGER');
   const coming = members.filter((node) => !node.admitted && node.state !== 'DOWN' && node.state !== 'REFUSED');
   if (coming.length > 0) return coming.map((node) => `${node.id} is not admitted yet`).join(', ');

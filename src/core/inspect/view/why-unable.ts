@@ -56,8 +56,8 @@ function helpRewriters(ids: string, { recorded, replayed, isOfLoad, lacksSnapsho
   const isNamed = recorded.version !== undefined && recorded.version !== replayed.version;
   const version = isNamed ? ` (version ${JSON.stringify(recorded.version)})` : '';
   const restart =
-    `restart ${ids} with the earlier build of the child process${version}, or, if the change is ` +
-    'meant, once with --trust-state';
+    `restart ${ids} with the earlier build of the child process${version}, or, if the new results ` +
+    'are intended, once with --trust-state';
   return advice(recorded.version === replayed.version ? `${restart}; ${NOT_DETERMINISTIC}` : restart);
 }
 
@@ -74,8 +74,9 @@ export function afterWrongSnapshot(ids: string): string[] {
   return [
     `if the child process loses or changes data as it loads a snapshot, restart ${ids} with the ` +
       'earlier build or a fixed build',
-    `if the snapshot was saved wrong, start a sequencer that has an older one or the chain, or give ${ids} a ` +
-      '--backup that has one; a valid snapshot from a running sequencer (seq snapshot) also works',
+    'if the snapshot itself is faulty, start a sequencer that has an older snapshot or the whole ' +
+      `chain, or give ${ids} a --backup that has an older snapshot, or take a new snapshot on a ` +
+      'healthy sequencer (seq snapshot)',
   ];
 }
 
@@ -103,7 +104,7 @@ function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
       `start another process with the flags of ${id}, an id of its own and an empty store`,
     ),
     advice(
-      `once other processes run all lanes of ${id}: drain ${id}, keep its store directory, and give it ` +
+      `once other processes run all lanes of ${id}, drain ${id}, keep its store directory, and give it ` +
         'an empty store',
     ),
   ];

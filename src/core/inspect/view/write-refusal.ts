@@ -34,9 +34,7 @@ export function letWrite({ id, url, info }: NodeRow): NextStep[] {
   if (info['write_refusal'] === 'NOREPLICAS')
     return [
       redisAdmin(url, 'config', 'set', 'min-replicas-to-write', '0'),
-      advice(
-        `or bring the replicas of ${id} back, if one of those replicas is meant to replace ${id} when ` + `${id} fails`,
-      ),
+      advice(`or reconnect the Redis replicas of ${id}, if you rely on them for Redis failover`),
     ];
   // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
   const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';

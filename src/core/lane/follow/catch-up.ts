@@ -120,7 +120,7 @@ function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, un
   const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
   return new SeqError({
     code: 'NO_PEER',
-    message: `${missing} are below the nodes' retained range, and ${stuck}`,
+    message: `${missing} have been trimmed from the nodes, and ${stuck}`,
     why: said.join('; ') || 'no --peer was given, and no other sequencer advertises a URL',
     changed: 'nothing',
     next: [

@@ -105,11 +105,11 @@ export class Eligibility {
     } else if (trouble() !== '') {
       this.reason = trouble();
     } else if (!producing.ready) {
-      this.reason = `its producer is not ready: ${producing.why}`;
+      this.reason = `its block producer is not ready: ${producing.why}`;
     } else {
       const pause = backoff(seen);
       const behind = producer.machine?.replica?.behind;
-      this.reason = pause || (behind === undefined ? '' : `its producer is not ready: ${behind}`);
+      this.reason = pause || (behind === undefined ? '' : `its block producer is not ready: ${behind}`);
       this.could = this.reason === '';
       this.isLastResort = pause === '' && behind !== undefined;
     }
@@ -168,8 +168,8 @@ export class Eligibility {
       this.margin === 'outside'
         ? `this store ends at height ${mine}, but the nodes have trimmed blocks up to ${heads.floor}; the missing ` +
           'blocks must come from a peer'
-        : `this store is ${heads.head - mine} blocks behind; after ${mine - heads.floor} more blocks, the nodes ` +
-          'will trim the next block that it needs';
+        : `this store is ${heads.head - mine} blocks behind; after ${mine - heads.floor} more commits, the ` +
+          'nodes will trim the next block that it needs';
     this.options.emit({
       type: 'alarm',
       code: this.margin === 'outside' ? 'RETENTION_LOST' : 'RETENTION_CLOSING',

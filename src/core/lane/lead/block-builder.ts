@@ -112,10 +112,10 @@ export class BlockBuilder {
   get stalled(): string {
     const { clock, blockTimeMs, producer } = this.options;
     const ready = producer.ready();
-    if (!ready.ready) return `its producer is not ready: ${ready.why}`;
+    if (!ready.ready) return `its block producer is not ready: ${ready.why}`;
     const waitedMs = clock.now() - this.lastAt;
     const overdue = this.making && waitedMs > Math.max(2 * blockTimeMs, TIMES.stalledMs);
-    return overdue ? `it has waited ${Math.round(waitedMs)} ms for its producer` : '';
+    return overdue ? `it has waited ${Math.round(waitedMs)} ms for its block producer` : '';
   }
 
   /** The term is gone. A block that is being built is dropped when it arrives. */

@@ -301,7 +301,9 @@ export class Inbox {
 
   private giveUp(proposal: Proposal): void {
     this.proposals = this.proposals.filter((one) => one !== proposal);
-    const why = `the item was proposed at height ${proposal.height}, and the term ended before that height was decided`;
+    const why =
+      `the item was proposed at height ${proposal.height}, and the term ended before it was known ` +
+      'whether that block was committed';
     for (const entry of waitingFor(proposal)) this.finish(entry, { outcome: 'unknown', why });
   }
 
@@ -365,7 +367,10 @@ export class Inbox {
   /** The outcome of an item of whose key the store had a record. */
   private repeated(item: Item, receipt: ReturnType<ChainStore['receipt']>): SubmitOutcome | Promise<SubmitOutcome> {
     if (receipt === undefined)
-      return { outcome: 'unknown', why: 'the key left the de-duplication window while it was looked up' };
+      return {
+        outcome: 'unknown',
+        why: 'the idempotency key expired from the de-duplication window during the lookup',
+      };
     if (receipt === 'unproven')
       return { outcome: 'unknown', why: "this store's record of the key is damaged and is being repaired" };
     if (receipt.digest !== itemDigest(item.data)) return conflict(item.key!, `is in block ${receipt.height}`);

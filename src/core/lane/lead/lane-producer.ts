@@ -36,7 +36,10 @@ export class LaneProducer {
     if (this.adopts || known === null || known.settings.producer === own) return '';
     const { producer } = known.settings;
     if (producer !== '')
-      return `the producer of this lane is ${producerText(producer)}, but this sequencer runs ${producerText(own)}`;
+      return (
+        `the block producer of this lane is ${producerText(producer)}, but this sequencer runs ` +
+        `${producerText(own)}`
+      );
     const made = atHead ? this.madeBy() : '';
     if (made === '' || made === own) return '';
     return `the blocks of this lane were made by ${producerText(made)}, but this sequencer runs ${producerText(own)}`;

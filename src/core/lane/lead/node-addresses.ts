@@ -72,8 +72,8 @@ export class NodeAddresses {
     if (there.outcome !== 'accepted' || there.value.cluster !== '' || this.told.has(id)) return;
     this.told.add(id);
     const reason =
-      `${id} does not respond at its configured address ${listed}, and the server at its recorded address ${agreed} ` +
-      'is empty; that server is re-admitted once the node list names it';
+      `${id} does not respond at its configured address ${listed}, and the server at its recorded ` +
+      `address ${agreed} is empty; to have the empty server re-admitted, put its address in --node`;
     this.options.emit({ type: 'alarm', code: 'NODE_ADDRESS', node: id, reason });
   }
 

@@ -282,7 +282,7 @@ export class TermDriver {
             type: 'stepdown',
             now: this.clock.now(),
             code: 'STORE_HOLE',
-            reason: `the store has no block ${effect.height} to propose again`,
+            reason: `the store has no block ${effect.height} to write back to the nodes`,
           });
         return;
       }

@@ -50,8 +50,8 @@ export class BackedHistory {
       .catch(({ message }: Error) => {
         this.finish();
         warn(
-          `from block ${from} on, the state of the child process is not compared with the history in the ` +
-            `backup: ${message}`,
+          `from block ${from} on, the state of the child process is not compared with the state history ` +
+            `recorded in the backup: ${message}`,
         );
       })
       .finally(() => (this.reading = undefined)));

@@ -95,7 +95,7 @@ export class HistoryWatch {
     const rewrite = this.reported;
     return rewrite?.replayed.version === undefined
       ? undefined
-      : `its state is not trusted: ${describeRewrite(rewrite)}`;
+      : `its application state is not trusted: ${describeRewrite(rewrite)}`;
   }
 
   /** The difference may come from the snapshot that the child began with, and not from its logic. */

@@ -12,8 +12,8 @@ import { Snapshots, type SnapshotsParts } from './snapshots.js';
 import { StateWatch, type StateWatchParts } from './state-watch.js';
 
 const TRUSTS_STATE =
-  'it was started with --trust-state; remove that flag before the next start, or a build that contradicts the ' +
-  'recorded history will overwrite that history';
+  'this sequencer was started with --trust-state; remove that flag before the next start, or an ' +
+  'application build that computes different states will overwrite the recorded state history';
 
 export interface LaneChildParts extends StateWatchParts, Omit<SnapshotsParts, 'role'> {
   blockBuilder: BlockBuilder;
@@ -112,7 +112,7 @@ export class LaneChild {
     const { eligibility, follower, presences, role } = this.parts;
     if (!this.isRunning) return;
     if (role.current === 'follower') {
-      if (why !== undefined && eligibility.ready) eligibility.prevented(`its producer is not ready: ${why}`);
+      if (why !== undefined && eligibility.ready) eligibility.prevented(`its block producer is not ready: ${why}`);
       follower.probeAfter(0);
     }
     presences.announceSoon();

@@ -66,8 +66,8 @@ export class SnapshotChoice {
   get trouble(): string | undefined {
     if (this.detour !== 'made' || !this.wrong.isOfOwnVersion) return this.stranded;
     return (
-      `${this.wrong.first}. The child process runs from an older state, which --keep does not delete; ` +
-      'fix how it saves or loads snapshots'
+      `${this.wrong.first}. The child process started from an older state instead, and --keep does not ` +
+      'delete the data for that state; fix how the child process saves or loads snapshots'
     );
   }
 
@@ -146,11 +146,13 @@ export class SnapshotChoice {
     } else if (history.suspectsSnapshot && offered !== undefined) {
       this.tell(offered.id, this.wrong.add(offered.id, offered.version, history.rewrite));
       this.detour = 'trying';
-      child.reopen('the snapshot that it loaded produced a wrong state');
+      child.reopen('the snapshot that the child process loaded produced a wrong application state');
     } else if (detour === 'trying' && !isBarred) {
       // A child without a version goes on with its state, so its changed logic gets as few old blocks as can be.
       this.detour = 'failed';
-      child.reopen('its state differs from the recorded history even without that snapshot');
+      child.reopen(
+        'the application state differs from the recorded state history even when that snapshot is not ' + 'used',
+      );
     }
   }
 
@@ -261,7 +263,7 @@ export class SnapshotChoice {
     this.fetch.reject(id);
     throw snapshotDamaged(
       id,
-      `its block ${height} is not in this chain, because a recovery has discarded blocks since`,
+      `the snapshot's block ${height} is not in this chain, because a recovery has discarded blocks ` + 'since',
     );
   }
 
@@ -286,7 +288,7 @@ export class SnapshotChoice {
   }
 
   private tell(id: string, what: string): void {
-    const reason = `${what}; falling back to an older snapshot, a peer's snapshot, or the chain`;
+    const reason = `${what}; falling back to an older snapshot, a peer's snapshot, or a replay of the chain`;
     this.options.emit({ type: 'alarm', code: 'SNAPSHOT_FAILED', reason, height: heightOfSnapshot(id) });
   }
 }

@@ -134,7 +134,10 @@ export class Snapshots implements SnapshotApi {
   async prepared(): Promise<void> {
     const next = this.options.store.head().height + 1;
     if (this.attempts++ > 0 && this.wasAsked && (await this.fetch.hasFrom(next))) {
-      this.child.reopen('restarting from a later snapshot, because its next blocks are not available');
+      this.child.reopen(
+        'restarting the child process from a later snapshot, because the blocks that it needs next are ' +
+          'not available',
+      );
       this.fetch.again();
     }
     await this.fetch.outcome();

@@ -308,7 +308,11 @@ export class StateWatch {
   private tell(dispute: Dispute | null): void {
     const { emit } = this.options;
     if (dispute === null || dispute.standing === 'trusted')
-      return emit({ type: 'producer', state: 'ready', why: 'its state is no longer in doubt' });
+      return emit({
+        type: 'producer',
+        state: 'ready',
+        why: 'its application state is no longer suspected of having diverged',
+      });
     emit({ type: 'alarm', code: 'STATE_DIVERGED', reason: describeDispute(dispute), height: dispute.height });
   }
 
@@ -378,5 +382,8 @@ function othersOf(seen: ProbeResult, own: string): Others {
 
 function describeDispute({ height, standing, votes }: Dispute): string {
   const outcome = standing === 'outvoted' ? 'it is outvoted' : 'there is no majority';
-  return `its state differs from another replica's after block ${height}, and ${outcome} (${describeVotes(votes)})`;
+  return (
+    `its application state differs from another sequencer's after block ${height}, and ${outcome} (` +
+    `${describeVotes(votes)})`
+  );
 }

@@ -60,7 +60,8 @@ export function oneBlockPerHeight(history: History): Anomaly[] {
         checker: 'one block per height',
         witness: [other, copy],
         what:
-          `height ${copy.height} is ${short(other.hash)} for ${other.by} and ${short(copy.hash)} ` + `for ${copy.by}`,
+          `two different blocks were seen at height ${copy.height}: ${short(other.hash)} by ${other.by} ` +
+          `and ${short(copy.hash)} by ${copy.by}`,
       });
     }
   }
@@ -74,7 +75,7 @@ export function chainLinks(history: History): Anomaly[] {
     if (block.height !== before.height + 1 || block.parent !== before.hash) {
       anomalies.push({
         checker: 'chain links',
-        what: `block ${block.height} is not the child of block ${before.height}`,
+        what: `block ${block.height} does not link to block ${before.height}`,
         witness: [before, { ...block, items: block.items.length }],
       });
     }

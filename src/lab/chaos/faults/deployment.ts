@@ -38,7 +38,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
       const pipe = logPipes.get(target)!;
       pipe.block();
       return {
-        what: `nobody reads the log of ${target} for ${Math.round(holdMs)} ms`,
+        what: `the log pipe of ${target} is not read for ${Math.round(holdMs)} ms`,
         holdMs,
         heal: async () => pipe.unblock(),
       };

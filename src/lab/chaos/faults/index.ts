@@ -58,7 +58,7 @@ export const FAULTS: readonly Fault[] = [
     begin: async ({ cluster, intact, ttlMs }, target, prng) => {
       await endNode(cluster, intact, target);
       return {
-        what: `kill -9 ${target}, its data kept`,
+        what: `kill -9 ${target}, keeping its data`,
         holdMs: prng.between(0, 4 * ttlMs),
         heal: () => revive(cluster, target),
       };
@@ -86,7 +86,7 @@ export const FAULTS: readonly Fault[] = [
       await endNode(cluster, intact, target);
       cluster.removeData(target);
       return {
-        what: `kill -9 ${target}, its data removed`,
+        what: `kill -9 ${target}, deleting its data`,
         holdMs: prng.between(0, 4 * ttlMs),
         heal: () => revive(cluster, target),
       };
@@ -236,7 +236,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'half-open',
-    help: 'silence open connections without a reset; new connections work',
+    help: 'drop all traffic on open connections without resetting them; new connections work',
     aim: aPlace,
     begin: async ({ cluster }, target) => {
       const count = proxiesAt(cluster, target).reduce((sum, proxy) => sum + proxy.halfOpen(), 0);

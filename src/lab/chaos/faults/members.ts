@@ -42,7 +42,9 @@ export const MEMBER_FAULTS: readonly Fault[] = [
   },
   {
     name: 'edit-context',
-    help: 'a sequencer restarts with a wrong node list: another server for a node, only some nodes, or a non-member',
+    help:
+      'a sequencer restarts with a wrong node list, which has a wrong address for a node, omits nodes, ' +
+      'or includes a non-member',
     aim: (setting, prng) => {
       const sequencer = aSequencer(setting, prng);
       const node = aNodeThatMayForget(setting, prng);

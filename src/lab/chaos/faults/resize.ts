@@ -57,7 +57,7 @@ async function resize(cluster: PrivateCluster, change: string[], due: { at: numb
       const what = `seq cluster resize ${change.join(' ')}: ${code}: ${(error as Error).message}`;
       if (code === 'BUG') throw new Error(what, { cause: error });
       if (performance.now() > due.at)
-        throw new Error(`the resize was still not done ${LIMIT_MS / 1000} s after it was due: ${what}`, {
+        throw new Error(`the resize was still not done ${LIMIT_MS / 1000} s after its scheduled time: ${what}`, {
           cause: error,
         });
     }

@@ -133,16 +133,17 @@ function probeOf(
 ): FuelProbeResult {
   const wrong: WrongKey[] = [];
   for (const one of [raw.owner, raw.token, raw.entries, raw.indexed])
-    if (one instanceof WrongType) wrong.push({ key: one.key, why: 'it has the wrong Redis type' });
+    if (one instanceof WrongType) wrong.push({ key: one.key, why: 'the key has the wrong Redis type' });
   const known = (value: unknown): unknown => (value instanceof WrongType ? null : value);
   const owner = known(raw.owner);
   const pttlMs = Number(text(known(raw.pttl) ?? -2));
-  if (owner !== null && pttlMs === -1) wrong.push({ key: keys.lock, why: 'it has no TTL, so it never expires' });
+  if (owner !== null && pttlMs === -1)
+    wrong.push({ key: keys.lock, why: 'the lock key has no TTL, so it never expires' });
   const token = known(raw.token);
   let epoch: bigint | null = null;
   if (token !== null) {
     epoch = u64(text(token));
-    if (epoch === null) wrong.push({ key: keys.epoch, why: 'it is not an integer' });
+    if (epoch === null) wrong.push({ key: keys.epoch, why: 'the value is not an integer' });
   }
   const info = raw.info === null ? {} : parseInfo(text(raw.info));
   const entries = Number(text(known(raw.entries) ?? 0));

@@ -91,7 +91,7 @@ function unpacked(json: string): Fields {
   const [own, extra] = list(JSON.parse(json));
   if (typeof extra !== 'object' || extra === null) throw new UnreadableReply('a packed heartbeat record has no fields');
   if (!list(own).every(isText) || !Object.values(extra).every(isText))
-    throw new UnreadableReply('a packed field is no text');
+    throw new UnreadableReply('a field of a packed heartbeat record is not a string');
   return { own, extra } as Fields;
 }
 

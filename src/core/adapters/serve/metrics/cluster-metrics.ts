@@ -90,7 +90,10 @@ export class ClusterMetrics {
         'clock_difference_seconds',
         "How far this sequencer's clock is ahead of the median of the nodes' clocks",
       ),
-      backupLag: gauge('backup_lag_seconds', 'Age of the newest store state that is completely backed up'),
+      backupLag: gauge(
+        'backup_lag_seconds',
+        'Age of the newest point in time up to which the store is completely backed up',
+      ),
       stored: gauge('store_bytes', "Bytes held in this sequencer's store"),
       overBound: gauge('store_over_bound', '1 while the store holds more than --keep allows'),
       free: gauge('store_free_bytes', "Free space on the disk of this sequencer's store"),

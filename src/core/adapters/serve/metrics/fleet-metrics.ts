@@ -27,7 +27,11 @@ export class FleetMetrics extends ProcessMetrics {
     ['lane'],
   );
   readonly #unhealthy = this.gauge('lanes_unhealthy', 'Unhealthy lanes of this process, by reason', ['reason']);
-  readonly #named = this.gauge('lane_unhealthy', 'Constant 1, for up to 20 unhealthy lanes', ['lane', 'reason']);
+  readonly #named = this.gauge(
+    'lane_unhealthy',
+    'Constant 1, with one series for each unhealthy lane (at most 20 lanes)',
+    ['lane', 'reason'],
+  );
   /** Items by lane since `#countedSince`. */
   readonly #items = new Map<string, number>();
   #countedSince = performance.now();

@@ -42,7 +42,7 @@ export abstract class ProcessMetrics {
     stepdowns: this.counter('stepdowns_total', 'Terms of this sequencer that ended', ['code']),
     renewals: this.counter(
       'term_renewals_total',
-      'Times that the leader renewed its term in order to write to a node again',
+      'Times that the leader started a new term with a higher epoch, so that a node accepts its writes ' + 'again',
     ),
     alarms: this.counter('alarms_total', 'Alarms raised', ['code']),
     producer: this.counter('producer_failures_total', 'Failures of the producer'),
@@ -83,7 +83,8 @@ export abstract class ProcessMetrics {
     sync: this.histogram('store_sync_seconds', 'Time from the commit of a block to its sync in the local store'),
     takeover: this.histogram(
       'takeover_seconds',
-      'Phases of taking over: claim (from the promotion until it leads), first_block (until its first commit)',
+      'Duration of each phase of a takeover: claim (from acquiring the lease to leading) and ' +
+        'first_block (to the first commit)',
       ['phase'],
     ),
     request: this.histogram('http_request_seconds', 'Time until an HTTP request was answered', ['route']),

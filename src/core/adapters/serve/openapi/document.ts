@@ -3,24 +3,27 @@ import { LANE_PREFIX, NDJSON, pathsOf, ROUTES, type Answer, type Content, type R
 import { named, SCHEMAS, text, whole, type Schema } from './schemas.js';
 
 const ERRORS: Record<number, string> = {
-  307: 'LANE_MOVED: this process is being drained. Location has the new address.',
+  307:
+    'LANE_MOVED: this process is handing over its lanes before it exits. The Location header has the ' + 'new address.',
   400: 'The request is malformed.',
   401: 'TOKEN_NEEDED.',
   403: 'The token does not allow this route or lane, or the caller is refused for another reason.',
   404: 'There is no such lane, block or snapshot here. BLOCK_TRIMMED: the block was removed.',
-  408: 'REQUEST_TIMEOUT: the request stopped arriving.',
+  408: 'REQUEST_TIMEOUT: the rest of the request did not arrive in time.',
   409: 'KEY_CONFLICT, CURSOR_LOST, NO_SNAPSHOTS or STATE_DIVERGED.',
   413: 'The item, the batch or the body is too large.',
   415: 'ENCODED_BODY: compressed bodies are not supported.',
-  421: 'WRONG_CLUSTER, or LANE_MOVED to a sequencer without an address.',
+  421:
+    "WRONG_CLUSTER: the request is for another cluster or lane. LANE_MOVED: the lane's new leader " +
+    'has no HTTP address.',
   422: 'The child process rejected the item or the query, or failed while processing it.',
-  501: 'NO_STATE_MACHINE: no child of this sequencer answers queries.',
+  501: 'NO_STATE_MACHINE: this sequencer has no child process that answers queries.',
   503:
-    'Retry after Retry-After, at any sequencer. The request had no effect, except that a line of a batch with ' +
-    'OUTCOME_UNKNOWN may be sequenced.',
+    'Wait for the time in Retry-After, then retry at any sequencer. The request had no effect, ' +
+    'except that a line of a batch with OUTCOME_UNKNOWN may have been sequenced.',
   504:
-    'OUTCOME_UNKNOWN: the items may be sequenced. Send them again with the same keys. An item without a key would ' +
-    'be sequenced twice.',
+    'OUTCOME_UNKNOWN: the items may have been sequenced. Send them again with the same keys. An item ' +
+    'without a key would be sequenced twice.',
 };
 const ERROR_HEADERS: Record<number, Answer['headers']> = {
   307: { Location: text() },

@@ -25,7 +25,8 @@ function object(fields: Record<string, Schema>): Schema {
 const HASH: Schema = { type: 'string', pattern: '^[0-9a-f]{64}$' };
 const TIME = long('ms since 1970');
 const FENCE = text(
-  'The fencing token of a term, in decimal digits. Compare two fences of one lane as signed 64-bit integers.',
+  'The fencing token of a term, in decimal digits. Compare two fencing tokens of one lane as ' +
+    'signed 64-bit integers.',
 );
 const ROLE = text('follower, promoting, leader or stopping');
 const SEEN_LEADER = orNull(object({ id: text(), epoch: long(), url: text() }));
@@ -43,7 +44,7 @@ export const SCHEMAS: Record<string, Schema> = {
       'line?': whole('The line number in the batch, counted from 1.'),
       'limit?': long('The limit that was exceeded.'),
       'head?': long('The highest block of this sequencer.'),
-      'floor?': long("The height just below this sequencer's first block."),
+      'floor?': long('The height just below the oldest block that this sequencer still has.'),
       'firstHeight?': long('BLOCK_TRIMMED: the first block that is kept.'),
       'leader?': text('LANE_MOVED: the new leader of the lane.'),
       'url?': text('LANE_MOVED: the new address of the lane, or an empty string.'),
@@ -60,17 +61,20 @@ export const SCHEMAS: Record<string, Schema> = {
     index: whole(),
     epoch: long(),
     'fence?': FENCE,
-    'result?': { description: "With wait=result: the child's result for the item, any JSON value." },
+    'result?': { description: "With wait=result: the child process's result for the item, any JSON value." },
     'resultUnknown?': text('With wait=result: why there is no result. The item is committed.'),
-    'resultCode?': text('The same reason as a code.'),
-    'askAgain?': flag('Submitting the same key again may give the result.'),
+    'resultCode?': text('The reason in resultUnknown, as an error code.'),
+    'askAgain?': flag('True if submitting the item again with the same key may return the result.'),
   }),
   Item: object({
     height: long(),
     index: whole(),
     key: orNull(text()),
     timestamp: TIME,
-    cursor: text('Opaque, and not sortable. Save it together with the effect of the item, and resume with `after`.'),
+    cursor: text(
+      'The position of the item, as an opaque string that is not sortable. Save it atomically with ' +
+        'your processing of the item, and resume with `after`.',
+    ),
     'data?': text('The content of the item, if it is valid UTF-8.'),
     'base64?': base64('The content of the item, if it is not valid UTF-8.'),
     'digest?': { ...HASH, description: 'With --producer exec: the SHA-256 of the item, in place of its content.' },
@@ -80,7 +84,7 @@ export const SCHEMAS: Record<string, Schema> = {
     hash: HASH,
     parent: HASH,
     timestamp: TIME,
-    epoch: long('The term that wrote this copy of the block. Do not use it as a fencing token.'),
+    epoch: long('The epoch in which this copy of the block was written. Do not use it as a fencing token.'),
     data: base64('The data of the block.'),
   }),
   Head: object({ height: long(), hash: HASH, epoch: long() }),
@@ -98,7 +102,10 @@ export const SCHEMAS: Record<string, Schema> = {
     hash: HASH,
     'firstHeight?': long("The lowest block in this sequencer's store."),
     'keysFrom?': long('The lowest block that is needed for the remembered idempotency keys.'),
-    'keysWholeAt?': long('Below this height the store may be missing idempotency keys.'),
+    'keysWholeAt?': long(
+      'Until the store has reached this height, it may lack idempotency keys that are still within the ' +
+        'de-duplication window.',
+    ),
     epoch: long("The epoch of this sequencer's current term, or 0 without one."),
     'fence?': FENCE,
     leaseMs: number(),
@@ -128,12 +135,12 @@ export const SCHEMAS: Record<string, Schema> = {
     terms: list(
       object({
         epoch: long(),
-        leader: text('Empty when this sequencer did not see who led.'),
+        leader: text('Empty when this sequencer does not know which sequencer led this term.'),
         heightFrom: long(),
         heightTo: long(),
         firstAt: TIME,
         lastAt: TIME,
-        trimmed: flag('The term may have begun earlier.'),
+        trimmed: flag('True if older blocks were trimmed, so the term may have begun earlier than shown.'),
         gapBeforeMs: orNull(number()),
       }),
     ),
@@ -178,7 +185,7 @@ export const SCHEMAS: Record<string, Schema> = {
     files: list(object({ path: text(), bytes: long(), sha256: HASH })),
   }),
   Lanes: object({
-    wanted: whole('How many lanes should run here.'),
+    wanted: whole('How many lanes this process should be running.'),
     lanes: list(
       object({
         lane: text(),

@@ -15,9 +15,9 @@ export function readerWarning(dir: string): string | undefined {
 }
 
 export const lossAcceptedWarning = (dir: string): string =>
-  `the store in ${dir} continues without its damaged journal, and joins the automatic recovery ` +
-  'roster as a new store. With automatic recovery, its sequencer may not be able to lead until you ' +
-  "run seq store forget for the store's old roster entry, which seq status shows";
+  `the store in ${dir} continues without its damaged journal, so automatic recovery treats it as a ` +
+  'new store. If automatic recovery is on, this sequencer may be unable to lead until you run seq ' +
+  "store forget with the store's old id, which seq status shows";
 
 export const setAsideWarning = (dir: string, path: string): string =>
   `the journal in ${dir} does not match lanes.mdb and was moved to ${path}. If lanes.mdb was removed or ` +
@@ -42,9 +42,9 @@ export function damagedJournal(dir: string, damage: string): SeqError {
     next: [
       advice('if the store was copied or moved, copy the file named journal together with lanes.mdb'),
       advice(
-        'otherwise check the disk and accept the loss. The sequencer then fetches the blocks that the ' +
-          'nodes or other sequencers have, and a recovery can read the lost blocks from another store that ' +
-          'you specify',
+        'otherwise check the disk and accept the loss of those blocks. The sequencer then fetches them ' +
+          'again if the nodes or other sequencers have them, and a recovery can read them from another ' +
+          'store that you specify',
       ),
       program('touch', acceptLossPath(resolve(dir))),
     ],

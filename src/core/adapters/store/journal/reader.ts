@@ -25,7 +25,7 @@ export function entriesAbove(file: ChainFile, dir: string, entries: readonly Jou
   if (next === undefined) return above;
   if (next.height === stored + 1 && (stored === 0 || next.parent === readHeader(file, stored)?.hash)) return above;
   if (existsSync(acceptLossPath(dir))) return [];
-  throw damagedJournal(dir, `its block ${next.height} does not follow block ${stored} of lanes.mdb`);
+  throw damagedJournal(dir, `the journal's block ${next.height} does not follow block ${stored} of lanes.mdb`);
 }
 
 /** A round is repeated when the writer's checkpoint has passed the reader meanwhile. */
@@ -150,7 +150,7 @@ class Frames {
     if (size !== JOURNAL_BYTES) return `the file has ${size} bytes instead of ${JOURNAL_BYTES}`;
     if (this.newest < 0) return 'the journal file does not belong to this lanes.mdb';
     if (this.newest > this.next)
-      return `frame ${this.next} cannot be read, and frame ${this.newest} was written after it`;
+      return `journal record ${this.next} cannot be read, although the later record ${this.newest} exists`;
     return undefined;
   }
 

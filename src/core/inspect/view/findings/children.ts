@@ -47,20 +47,20 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   const { recorded, replayed, isOfLoad, lacksSnapshot } = rewrite ?? {};
   if (lacksSnapshot === true) return withoutSnapshot(ids);
   const trust =
-    `or, if the change is meant, restart ${ids} once with --trust-state; old idempotency keys then ` +
-    'get the new results';
+    `or, if the new results are intended, restart ${ids} once with --trust-state; retries of old ` +
+    'items then return the new results';
   const earlier = `restart ${ids} with the earlier build of the child process`;
   if (isOfLoad === true) return [...afterWrongSnapshot(ids), trust];
   if (recorded?.version !== replayed?.version)
     return [`restart ${ids} with the build that recorded those results (the earlier build, or the leader's)`, trust];
-  return [`if the code has changed under the same version, ${earlier}`, NOT_DETERMINISTIC, trust];
+  return [`if the application's code changed but its version did not, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
 function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding {
   const outcome =
     rewrite?.replayed.version === undefined
-      ? `on ${ids}, the blocks that changed return no results`
-      : `on ${ids}, leading and queries are disabled`;
+      ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`
+      : `${ids} will not lead or answer queries`;
   return warning(
     'STATE_DIVERGED',
     `${what}: ${outcome}`,

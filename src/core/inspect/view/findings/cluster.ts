@@ -72,7 +72,9 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
       idsOf(admitted),
       [
         ...(own?.alive === true ? [] : start),
-        ...(facts.hold !== null || isHeld(facts) ? [advice(`a hold keeps ${id} from leading`), seq('resume')] : []),
+        ...(facts.hold !== null || isHeld(facts)
+          ? [advice(`a failover pause (seq hold) keeps ${id} from leading`), seq('resume')]
+          : []),
         ...handOver,
         seq('wait', { for: `height=${height}`, timeout: '1m' }),
         advice(
@@ -109,7 +111,7 @@ function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): F
   if (!wasRemoved) return null;
   return crit(
     'LANE_REMOVED',
-    'the lane was removed with seq lane rm, so no recovery brings it back',
+    'the lane was removed with seq lane rm, so it cannot be recovered',
     [],
     [
       advice('choose another lane (--lane), or repeat the removal to delete its remaining data from the nodes'),
@@ -159,14 +161,15 @@ function isMostlyLost(facts: Facts): boolean {
 }
 
 const ONE_OF_MANY: NextStep = advice(
-  'if this node is an emptied member of a larger cluster, do not initialise it; connect to another ' + 'node instead',
+  'if this node is a member of a larger cluster and has lost its data, do not initialise it; ' +
+    'connect to another node instead',
 );
 
 /** Nodes that have all lost their data look exactly like new ones. */
 const HAD_A_CHAIN: NextStep = manual(
   { type: 'pass-stores' },
-  'if the cluster had a chain, do not initialise it: ' +
-    'start its sequencers; if they refuse, give their --store to seq cluster recover',
+  'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse to ' +
+    'start, pass their --store to seq cluster recover',
 );
 
 function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
@@ -213,7 +216,7 @@ function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): 
 /** Sequencers with a chain have met these nodes since they became empty, and do not run now. */
 function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Finding {
   const ids = list(absent.map(({ id }) => id));
-  const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} had a chain for them`;
+  const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} had blocks from these nodes`;
   return crit('NOT_INITIALISED', reason, idsOf(empty), [
     ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
     // Only a store that is given can be read: no sequencer runs.
@@ -262,8 +265,8 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   if (!enoughWithSilent && admitted.length + undone.length >= quorum)
     return crit(
       'NO_QUORUM',
-      `${noQuorumText(facts)}; ${parts.join('; ')}; ` +
-        'their admission records were edited by hand, and the next steps undo that',
+      `${noQuorumText(facts)}; ${parts.join('; ')}; their admission records were edited by hand, and ` +
+        'the commands below undo the edit',
       idsOf(out),
       undone,
     );

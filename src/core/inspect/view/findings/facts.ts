@@ -23,7 +23,7 @@ export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'nex
   retired: string[];
 };
 
-export const LOCKS_ONLY = 'the default lane is used only for locks and needs no leader';
+export const LOCKS_ONLY = 'the default lane is used only for seq lock and needs no leader';
 
 export function crit(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Finding {
   return { verdict: 'CRIT', code, reason, nodes, next };

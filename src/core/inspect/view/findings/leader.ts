@@ -63,9 +63,13 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const { hold, quorum, sequencers } = facts;
   const noLeader = (why: string, next: readonly NextStep[]): Finding =>
     crit('NO_LEADER', `there is no leader; ${why}`, [], next);
-  if (hold !== null) return noLeader(`elections are on hold (set by ${hold.by}: ${hold.reason})`, [seq('resume')]);
+  if (hold !== null) return noLeader(`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, [seq('resume')]);
   if (isHeld(facts))
-    return noLeader(`a hold is left on ${list(facts.heldOn)}, and the other nodes are not a quorum`, [seq('resume')]);
+    return noLeader(
+      `a failover pause (seq hold) is still set on ${list(facts.heldOn)}, and the other nodes are too ` +
+        'few for a quorum',
+      [seq('resume')],
+    );
   const holders = [...new Set(members(facts).flatMap((n) => (!n.admitted || n.holder === null ? [] : [n.holder])))];
   if (holders.length > 0)
     return noLeader(
@@ -105,7 +109,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
   const have = opening.length === 1 ? 'runs with --lanes, and has' : 'run with --lanes, and have';
   if (options.isHomeLost)
     return withAbsent(`${list(opening)} ${have} no list of lanes while the default lane has no quorum`, [
-      advice('recover the default lane too; seq status without --lane and --lanes shows the steps'),
+      advice('recover the default lane too; seq status (without --lane or --lanes) shows the steps'),
     ]);
   return withAbsent(`${list(opening)} ${have} not opened this lane${told}`, [
     seq('wait', { for: 'leader', timeout: '15s' }),
@@ -134,7 +138,8 @@ function fetchTrimmed(facts: Facts): NextStep[] {
     ),
     manual(
       { type: 'use-backup' },
-      'if every such store is lost, only a backup has these blocks: start a sequencer with --backup TARGET',
+      'if every store that has the trimmed blocks is lost, only a backup has them: start a sequencer ' +
+        'with --backup TARGET',
     ),
     ...fromAbandonedStore(facts, floor),
   ];
@@ -165,8 +170,8 @@ function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): 
   return [
     ...restartSteps(facts, blank('ID')),
     advice(
-      'the lane was recovered without blocks; use a new sequencer only if no existing store has blocks ' +
-        'of this lane',
+      'the lane was recovered with an empty chain; start a sequencer with a new store only if no ' +
+        'existing store has blocks of this lane',
     ),
     runStep(facts, { id: blank('NEW') }),
     ...otherLanes,

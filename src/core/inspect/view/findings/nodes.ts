@@ -178,10 +178,10 @@ function foreignFinding(facts: Facts, n: NodeRow): Finding {
       // One command hands it to the leaders of all lanes, and keeps its streams aside.
       return warning('NODE_FOREIGN', missed, [id], seq('cluster recover', { 'dry-run': true }));
     }
-    const byHand = isMisnamed(facts, n) ? ', which no recovery can have written' : '';
+    const byHand = isMisnamed(facts, n) ? ', which is not a valid generation number' : '';
     const reason =
-      `${id} is in another generation of this cluster; ${note}${byHand}, and the other nodes are in ` +
-      `${facts.cluster}; ` +
+      `${id} has a different generation (recovery count) in its cluster id; ${note}${byHand}, and the ` +
+      `other nodes are in ${facts.cluster}; ` +
       REFILL;
     return warning('NODE_FOREIGN', reason, [id], forgetRecord(url, facts.lane));
   }

@@ -44,7 +44,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
     return withNewcomers(finding, seen, options);
   const lost = isGivenUp
-    ? 'the sequencers have stopped this generation of the chain for a recovery'
+    ? 'the sequencers have stopped writing so that the cluster can be recovered'
     : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
@@ -52,7 +52,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
   const { later, silent } = membersMissed(seen, facts);
   if (silent.length > 0 && later.length === 0)
-    return crit('NO_QUORUM', `${lost}; too few of the members that the stores know respond`, finding.nodes, [
+    return crit('NO_QUORUM', `${lost}; too few of the member nodes recorded in the stores respond`, finding.nodes, [
       startMembers(silent),
       ...silent.map(({ url }) => redis(url, 'ping')),
     ]);
@@ -69,12 +69,14 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
     return crit(
       'NO_QUORUM',
-      `${lost}, and no running sequencer has a store on the roster for automatic recovery`,
+      `${lost}, and no running sequencer has a store that is registered for automatic recovery`,
       finding.nodes,
       [byHand],
     );
   if (later.length > 0) {
-    const reason = `${lost}, and do not know the members ${placesOf(later)}, which the recovery may wait for`;
+    const reason =
+      `${lost}; the recovery may be waiting for the members ${placesOf(later)}, which only the stores ` +
+      'have on record';
     return crit('NO_QUORUM', reason, finding.nodes, [
       startMembers([...later, ...silent]),
       ...[...later, ...silent].map(({ url }) => redis(url, 'ping')),
@@ -133,8 +135,8 @@ function withNewcomers(finding: Finding, seen: Posts, options: SummarizeOptions)
   const steps = [
     ...absent.flatMap((seat) => bringBack(seat, seen, options)),
     advice(
-      'only if every store on the recovery roster is lost, let the stores of the running sequencers ' +
-        'form a new roster',
+      'only if every store that is registered for automatic recovery is lost, register the stores of ' +
+        'the running sequencers instead',
     ),
     { ...withoutThem, lane: DEFAULT_LANE },
   ];
@@ -196,8 +198,8 @@ export function withLostHosts(finding: Finding, facts: Facts, options: Summarize
     if (typeof id !== 'string' || names.includes(id) || roster.roster.gone.size === 0) return step;
     return manual(
       { type: 'start-sequencers', ids: [id] },
-      `the store of ${id} is not on the roster for automatic recovery; if it was forgotten (seq store ` +
-        `forget), start ${id} with an empty store`,
+      `the store of ${id} is not registered for automatic recovery; if it was removed with seq store ` +
+        `forget, start ${id} with an empty store`,
     );
   });
   return { ...finding, next: [...next, ...forget] };

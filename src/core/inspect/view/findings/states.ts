@@ -7,8 +7,8 @@ import type { Finding } from '../cluster-view.js';
 import { crit, list, warning, type Facts } from './facts.js';
 
 const FINISH_DEPLOY =
-  'or, if the change is meant, restart each sequencer of the earlier build once with the new build ' +
-  'and --trust-state; old idempotency keys then get the new results';
+  'or, if the new behaviour is intended, restart each sequencer that still runs the earlier build ' +
+  'once with the new build and --trust-state; retries of old items then return the new results';
 
 export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const disputes = sequencers.flatMap(({ id, dispute }) =>
@@ -27,13 +27,13 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
   const explain = seq('explain', 'STATE_DIVERGED');
   const rebuild = (who: string) =>
     advice(
-      `fix the child process of ${who}, remove any state that the child process keeps itself, and ` +
+      `fix the child process of ${who}, remove any state that the child process saves on its own, and ` +
         'restart that sequencer',
     );
   const versions = new Set(sequencers.flatMap(({ child }) => child?.version ?? []));
   const ofDeploy = versions.size > 1 ? [advice(FINISH_DEPLOY)] : [];
   if (outvoted.length === disputes.length) {
-    const outcome = outvoted.length === 1 ? 'is outvoted, and does not' : 'are outvoted, and do not';
+    const outcome = outvoted.length === 1 ? 'is in the minority, and does not' : 'are in the minority, and do not';
     const reason = `${differ}; ${list(outvoted)} ${outcome} lead or answer queries`;
     const copy = advice(
       `if the state differs again with the same build, run seq snapshot, and restart ${list(outvoted)} ` +
@@ -52,11 +52,13 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
       `${differ}; ${outcomes.join('; ')}`,
       [],
       [
-        advice('start one more sequencer with an empty store; its child process applies that block and breaks the tie'),
+        advice(
+          'start one more sequencer with an empty store; the application state that it computes breaks the ' + 'tie',
+        ),
         ...ofDeploy,
         advice(
-          'or, if you know which state is right, restart the sequencer that has this state once with ' +
-            '--trust-state',
+          'or, if you know which application state is right, restart the sequencer that has this state ' +
+            'once with --trust-state',
         ),
         explain,
       ],

@@ -44,12 +44,13 @@ function holdFindings({ hold, heldOn, leader }: Facts): Finding[] {
   if (heldOn.length === 0 || leader === null) return [];
   if (hold === null) {
     const left =
-      `a hold is left on ${list(heldOn)}; a node on hold will not vote for a successor ` + `if ${leader.id} fails`;
+      `a failover pause (seq hold) is still set on ${list(heldOn)}, which will not vote for a new ` +
+      `leader if ${leader.id} fails`;
     return [warning('HELD', left, [], seq('resume'))];
   }
   const reason =
-    `failover is on hold for another ${Math.ceil(hold.ttlMs / 1000)} s (set by ${hold.by}: ${hold.reason}); ` +
-    `no sequencer takes over if ${leader.id} fails`;
+    `failover is paused for another ${Math.ceil(hold.ttlMs / 1000)} s (seq hold by ${hold.by}: ` +
+    `${hold.reason}); no sequencer takes over if ${leader.id} fails`;
   return [warning('HELD', reason, [], seq('resume'))];
 }
 
