@@ -60,6 +60,7 @@ export const LONG = {
   'test/cli/client-package.test.ts': COMMANDS,
   'test/integration/client-network.test.ts': 'waits for slow lines in real time',
   'test/cli/every-command.test.ts': COMMANDS,
+  'test/cli/guides.test.ts': COMMANDS,
   'test/cli/launcher.test.ts': COMMANDS,
   'test/cli/package.test.ts': COMMANDS,
   'test/cli/production-checklist.test.ts': COMMANDS,

@@ -1,0 +1,210 @@
+// The terminal sessions in which test/cli/guides.test.ts types the blocks of the guides that have no test of their own.
+import { blockWith, type Command } from './guide-blocks.js';
+
+/** One code block of a guide. Every command in it must exit with 0. */
+export interface BlockStep {
+  page: string;
+  /** Text that only this block of the page contains. */
+  block: string;
+  /** The page's example values, and what the test has in their place. */
+  replace?: Record<string, string>;
+  /** Commands that are not typed. */
+  skip?: RegExp;
+  /** What the block's commands must print. */
+  prints?: RegExp;
+}
+
+/** A string is a command of the test's own, which prepares the next block or checks the effect of the last one. */
+export type Step = string | BlockStep;
+
+export interface Session {
+  name: string;
+  /** Starts three empty Redis servers, whose addresses are in $R1, $R2 and $R3. */
+  hasServers?: boolean;
+  steps: Step[];
+}
+
+export function commandsOf({ page, block, skip }: BlockStep): Command[] {
+  return blockWith(page, block).commands.filter(({ text }) => !skip?.test(text));
+}
+
+/** The files that the guides ask their reader to have. */
+export const FILES = {
+  'store.mjs': blockWith('docs/APPLICATIONS.md', "from 'seqctl/app'").body,
+  'sum.mjs': `import { serve } from 'seqctl/app';\n${blockWith('docs/APPLICATION-UPGRADES.md', "version: '1'").body}`,
+  'report.sh': '#!/bin/sh\necho "report under fence $SEQUENCER_FENCE"\n',
+  'lanes.txt': 'tile-1\ntile-2\n',
+  token: 'a-token-that-only-this-test-uses\n',
+};
+
+const LAB = { '-c prod': '-c lab' };
+const TOKEN = { '/etc/seq/token': '$HOME/token' };
+const BACKUP = { '/mnt/backup/seq': 'backup', 's3://backups/seq': 'backup' };
+const ANY_PORT = '--http 127.0.0.1:0';
+const LAB_STORE = '$XDG_STATE_HOME/seq/lab/seq-a/data';
+const wait = (condition: string, more = '') => `seq wait --for ${condition} --timeout 1m ${more}`;
+const retry = (command: string) => `until ${command}; do sleep 0.2; done`;
+const heightOfLastItem = (more = '') => `height=$(seq stream tail --items -o plain ${more} | tail -n 1 | cut -f 1)`;
+const STOP_JOBS = 'kill $(jobs -p) && wait';
+
+export const SESSIONS: Session[] = [
+  {
+    name: 'a lab with one lane',
+    steps: [
+      'seq lab up --eager',
+      wait('healthy', '-c lab'),
+      { page: 'README.md', block: "echo 'buy 3'", skip: /^(npm|alias) /, prints: /1 item is sequenced/ },
+      'seq context use lab',
+      { page: 'docs/OPERATING.md', block: '$ seq status' },
+      { page: 'docs/ITEMS.md', block: '$ seq submit' },
+      { page: 'docs/ITEMS.md', block: '$ seq stream tail', prints: /0 +first\n.*1 +second\n.*2 +third/ },
+      heightOfLastItem(),
+      { page: 'docs/ITEMS.md', block: '$ seq trace', replace: { '--height 6': '--height $height' } },
+      { page: 'docs/SCRIPTING.md', block: 'seq events' },
+      { page: 'docs/LOCKS.md', block: 'seq lock', replace: LAB, prints: /report under fence \d+/ },
+      { page: 'docs/MONITORING.md', block: 'seq alerts print', replace: LAB },
+      {
+        page: 'docs/MONITORING.md',
+        block: 'seq check stream',
+        replace: { ...LAB, '/var/lib/prometheus/node-exporter': '$HOME' },
+      },
+      "grep -q 'alert: Seq' seq-alerts.yml && grep -q panels seq-dashboard.json && grep -q '^seq_' seq.prom",
+      { page: 'docs/DEPLOYING.md', block: 'seq service print compose', replace: { ...LAB, ...TOKEN } },
+      { page: 'docs/DEPLOYING.md', block: 'seq service print kubernetes', replace: { ...LAB, ...TOKEN } },
+      'grep -q ^services: compose.yaml && grep -q StatefulSet seq.yaml',
+      { page: 'docs/BACKUP.md', block: '$ seq backup create', replace: { ...BACKUP, '/var/lib/seq': LAB_STORE } },
+      { page: 'docs/BACKUP.md', block: 'seq backup prune', replace: BACKUP },
+      { page: 'docs/RESTORE.md', block: '$ seq backup restore', replace: { ...BACKUP, '/var/lib/seq/b': 'restored' } },
+      // test/released runs these four between real releases. A lab is already at the current format level.
+      { page: 'docs/UPGRADING.md', block: 'seq cluster upgrade' },
+      { page: 'docs/UPGRADING.md', block: 'seq cluster set --auto-recover' },
+      { page: 'docs/UPGRADING.md', block: '--to 0.2.0', replace: { DIR: 'restored' } },
+      { page: 'docs/UPGRADING.md', block: 'add --lane for a lane', replace: { DIR: 'restored' } },
+      'seq lab kill seq-b',
+      retry('seq store forget --dry-run | grep absent'),
+      { page: 'docs/RECOVERY.md', block: 'seq store forget seq-c', replace: { 'seq-c': 'seq-b' } },
+      'seq lab kill seq-a && seq lab wipe r1 && seq lab wipe r2',
+      {
+        page: 'docs/LOCKS.md',
+        block: '--fence-above',
+        replace: { ...LAB, '/var/lib/seq': LAB_STORE },
+        prints: /--fence-above 1798000000000000.*--confirm/s,
+      },
+    ],
+  },
+  {
+    name: 'a lab with a fleet',
+    hasServers: true,
+    steps: [
+      'seq lab up --lanes 4 --sequencers 2 && seq context use lab',
+      wait('healthy', "--lanes 'tile-*'"),
+      { page: 'docs/LANES.md', block: '$ seq status' },
+      { page: 'docs/LANES-REFERENCE.md', block: 'seq lane ls' },
+      'seq stream export --lane tile-0001 --file saved.bundle',
+      {
+        page: 'docs/WATCH.md',
+        block: 'seq watch --interval',
+        replace: { 'orders,payments': 'tile-0001,tile-0002', FILE: 'saved.bundle' },
+      },
+      {
+        page: 'docs/LANES-REFERENCE.md',
+        block: 'seq node replace',
+        replace: { '10.0.0.9:6379': '$R1', '10.0.0.4:6379': '$R2' },
+      },
+      { page: 'docs/LANES.md', block: '$ seq lane drain', prints: /ended: +seq-a/ },
+      'seq lab down',
+      {
+        page: 'docs/LANES.md',
+        block: 'seq lab demo',
+        replace: { '--lanes 1000': '--lanes 4', '--lanes 100': '--lanes 4' },
+      },
+    ],
+  },
+  {
+    name: 'your own servers',
+    hasServers: true,
+    steps: [
+      {
+        page: 'README.md',
+        block: 'seq cluster init',
+        replace: {
+          '10.0.0.1': '$R1',
+          '10.0.0.2': '$R2',
+          '10.0.0.3': '$R3',
+          '/var/lib/seq/a': 'a',
+          ':7070': ':0',
+        },
+      },
+      `echo 5 | seq submit && ${STOP_JOBS}`,
+      { page: 'docs/DISK.md', block: '--keep 75GiB', replace: { ...BACKUP, '/var/lib/seq': 'a' } },
+      `${retry('seq backup ls backup | grep default')} && ${STOP_JOBS}`,
+      {
+        page: 'docs/LANES.md',
+        block: '--from-file',
+        replace: { ...TOKEN, '10.0.0.11:7070': '127.0.0.1:0 --store a' },
+      },
+      STOP_JOBS,
+    ],
+  },
+  {
+    name: 'child processes',
+    hasServers: true,
+    steps: [
+      'seq context set prod --node r1=$R1,r2=$R2,r3=$R3 --use && seq cluster init && seq lane add book tile-1',
+      `seq run --id seq-a --store a ${ANY_PORT} --eager --apply -- node sum.mjs`,
+      `echo 5 | seq submit --results && ${STOP_JOBS}`,
+      `seq run --id seq-a --store a ${ANY_PORT} --eager --lanes 'tile-*' -- node examples/world.mjs tiles`,
+      `echo 'A enter' | seq submit --lane tile-1 && ${STOP_JOBS}`,
+      {
+        page: 'docs/EXEC.md',
+        block: 'seq snapshot',
+        replace: { '-c prod': '-c prod --lane book', '--apply': `--store b ${ANY_PORT} --eager --apply` },
+      },
+      `echo '{"side":"buy","price":1,"size":1}' | seq submit --lane book --results`,
+      heightOfLastItem('--lane book'),
+      `${STOP_JOBS} && seq backup create backup --store b`,
+      {
+        page: 'docs/APPLICATION-UPGRADES.md',
+        block: 'seq replay',
+        replace: {
+          ...BACKUP,
+          '/var/lib/seq/a': 'a',
+          'world.mjs': 'examples/world.mjs',
+          'orderbook.py': 'examples/orderbook.py',
+          '5120': '$height',
+        },
+      },
+      {
+        page: 'examples/README.md',
+        block: 'examples/ledger.mjs',
+        replace: { '…': `--id seq-a --store c ${ANY_PORT} --eager`, '/tmp/': '$HOME/' },
+      },
+      retry('grep bob ledger-a.json'),
+    ],
+  },
+  {
+    name: 'applications',
+    steps: [
+      { page: 'docs/APPLICATIONS.md', block: 'node store.mjs', prints: /"1".*"2"/s },
+      { page: 'examples/README.md', block: 'examples/orderbook.py', prints: /"orders": ?2/ },
+    ],
+  },
+  {
+    name: 'the fuel dialect',
+    hasServers: true,
+    steps: [
+      `for node in $R1 $R2 $R3; do
+        printf '%s\\n' 'set poa:leader:lock owner px 600000' 'set poa:leader:lock:epoch:token 1' \\
+          "xadd poa:leader:lock:block:stream * height 71000 data A epoch 1 timestamp \${now:=$(date +%s)}" |
+          redis-cli -u redis://$node
+      done`,
+      'seq context set prod --node $R1,$R2,$R3',
+      {
+        page: 'docs/FUEL.md',
+        block: 'seq status --dialect',
+        replace: { '10.0.0.1': '$R1', '10.0.0.2': '$R2', '10.0.0.3': '$R3' },
+        prints: /71000.*committed/,
+      },
+    ],
+  },
+];
