@@ -10,6 +10,7 @@ import {
   type RequestOptions,
 } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import type { Socket } from 'node:net';
 import type { HttpAnswer } from './http-answer.js';
 import { resolver } from './resolver.js';
 
@@ -43,7 +44,6 @@ export interface HttpCall {
   sliding?: boolean;
   onStep?: (step: CallStep) => void;
   maxReplyBytes: number;
-  signal?: AbortSignal;
   /** Keeps connections between calls. Without it, every call opens a new connection. */
   agents?: Agents;
   /** Called when a limit ends the call although the host took the connection, as it does for a paused process. */
@@ -93,12 +93,20 @@ export class Agents {
   }
 }
 
+let lastBase: { url: string; parsed: URL } | undefined;
+
+/** Throws for text that is not a URL. The last result is cached, because a session asks several times per request. */
+export function parseBaseUrl(url: string): Readonly<URL> {
+  if (lastBase?.url !== url) lastBase = { url, parsed: new URL(url) };
+  return lastBase.parsed;
+}
+
 /** The URL to call, or a sentence that says what is wrong with it. */
 export function targetOf(url: string, path: string): URL | string {
   let target: URL;
   try {
-    const base = new URL(url);
-    target = new URL(base.pathname.replace(/\/$/, '') + path, base);
+    const base = parseBaseUrl(url);
+    target = new URL(base.pathname.replace(/\/$/, '') + path, base.href);
   } catch {
     return `${JSON.stringify(url)} is not a URL`;
   }
@@ -111,132 +119,180 @@ export function targetOf(url: string, path: string): URL | string {
 export function openRequest(
   target: URL,
   call: Pick<HttpCall, 'method' | 'body' | 'headers' | 'token' | 'tls' | 'agents'>,
-) {
-  const secure = target.protocol === 'https:';
+): ClientRequest {
+  const { protocol, hostname, port, pathname, search, username, password } = target;
+  const secure = protocol === 'https:';
+  const headers: Record<string, string> = Object.assign({}, call.headers);
+  if (call.body !== undefined) headers['content-length'] = String(call.body.length);
+  if (call.token !== undefined) headers['authorization'] = `Bearer ${call.token}`;
+  // Node copies the options several times for each request, and a URL would add a dozen of them.
   const options: RequestOptions & ClientTls = {
+    host: hostname.startsWith('[') ? hostname.slice(1, -1) : hostname,
+    port,
+    path: pathname + search,
     method: call.method ?? 'GET',
     agent: call.agents ? (secure ? call.agents.https : call.agents.http) : false,
     lookup: resolver.lookup,
-    ...call.tls,
-    headers: {
-      ...call.headers,
-      ...(call.body === undefined ? {} : { 'content-length': String(call.body.length) }),
-      ...(call.token === undefined ? {} : { authorization: `Bearer ${call.token}` }),
-    },
+    headers,
   };
-  return (secure ? httpsRequest : httpRequest)(target, options);
+  if (username !== '' || password !== '')
+    options.auth = `${decodeURIComponent(username)}:${decodeURIComponent(password)}`;
+  return (secure ? httpsRequest : httpRequest)(Object.assign(options, call.tls));
 }
 
-export function httpCall(call: HttpCall): Promise<HttpAnswer> {
-  return new Promise((resolve) => {
+export async function httpCall(call: HttpCall & { signal?: AbortSignal }): Promise<HttpAnswer> {
+  const { signal } = call;
+  if (signal?.aborted) return { outcome: 'not-sent', why: whyCancelled(signal.reason) };
+  const exchange = new HttpExchange(call);
+  const cancel = (): void => exchange.cancel(signal?.reason);
+  signal?.addEventListener('abort', cancel, { once: true });
+  const answer = await exchange.answer;
+  signal?.removeEventListener('abort', cancel);
+  return answer;
+}
+
+/** A call in progress. Submissions use it directly, because an AbortSignal for each request is expensive. */
+export class HttpExchange {
+  /** Never rejects. */
+  readonly answer: Promise<HttpAnswer>;
+  #resolve!: (answer: HttpAnswer) => void;
+  #target!: URL;
+  #request: ClientRequest | undefined;
+  #connectTimer: NodeJS.Timeout | undefined;
+  #answerTimer: NodeJS.Timeout | undefined;
+  #steps = 0;
+  /** The host has accepted the TCP connection. The TLS handshake may still be running. */
+  #isAccepted = false;
+  #isConnected = false;
+  #isReused = false;
+  #isSettled = false;
+
+  constructor(private readonly call: HttpCall) {
+    this.answer = new Promise((resolve) => (this.#resolve = resolve));
     const target = targetOf(call.url, call.path);
-    if (typeof target === 'string') return resolve({ outcome: 'not-sent', why: target });
-    if (call.signal?.aborted) return resolve({ outcome: 'not-sent', why: whyAborted(call.signal) });
-    let request: ClientRequest;
+    if (typeof target === 'string') this.#refuse(target);
+    else this.#send(target);
+  }
+
+  /** A `reason` that is a string becomes the `why` of the answer. */
+  cancel(reason?: unknown): void {
+    this.#fail(whyCancelled(reason));
+  }
+
+  #send(target: URL): void {
+    const { call } = this;
+    this.#target = target;
     try {
-      request = openRequest(target, call);
+      this.#request = openRequest(target, call);
     } catch (error) {
       // Node refuses a header or a certificate by throwing.
-      return resolve({
-        outcome: 'not-sent',
-        why: `no request to ${target.host} can be made: ${(error as Error).message}`,
-      });
+      return this.#refuse(`no request to ${target.host} can be made: ${(error as Error).message}`);
     }
-    let connecting: NodeJS.Timeout | undefined;
-    let deadline: NodeJS.Timeout | undefined;
-    let connected = false;
-    let taken = false;
-    let isReused = false;
-    let settled = false;
-    const settle = (answer: HttpAnswer) => {
-      if (settled) return;
-      settled = true;
-      const dnsProblem = answer.outcome === 'not-sent' && !taken ? resolver.problem(target.hostname) : undefined;
-      if (answer.outcome === 'not-sent' && dnsProblem !== undefined) answer.why += ` (DNS: ${dnsProblem})`;
-      clearTimeout(connecting);
-      clearTimeout(deadline);
-      call.signal?.removeEventListener('abort', aborted);
-      resolve(answer);
-      if (answer.outcome !== 'answered') request.destroy();
-    };
-    const failed = (why: string) => settle({ outcome: connected ? 'unknown' : 'not-sent', why });
-    let steps = 0;
-    const stepped = (step: CallStep) => {
-      if (settled) return;
-      call.onStep?.(step);
-      if (!call.sliding) return;
-      steps += 1;
-      deadline?.refresh();
-      if (!connected) connecting?.refresh();
-    };
-    const aborted = () => failed(whyAborted(call.signal!));
-    // Timers run before sockets are read. After this process was busy, what has arrived meanwhile is read first.
-    const late = (why: string, isOver: () => boolean) => {
-      const stepsBefore = steps;
-      setImmediate(() => {
-        if (settled || isOver() || steps > stepsBefore) return;
-        if (taken) call.onHang?.();
-        if (isReused) call.agents?.dropIdle();
-        settle({ outcome: connected ? 'unknown' : 'not-sent', why, timedOut: true });
-      });
-    };
-    // The limits begin when the request has its socket: the wait behind this process's other calls is not the host's.
-    request.on('socket', (socket) => {
-      if (settled) return;
-      deadline = setTimeout(
-        () => late(`${target.host} did not answer within ${call.limitMs} ms`, () => false),
-        call.limitMs,
-      );
-      // A socket that another request has just left is not marked as reused.
-      isReused = request.reusedSocket || socket.bytesRead > 0;
-      connected = isReused;
-      stepped(isReused ? 'reused' : 'connecting');
-      if (connected) return;
-      connecting = setTimeout(
-        () => late(`connecting to ${target.host} took longer than ${call.connectMs} ms`, () => connected),
-        call.connectMs,
-      );
-      socket.once('lookup', () => stepped('connecting'));
-      socket.once('connect', () => {
-        taken = true;
-        stepped('connecting');
-      });
-      socket.once(target.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
-        connected = true;
-        stepped('connected');
-      });
-    });
-    request.on('continue', () => stepped('continued'));
-    request.on('error', (error: Error & { code?: string }) => {
-      const why = `the connection to ${target.host} failed: ${error.message || error.code}`;
-      if (UNTRUSTED.has(error.code ?? '')) settle({ outcome: 'not-sent', why: `${why}: ${TRUST_IT}`, untrusted: true });
-      else failed(why);
-    });
-    request.on('response', (response: IncomingMessage) => {
-      const chunks: Buffer[] = [];
-      let size = 0;
-      stepped('received');
-      response.on('data', (chunk: Buffer) => {
-        stepped('received');
-        size += chunk.length;
-        if (size > call.maxReplyBytes)
-          failed(`the response from ${target.host} is larger than ${call.maxReplyBytes} bytes`);
-        else chunks.push(chunk);
-      });
-      response.on('error', (error) => failed(`the response from ${target.host} was interrupted: ${error.message}`));
-      response.on('end', () =>
-        settle({
-          outcome: 'answered',
-          status: response.statusCode ?? 0,
-          headers: response.headers,
-          body: Buffer.concat(chunks, size),
-        }),
-      );
-    });
-    call.signal?.addEventListener('abort', aborted, { once: true });
-    if (call.sliding && call.body) writeInPieces(request, call.body, () => stepped('sent'));
+    const request = this.#request;
+    request.on('socket', (socket) => this.#onSocket(socket, request.reusedSocket));
+    request.on('continue', () => this.#onStep('continued'));
+    request.on('error', (error) => this.#onError(error));
+    request.on('response', (response) => this.#onResponse(response));
+    if (call.sliding && call.body) writeInPieces(request, call.body, () => this.#onStep('sent'));
     else request.end(call.body);
-  });
+  }
+
+  /** The timeouts begin here, because the wait behind this process's other calls is not the host's fault. */
+  #onSocket(socket: Socket, isMarkedReused: boolean): void {
+    if (this.#isSettled) return;
+    const { limitMs, connectMs } = this.call;
+    const target = this.#target;
+    this.#answerTimer = setTimeout(
+      () => this.#onTimeout(`${target.host} did not answer within ${limitMs} ms`, () => false),
+      limitMs,
+    );
+    // A socket that another request has just left is not marked as reused.
+    this.#isReused = isMarkedReused || socket.bytesRead > 0;
+    this.#isConnected = this.#isReused;
+    this.#onStep(this.#isReused ? 'reused' : 'connecting');
+    if (this.#isConnected) return;
+    this.#connectTimer = setTimeout(
+      () => this.#onTimeout(`connecting to ${target.host} took longer than ${connectMs} ms`, () => this.#isConnected),
+      connectMs,
+    );
+    socket.once('lookup', () => this.#onStep('connecting'));
+    socket.once('connect', () => {
+      this.#isAccepted = true;
+      this.#onStep('connecting');
+    });
+    socket.once(target.protocol === 'https:' ? 'secureConnect' : 'connect', () => {
+      this.#isConnected = true;
+      this.#onStep('connected');
+    });
+  }
+
+  #onResponse(response: IncomingMessage): void {
+    const { maxReplyBytes } = this.call;
+    const target = this.#target;
+    const chunks: Buffer[] = [];
+    let size = 0;
+    this.#onStep('received');
+    response.on('data', (chunk: Buffer) => {
+      this.#onStep('received');
+      size += chunk.length;
+      if (size > maxReplyBytes) this.#fail(`the response from ${target.host} is larger than ${maxReplyBytes} bytes`);
+      else chunks.push(chunk);
+    });
+    response.on('error', (error) => this.#fail(`the response from ${target.host} was interrupted: ${error.message}`));
+    response.on('end', () => {
+      if (this.#isSettled) return;
+      const body = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks, size);
+      this.#settle({ outcome: 'answered', status: response.statusCode ?? 0, headers: response.headers, body });
+    });
+  }
+
+  #onStep(step: CallStep): void {
+    if (this.#isSettled) return;
+    this.call.onStep?.(step);
+    if (!this.call.sliding) return;
+    this.#steps += 1;
+    this.#answerTimer?.refresh();
+    if (!this.#isConnected) this.#connectTimer?.refresh();
+  }
+
+  #onError(error: Error & { code?: string }): void {
+    const why = `the connection to ${this.#target.host} failed: ${error.message || error.code}`;
+    if (!UNTRUSTED.has(error.code ?? '')) return this.#fail(why);
+    this.#settle({ outcome: 'not-sent', why: `${why}: ${TRUST_IT}`, untrusted: true });
+  }
+
+  /** Timers run before sockets are read. After this process was busy, what has arrived meanwhile is read first. */
+  #onTimeout(why: string, isObsolete: () => boolean): void {
+    const stepsBefore = this.#steps;
+    setImmediate(() => {
+      if (this.#isSettled || isObsolete() || this.#steps > stepsBefore) return;
+      if (this.#isAccepted) this.call.onHang?.();
+      if (this.#isReused) this.call.agents?.dropIdle();
+      this.#settle({ outcome: this.#isConnected ? 'unknown' : 'not-sent', why, timedOut: true });
+    });
+  }
+
+  #refuse(why: string): void {
+    this.#isSettled = true;
+    this.#resolve({ outcome: 'not-sent', why });
+  }
+
+  #fail(why: string): void {
+    this.#settle({ outcome: this.#isConnected ? 'unknown' : 'not-sent', why });
+  }
+
+  #settle(answer: HttpAnswer): void {
+    if (this.#isSettled) return;
+    this.#isSettled = true;
+    if (answer.outcome === 'not-sent' && !this.#isAccepted) {
+      const dnsProblem = resolver.problem(this.#target.hostname);
+      if (dnsProblem !== undefined) answer.why += ` (DNS: ${dnsProblem})`;
+    }
+    clearTimeout(this.#connectTimer);
+    clearTimeout(this.#answerTimer);
+    this.#resolve(answer);
+    if (answer.outcome !== 'answered') this.#request?.destroy();
+  }
 }
 
 function writeInPieces(request: ClientRequest, body: Buffer, onSent: () => void): void {
@@ -248,6 +304,6 @@ function writeInPieces(request: ClientRequest, body: Buffer, onSent: () => void)
   });
 }
 
-function whyAborted({ reason }: AbortSignal): string {
+function whyCancelled(reason: unknown): string {
   return typeof reason === 'string' ? reason : 'cancelled by the caller';
 }

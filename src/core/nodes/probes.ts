@@ -1,7 +1,7 @@
 // Asks sequencers for their status, and tells a slow address from a dead one. A probe that misses its limit is reported
 // as missed, but goes on. If its answer comes after all, it serves those who ask that address then, and the address's
 // limit grows. A dead sequencer never answers, so its limit stays short.
-import type { CallStep } from '../base/http-call.js';
+import { parseBaseUrl, type CallStep } from '../base/http-call.js';
 import { askStatus, type SequencerAccess, type StatusAnswer } from './sequencer-client.js';
 
 /** `askedAt`: when the request left that this answers, by `performance.now()`. */
@@ -134,5 +134,9 @@ function abandon({ overdue }: Address): void {
 }
 
 export function hostOf(url: string): string {
-  return URL.canParse(url) ? new URL(url).host : url;
+  try {
+    return parseBaseUrl(url).host;
+  } catch {
+    return url;
+  }
 }

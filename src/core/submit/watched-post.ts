@@ -2,7 +2,7 @@
 // the sequencer is silent, when it no longer leads, or when a firewall has forgotten the request's connection.
 // Silence proves nothing while the probes may be queued behind this caller's own uploads. Another sequencer that
 // answers in time rules that out.
-import { httpCall, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
+import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
 import type { Probed } from '../nodes/probes.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import { STATUS_MS, type Sequencers } from './sequencers.js';
@@ -43,8 +43,9 @@ const EXPECTATION_FAILED = 417;
 
 export class WatchedPost {
   readonly sentAt = performance.now();
-  readonly #stop = new AbortController();
   readonly #answer: Promise<HttpAnswer>;
+  #exchange!: HttpExchange;
+  #isCancelled = false;
   #movedAt = this.sentAt;
   /** When the request left on a kept connection that has not confirmed it yet. */
   #unconfirmedAt = Infinity;
@@ -57,7 +58,8 @@ export class WatchedPost {
   }
 
   cancel(why?: string): void {
-    this.#stop.abort(why);
+    this.#isCancelled = true;
+    this.#exchange.cancel(why);
   }
 
   async answer(watch: Watch): Promise<HttpAnswer> {
@@ -106,8 +108,10 @@ export class WatchedPost {
       if (step === 'continued' && uplink.confirmations === 'doubtful') uplink.confirmations = 'expected';
     };
     uplink.bytes += body.length;
-    const answer = await httpCall({
-      ...access,
+    this.#exchange = new HttpExchange({
+      token: access.token,
+      tls: access.tls,
+      agents: access.agents,
       url,
       path,
       method: 'POST',
@@ -118,8 +122,8 @@ export class WatchedPost {
       sliding: true,
       onStep,
       maxReplyBytes,
-      signal: this.#stop.signal,
     });
+    const answer = await this.#exchange.answer;
     uplink.bytes -= body.length;
     if (answer.outcome !== 'answered') {
       if (answer.timedOut) uplink.stretch = Math.min(MOST_STRETCH, 2 * stretch);
@@ -130,7 +134,7 @@ export class WatchedPost {
     if (tookMs < timing.attemptMs) uplink.stretch = 1;
     if (answer.status !== EXPECTATION_FAILED || confirmations === 'refused') return answer;
     uplink.confirmations = 'refused';
-    return this.#send();
+    return this.#isCancelled ? { outcome: 'not-sent', why: 'cancelled by the caller' } : this.#send();
   }
 
   #judge({ status, askedAt }: Probed & { answered: true }, leader: string | undefined): void {
