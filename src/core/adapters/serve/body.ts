@@ -53,7 +53,8 @@ export class BodyReader {
         this.#shares.add(to.lane, bytes);
         mine += bytes;
       });
-      await this.pace?.turn();
+      const turn = this.pace?.turn();
+      if (turn !== undefined) await turn;
       return await use(exactly(body, declared ?? mine));
     } finally {
       this.#shares.add(to.lane, -mine);

@@ -42,9 +42,9 @@ export function refuseBrowsers(request: FastifyRequest): void {
  * supervisor or a balancer sends its own name for the host, and their answers hold nothing of the chain.
  */
 export function refuseOtherNames(request: FastifyRequest): void {
-  if (HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;
   const { host } = request.headers;
   if (host === undefined || /^127\.0\.0\.1:\d+$/.test(host)) return;
+  if (HEALTH_PROBES.has(request.routeOptions.url ?? '')) return;
   const name = host.replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1');
   if (isLoopback(name.toLowerCase())) return;
   throw new HttpError({

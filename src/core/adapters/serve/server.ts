@@ -12,6 +12,7 @@ import type { SeqEvent } from '../../base/events.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { consumerLimit, mostConnections, limitConnections, REQUEST_CONNECTIONS } from './connections.js';
+import { deferContinue } from './continue.js';
 import { envelope, failureFrom, HttpError, retryAfter } from '../../routing/envelope.js';
 import { ID_HEADER } from '../../routing/leader-port.js';
 import { systemClock } from '../../nodes/system-clock.js';
@@ -379,6 +380,7 @@ function createApp(
     for (const guard of guards) guard(request);
     done();
   });
+  deferContinue(app);
   limitPipelining(app);
   limitUnsentAnswers(app);
   app.setErrorHandler((error, _request, reply) => {
