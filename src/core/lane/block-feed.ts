@@ -42,31 +42,34 @@ export class BlockFeed {
   }
 
   async *follow(from: Height, signal: AbortSignal): AsyncIterable<CommittedBlock> {
-    for (let height = Math.max(1, from); !signal.aborted;) {
-      const block = this.block(height);
-      if (block) {
-        yield block;
-        height++;
-      } else if (this.options.store.damaged?.has(height)) {
-        throw damagedBlock(height);
-      } else if (height < this.options.store.first()) {
-        for await (const older of olderBlocks(this.options, height)) {
-          if (signal.aborted) return;
-          yield older;
+    let resume = (): void => {};
+    const wake = (): void => {
+      this.watchers.delete(wake);
+      resume();
+    };
+    signal.addEventListener('abort', wake, { once: true });
+    try {
+      for (let height = Math.max(1, from); !signal.aborted;) {
+        const block = this.block(height);
+        if (block) {
+          yield block;
           height++;
+        } else if (this.options.store.damaged?.has(height)) {
+          throw damagedBlock(height);
+        } else if (height < this.options.store.first()) {
+          for await (const older of olderBlocks(this.options, height)) {
+            if (signal.aborted) return;
+            yield older;
+            height++;
+          }
+        } else {
+          if (this.options.over()) return;
+          this.watchers.add(wake);
+          await new Promise<void>((resolve) => (resume = resolve));
         }
-      } else {
-        if (this.options.over()) return;
-        await new Promise<void>((resolve) => {
-          const done = () => {
-            signal.removeEventListener('abort', done);
-            this.watchers.delete(done);
-            resolve();
-          };
-          signal.addEventListener('abort', done, { once: true });
-          this.watchers.add(done);
-        });
       }
+    } finally {
+      signal.removeEventListener('abort', wake);
     }
   }
 }

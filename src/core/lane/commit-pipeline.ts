@@ -36,20 +36,23 @@ export class CommitPipeline {
     const synced = (this.synced = this.options.store.append(block));
     this.options.syncing?.(block.height, synced);
     this.behind++;
-    this.last = this.last
-      .then(() => synced)
-      .then(async () => {
-        await this.options.deliver(block);
-        this.reached(block);
-        this.behind--;
-        if (this.behind <= MAX_BEHIND / 2) for (const go of this.waiting.splice(0)) go();
-      })
-      .catch((error: unknown) => {
-        if (this.failed) return;
-        this.failed = true;
-        this.options.onFailure(error);
-      });
-    synced.catch(() => {}); // the chain above handles it, in order
+    this.last = this.deliverAfter(this.last, synced, block);
+    synced.catch(() => {}); // `deliverAfter` handles it, in order
+  }
+
+  private async deliverAfter(previous: Promise<void>, synced: Promise<void>, block: CommittedBlock): Promise<void> {
+    try {
+      await previous;
+      await synced;
+      await this.options.deliver(block);
+    } catch (error) {
+      if (this.failed) return;
+      this.failed = true;
+      return this.options.onFailure(error);
+    }
+    this.reached(block);
+    this.behind--;
+    if (this.behind <= MAX_BEHIND / 2) for (const go of this.waiting.splice(0)) go();
   }
 
   /** The store shows this block as its head before it has finished, so the next ones may be taken meanwhile. */

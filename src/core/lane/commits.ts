@@ -89,7 +89,7 @@ export class Commits {
     this.options.store.noteLeader?.(epoch, { id: leader.id, height });
   }
 
-  private async deliver(block: CommittedBlock): Promise<void> {
+  private deliver(block: CommittedBlock): Promise<void> {
     const { inbox, emit, producer } = this.options;
     this.times.synced(block.height);
     inbox.settle(block);
@@ -97,6 +97,6 @@ export class Commits {
     this.parts.presences.checkSoon();
     emit({ type: 'stored', height: block.height });
     this.feed.wake();
-    await producer.committed(block);
+    return producer.committed(block);
   }
 }

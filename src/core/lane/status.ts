@@ -50,7 +50,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   const { keysWholeAt = 0, proof } = store;
   // A leader that makes no blocks is not ready, and says why.
   const stalled = term ? parts.disk.why || parts.blockBuilder.stalled : '';
-  return {
+  const status: SequencerStatus = {
     id,
     role: role.current,
     cluster: identity.cluster,
@@ -59,9 +59,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     hash,
     firstHeight: store.first(),
     keysFrom: store.keysFrom(),
-    ...(keysWholeAt > height && { keysWholeAt }),
     epoch: term?.state.epoch ?? 0,
-    ...(term && { fence: fenceOf(term.state) }),
     leaseMs: term?.leaseMs() ?? 0,
     leader: term ? { id, epoch: term.state.epoch, url } : clusterState.leader,
     seenHeight: Math.max(clusterState.height, store.head().height),
@@ -70,12 +68,16 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     blocked: term ? '' : parts.review.blocked,
     nodes: clusterState.nodes,
     config: parts.window.text || (options.rememberedConfig ?? ''),
-    ...(options.lossless !== undefined && { lossless: options.lossless }),
-    ...(proof && { provenance: provenanceOf({ generation: proof.recorded, height, proof }) }),
     inbox: inbox.status(),
     startedAtMs: parts.startedAtMs,
     loopAgeMs: schedule.loopAgeMs(),
   };
+  // Every submission reads the status, and spreads would make the literal above many times slower.
+  if (keysWholeAt > height) status.keysWholeAt = keysWholeAt;
+  if (term) status.fence = fenceOf(term.state);
+  if (options.lossless !== undefined) status.lossless = options.lossless;
+  if (proof) status.provenance = provenanceOf({ generation: proof.recorded, height, proof });
+  return status;
 }
 
 export function presenceOf(options: SequencerOptions, parts: StatusParts): Announcement<SequencerFacts> {

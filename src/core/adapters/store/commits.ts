@@ -36,6 +36,8 @@ export class Commits implements JournalTail {
   private unsynced: Unsynced[] = [];
   private writing: Promise<void> | undefined;
   private mustBypass = false;
+  /** The last frame had a single block and none came during its sync, which is usual for a leader with one lane. */
+  private blocksComeSingly = false;
   /** The blocks that only the journal has, by lane. */
   private readonly journaled = new Map<string, Appended[]>();
   /** The records that they have added since the last transaction began. */
@@ -113,7 +115,8 @@ export class Commits implements JournalTail {
   private async write(): Promise<void> {
     while (this.unsynced.length > 0) {
       // All appends of one turn of the event loop share a sync. Without a journal, LMDB waits for the end of the turn.
-      await (this.journal && setImmediate());
+      // A block that comes singly is written at once, while the main loop finishes its commit.
+      if (!this.blocksComeSingly) await (this.journal && setImmediate());
       const batch = this.nextBatch();
       try {
         await this.sync(batch.map(({ appended }) => appended));
@@ -121,6 +124,7 @@ export class Commits implements JournalTail {
       } catch (error) {
         for (const { failed } of batch) failed(this.fail(error));
       }
+      this.blocksComeSingly = this.journal !== undefined && batch.length === 1 && this.unsynced.length === 0;
     }
     this.writing = undefined;
   }
@@ -133,7 +137,7 @@ export class Commits implements JournalTail {
   }
 
   private sync(blocks: readonly Appended[]): Promise<void> {
-    if (this.error !== undefined) throw this.error;
+    if (this.error !== undefined) return Promise.reject(this.error);
     const { journal } = this;
     if (journal !== undefined && !this.mustBypass && journal.hasRoomFor(blocks))
       return journal.append(blocks, () => this.keep(blocks, journal));

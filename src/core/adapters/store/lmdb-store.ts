@@ -218,8 +218,8 @@ export class LmdbStore implements ChainStore {
   header(height: Height): ReturnType<ChainStore['header']> {
     if (!this.holds(height)) return undefined;
     this.mustBeOpen();
-    const { keyed: _, ...header } = this.headerAt(height);
-    return header;
+    const { hash, parent, timestamp, epoch, size } = this.headerAt(height);
+    return { height, hash, parent, timestamp, epoch, size };
   }
 
   append(block: CommittedBlock): Promise<void> {
