@@ -4,6 +4,7 @@
 import { startEtcdPeer } from './client/etcd.js';
 import { floor } from './client/floor.js';
 import { startJetStream } from './client/jetstream.js';
+import { perBlock } from './client/per-block.js';
 import type { Log, Product } from './client/product.js';
 import { crowd, live, reading, writing, type Writing } from './client/rows.js';
 import { startSeq } from './client/seq.js';
@@ -73,6 +74,7 @@ export const bench: Bench = {
   async run(on) {
     await againstJetStream(on);
     await againstEtcd(on);
+    if (on.wants('per-block')) await perBlock(on);
     if (on.wants('crowd')) await using(startSeq('none'), (seq) => crowd(on, seq));
   },
 };

@@ -12,7 +12,7 @@ export interface Product {
   stop(): Promise<void>;
 }
 
-const WARM_CALLS = 5000;
+export const WARM_CALLS = 5000;
 const warm = new WeakSet<Product>();
 
 /**

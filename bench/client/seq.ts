@@ -9,9 +9,10 @@ export interface Seq extends Log {
   urls: string[];
 }
 
+export const SEQ_SETTINGS = { nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000, eager: true };
+
 export async function startSeq(persist: Persistence): Promise<Seq> {
-  const settings = { nodes: 3, sequencers: 2, persist, ttlMs: 3000, blockTimeMs: 1000, eager: true };
-  const cluster = await PrivateCluster.start(settings);
+  const cluster = await PrivateCluster.start({ ...SEQ_SETTINGS, persist });
   await cluster.waitForLeader();
   const urls = cluster.sequencers.map(({ name }) => cluster.url(name));
   const client = new SequencerClient({ urls });
