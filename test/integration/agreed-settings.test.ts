@@ -138,3 +138,15 @@ test('seq cluster set --producer → noted without a leader of the new one, and 
   expect(set.stdout).toContain('producer exec (seq/exec/1)');
   expect(await until('its end', () => Promise.resolve(a.ended() ?? undefined))).toBe(78);
 }, 180_000);
+
+test('cluster init → the sequencer that it suggests accepts items, at the configured address if there is one', async () => {
+  const nodes = await threeServers();
+  const suggested = async (more: string[], env: NodeJS.ProcessEnv = {}) => {
+    const words = ['cluster', 'init', ...flagsOf(nodes), '--node-timeout', '2s', ...more];
+    const { stdout } = await runSeq(newHome(), words, { env });
+    return /^next\tseq run --id seq-a(?: --http (\S+))?/m.exec(stdout)![1];
+  };
+  expect(await suggested([])).toBe('127.0.0.1:7070');
+  expect(await suggested(['--lane', 'a'])).toBe('127.0.0.1:0');
+  expect(await suggested(['--lane', 'b'], { SEQ_HTTP: '127.0.0.1:7101' })).toBeUndefined();
+}, 180_000);

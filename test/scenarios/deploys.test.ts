@@ -76,7 +76,7 @@ test('all have the changed build → nobody leads or answers, until the old one 
   await lane.restart('abc', DOUBLED);
   expect([await lane.findings(), await lane.results('a')]).toEqual([[], ['10']]);
   await lane.restart('a', V1);
-  expect(await lane.findings()).toEqual([expect.stringMatching(/version "1" .* version "2" .*: on a, /)]);
+  expect(await lane.findings()).toEqual([expect.stringMatching(/version "1" .* version "2" .*: a will not lead/)]);
 });
 
 test('a changed build is rolled with --trust-state → it takes over, and no finding is left', async () => {
@@ -205,7 +205,7 @@ test.each([
     await lane.pass(30_000);
     await lane.restart('b', negated, { empty: true });
     expect(await lane.findings()).toEqual([
-      expect.stringMatching(/version "2" .* version "1" .*results differ.*on b, /),
+      expect.stringMatching(/version "2" .* version "1" .*results differ.*: b will not lead/),
     ]);
     await lane.restart('a', negated, { empty: true });
     expect([lane.leader, await lane.changedResults()]).toEqual([undefined, []]);
@@ -329,7 +329,9 @@ test.each<[string, Build, Build, object]>([
   for (const isRestarted of [false, true]) {
     if (isRestarted) await lane.restart('b', how[1]);
     expect([lane.leader, await lane.changedResults()]).toEqual([undefined, []]);
-    expect(await lane.findings()).toEqual([expect.stringMatching(/history recorded by version "1".*on b, /)]);
+    expect(await lane.findings()).toEqual([
+      expect.stringMatching(/history recorded by version "1".*: b will not lead/),
+    ]);
   }
   await lane.restart('b', how[0]);
   expect([lane.leader?.id, await lane.findings()]).toEqual(['b', []]);

@@ -1,6 +1,7 @@
 // One table: every state of a node, with and without a leader, through every command that gives a verdict. The real
 // engine builds the chain. Its clock then stands still while the commands run, so a leader has not healed anything yet.
 import { describe, expect, test } from 'vitest';
+import { drawTable } from '../../src/cli/present/draw-table.js';
 import { checkResult } from '../../src/cli/present/cluster/check.js';
 import { briefStatus, statusResult } from '../../src/cli/present/cluster/cluster-view.js';
 import { planResult } from '../../src/cli/present/stream/repair.js';
@@ -65,8 +66,8 @@ const STATES = {
 type State = keyof typeof STATES;
 type Leader = 'none' | 'leads' | 'cut off';
 
-async function stage(state: State, leader: Leader) {
-  const cluster = new VirtualCluster({ timing: { ttlMs: 3000 }, limits: { retainBlocks: 1000 } });
+async function stage(state: State, leader: Leader, retainBlocks = 1000) {
+  const cluster = new VirtualCluster({ timing: { ttlMs: 3000 }, limits: { retainBlocks } });
   const r3 = cluster.servers[2]!;
   const run = async <T>(work: Promise<T>): Promise<T> => {
     let isOver = false;
@@ -101,8 +102,8 @@ async function stage(state: State, leader: Leader) {
 
 type Staged = Awaited<ReturnType<typeof stage>>;
 
-async function inspect({ asked }: Staged) {
-  const matrix = await openMatrix(asked, { limit: 20, keepData: false, withDivergence: true });
+async function inspect({ asked }: Staged, range: { from?: number; to?: number; limit?: number } = {}) {
+  const matrix = await openMatrix(asked, { limit: 20, ...range, keepData: false, withDivergence: true });
   const summary = new MatrixSummary();
   const rows: MatrixRow[] = [];
   for await (const piece of matrix.pieces) rows.push(...piece);
@@ -346,3 +347,32 @@ test('--choose-block: the store of a stopped sequencer was not read → refused 
   const emptyStore = { name: 'the store DIR', owner: 'seq-a', async *read() {} };
   expect((await plannedRepair({ ...choice, archives: async () => [emptyStore] })).plan.chosen).toHaveLength(1);
 });
+
+test.each([
+  [{ from: 5, to: 5 }, 'EMPTY', /^the nodes have trimmed height 5;/, [/^seq stream tail --from 5 --to 5$/]],
+  [{ to: 5 }, 'EMPTY', /^the nodes have trimmed heights 1 to 5;/, [/^seq stream tail --from 1 --to 5$/]],
+  [{ from: 5, limit: 1000 }, 'OK', /agree.*have trimmed heights 5 to \d+;/, [/^seq stream tail --from 5 --to \d+$/]],
+  [{ from: 900, to: 900 }, 'EMPTY', /^no node holds a block in this range$/, []],
+  [{}, 'OK', /inspected$/, []],
+])('inspect %j on nodes that keep 10 blocks → %s, and where trimmed blocks are', async (range, code, reason, steps) => {
+  const { verdict, next = [] } = await inspect(await stage('healthy', 'leads', 10), range);
+  expect(verdict).toEqual({ verdict: 'OK', reasonCode: code, reason: expect.stringMatching(reason) });
+  expect(stepTexts(next)).toEqual(steps.map((step) => expect.stringMatching(step) as unknown));
+});
+
+test.each<[State, string]>([
+  ['lagging', 'backfill'],
+  ['orphan at the head', 'supersede'],
+  ['partial write', 'settle'],
+  ['empty', 'readmit'],
+])(
+  'the plan for a node that is %s explains %s and the digest on a terminal, and plain keeps its keys',
+  async (state, step) => {
+    const { plan } = (await everyCommand(await stage(state, 'none'))).streams;
+    const shown = (format: 'table' | 'plain') =>
+      renderText(plan, { format, drawTable, width: 80, colour: false, quiet: false, fields: [] });
+    expect(shown('table')).toMatch(new RegExp(`^plan digest: \\w{16} .*--confirm[^]*^${step} = `, 'm'));
+    expect(shown('plain')).toMatch(/^digest\t\w{64}$/m);
+    expect(shown('plain')).not.toContain(`${step} = `);
+  },
+);

@@ -267,8 +267,8 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
   test('inspect: nobody ever ran the default lane → its lanes are named too, and no lane names them', () => {
     const next = (lane: string, words = '-x0@0 -x0@0 -x0@0') =>
       stepTexts(shown(words, said([], { lane })).next, { cluster: { c: 'x' }, lane });
-    expect(next('')).toEqual(['seq run --id seq-a -c x', 'seq lane ls -c x']);
-    expect(next('t1')).toEqual(['seq run --id seq-a -c x --lane t1']);
+    expect(next('')).toEqual(['seq run --id seq-a --http 127.0.0.1:7070 -c x', 'seq lane ls -c x']);
+    expect(next('t1')).toEqual(['seq run --id seq-a --http 127.0.0.1:0 -c x --lane t1']);
     expect(next('', '-x9@3 -x9@3 -x9@3')).toEqual([
       'seq run --id ID --store DIR -c x',
       AS_BEFORE,

@@ -12,6 +12,7 @@ import { openLog, type LogOptions } from '../../src/core/adapters/log/log.js';
 import { redactor } from '../../src/core/base/redact.js';
 import { compileProgram } from '../support/compile.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
+import { refusalText } from '../../src/core/protocol/refusals.js';
 
 async function memoryLog(options: Partial<LogOptions> = {}) {
   const lines: Record<string, unknown>[] = [];
@@ -349,3 +350,13 @@ describe('log', () => {
     expect(lines.at(-1)!.message).toBe('stopped: r (STOPPED)');
   });
 });
+
+test.each(['wiped', 'restarted', 'damaged', 'bootstrap', 'admitting'])(
+  'a node that refuses as %s → the log has the code and a sentence',
+  (state) => {
+    const why = refusalText({ outcome: 'refused', reason: 'NOT_ADMITTED', detail: { why: state } });
+    const { message } = lineOf({ type: 'node', node: 'r3', state: 'unclaimed', why });
+    expect(message).toMatch(/: NOT_ADMITTED: \S+ \S+ \S+ /);
+    expect(message).not.toMatch(/wiped|pristine/);
+  },
+);

@@ -164,3 +164,20 @@ test.each([
 ])('a sequencer announces nothing, and its store %s → whether it is shown as waiting', (_, post, waiting) => {
   expect(withWaiting([{ id: 'a', seenMs: 9 }], { roster: seenWith({ a: post }) })[0]!.waiting).toBe(waiting);
 });
+
+test.each([
+  ['pristine pristine pristine', '3 of 3 nodes have lost their data;'],
+  ['pristine pristine restarted', '2 of 3 nodes have lost their data, and r3 has restarted;'],
+  ['restarted restarted restarted', '3 of 3 nodes have restarted;'],
+  ['restarted damaged admitted', '2 of 3 nodes are not admitted;'],
+])('status of nodes that are %s → only empty ones have lost their data', (admissions, start) => {
+  const nodes = admissions.split(' ').map((admission, at) => ({
+    id: `r${at + 1}`,
+    state: { pristine: 'EMPTY', admitted: 'OK' }[admission] ?? 'OUT',
+    admitted: admission === 'admitted',
+    admission,
+  }));
+  const facts = { cluster: 'c.1', lane: '', configured: 3, nodes } as Facts;
+  const { reason } = withRecovery(crit('NO_QUORUM', '', [], []), facts, { roster: seenWith({ a: { lost: [''] } }) });
+  expect(reason.slice(0, start.length)).toBe(start);
+});

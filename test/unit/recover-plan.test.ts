@@ -638,3 +638,14 @@ describe('recover: the risk of data loss', () => {
     expect(dataLossOf([plan], []).holders).toContainEqual({ lane: '', source: holder, aboveHeight: 3 });
   });
 });
+
+test.each([
+  ['the nodes and the store agree', 'r 5', 'c.1', 'c.1'],
+  ['the nodes restarted from dumps of before the first recovery', 'r 5', 'c.1', 'c.2'],
+  ['the nodes are empty, and the context is from before the first recovery', 'w', 'c.1', 'c.2'],
+  ['the nodes are empty, and only the store names the cluster', 'w', '', 'c.2'],
+])('the generation before a recovery: %s', (_, state, named, previous) => {
+  const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, state));
+  const stores = [{ ...store('7', 0), cluster: previous }];
+  expect(decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, named)).toMatchObject({ plan: { previous } });
+});

@@ -386,7 +386,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'roster',
-      'The list of all sequencer stores of a cluster. Automatic recovery waits for every store on it, ' +
+      'The list of all sequencer stores that are registered for automatic recovery. ' +
+        'Automatic recovery waits for every store on it, ' +
         'because any of those stores may hold the newest acknowledged block.',
       'seq store forget --dry-run',
     ),

@@ -44,7 +44,7 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'STRANGER',
-      'The server was listed in --node or the context, but it is not a member of the cluster. It has no vote.',
+      'The server is listed in --node or the context, but it is not a member of the cluster. It has no ' + 'vote.',
       'seq node list',
     ),
     term(
@@ -142,13 +142,14 @@ export const WORDS: Record<string, Term[]> = {
     term('claimant', 'The sequencer that last raised the epoch of this node, for a term as leader.', 'seq epoch show'),
     term(
       'standing',
-      "How the epoch of this node compares with the leader's epoch: same, below, above, unknown or " +
-        'left out. Without a leader, it is compared with the epoch that the other nodes have reached.',
+      'How the epoch of this node compares with the leader\'s epoch: "same", "below", "above", ' +
+        '"unknown" or "left out". Without a leader, the node\'s epoch is compared with the epoch that the ' +
+        'other nodes have reached.',
       'seq epoch show',
     ),
     term(
       'writer',
-      'The sequencer during whose term as leader this copy of a block was written to the node.',
+      'The sequencer that was the leader when this copy of the block was written to the node.',
       'seq stream inspect',
     ),
     term('copies', 'The number of admitted nodes that hold this block, out of all member nodes.', 'seq stream inspect'),
@@ -178,8 +179,8 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'gap',
-      'In `seq history`, the time without commits before a term, from the last block before that term ' +
-        'to its first block.',
+      "In `seq history`, the time without commits at a leader change, from the previous term's last " +
+        "block to this term's first block.",
       'seq history',
     ),
     term(
@@ -210,8 +211,9 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'led, rate',
-      'In a fleet, LED is the number of lanes that a process leads, and STANDBY the number that it could take ' +
-        'over. RATE is the number of blocks that a lane commits per second.',
+      'For `seq run --lanes` processes, LED is the number of lanes that a process leads, and STANDBY ' +
+        'the number of lanes that it could take over. RATE is the number of blocks that a lane commits ' +
+        'per second.',
       'seq lane ls',
     ),
     term(
@@ -265,12 +267,14 @@ export const WORDS: Record<string, Term[]> = {
   'Repair steps': [
     term(
       'step',
-      'One action of a repair plan on one node: backfill, rebase, settle, supersede, replace or readmit.',
+      'One action of a repair plan on one node. The steps are backfill (copy missing blocks), rebase ' +
+        '(rebuild a stream that is far behind), settle (commit the newest block), supersede (replace an ' +
+        'orphan block), replace (rebuild a damaged stream) and readmit (give the node its vote back).',
       'seq repair plan',
     ),
     term(
       'settle',
-      'To commit an uncommitted block at the head, by writing it to a quorum under a new epoch.',
+      'To commit the newest block while it is still uncommitted, by writing it to a quorum under a new ' + 'epoch.',
       'seq repair plan',
     ),
     term(
@@ -301,8 +305,9 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'by-hand',
-      'The node has an epoch or a membership that no leader can have written, so the repair skips the ' +
-        'node. `seq status` prints the command that deletes the invalid value.',
+      'The node has an epoch or a membership that cannot have come from a leader (it was probably ' +
+        'edited by hand), so the repair skips the node. `seq status` prints the command that deletes the ' +
+        'invalid value.',
       'seq status',
     ),
     term(

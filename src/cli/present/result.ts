@@ -27,6 +27,8 @@ export interface Table {
   runs?: string;
   /** A terminal does not show its heading when it has no rows, although it is the main table. */
   hideIfEmpty?: boolean;
+  /** Lines that explain words in the rows. Only a terminal shows them. */
+  legend?: string[];
 }
 
 export interface Result {

@@ -241,6 +241,7 @@ function people(result: Result, style: TextStyle): string[] {
     if (table.rows.length === 0 && (table !== main || table.hideIfEmpty)) continue;
     if (lines.length > 0) lines.push('');
     lines.push(...drawn(table, style));
+    if (!only) lines.push(...(table.legend ?? []).flatMap((line) => wrap('', line)));
   }
   if (result.text)
     lines.push(...(lines.length > 0 ? [''] : []), ...prose(result.text.trimEnd(), result.asIs ? whole : wrap));

@@ -9,8 +9,9 @@ import { givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
-import { runStep } from '../../core/inspect/view/findings/facts.js';
+import { firstHttpAddress, runStep } from '../../core/inspect/view/findings/facts.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import { setting } from '../../cli/config/settings.js';
 
 export default class ClusterInit extends SeqCommand {
   static override summary = 'Create a cluster on empty Redis servers';
@@ -76,6 +77,8 @@ export default class ClusterInit extends SeqCommand {
         this.step('writing to every node');
       },
     });
+    // The flag would override an address from the context or the environment.
+    const http = setting(around.sources, 'http').value === '' && firstHttpAddress(found.identity.lane);
     return {
       data: { ...made, dryRun: made.how === 'planned' },
       facts: [
@@ -97,7 +100,7 @@ export default class ClusterInit extends SeqCommand {
       next: [
         made.how === 'planned'
           ? givenCommand('cluster:init', this.argv)
-          : runStep({ producer: agreed.producer.value }, { id: 'seq-a' }),
+          : runStep({ producer: agreed.producer.value }, { id: 'seq-a', http }),
         ...(flags['auto-recover'] ? [] : [recommendation(found.identity.lane, made.how === 'planned')]),
       ],
       meta: { nodesAsked: made.nodes.length, nodesAnswered: made.nodes.length, quorum: made.quorum },

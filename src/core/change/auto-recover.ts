@@ -92,7 +92,7 @@ export async function switchAutoRecover<Result>(
         '  after a power cut, automatic recovery will wait for the stores of ' +
           `${running.join(', ') || 'no sequencer, because none is running'}`,
       ]
-    : ['  after a quorum of nodes has lost its data, the cluster will wait for seq cluster recover'];
+    : ['  after a quorum of nodes has restarted or lost its data, the cluster will wait for seq cluster recover'];
   // While the roster is off no store posts, so that of a running sequencer seems absent. It joins again.
   const stopped = absent.filter(({ name }) => !running.includes(name)).map(seatText);
   // A cluster that has never had a roster has no store that could recover by itself.

@@ -16,6 +16,7 @@ import {
   type NodeReply,
   type NodeView,
 } from '../protocol/types.js';
+import { admissionText } from '../protocol/refusals.js';
 
 export interface ProbeResult<T = NodeView> {
   sentAt: number;
@@ -131,7 +132,8 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
       const mine = own !== undefined && view.lock?.owner === own;
       const member = configuration && memberOf(configuration, name);
       if (view.newer) reasons.push(`${name}: ${view.admissionWhy}`);
-      else if (view.admission !== 'admitted') reasons.push(`${name} is not admitted (${view.admission})`);
+      else if (view.admission !== 'admitted')
+        reasons.push(`${name} is not admitted (${admissionText(view.admission)})`);
       else if (member && member.incarnation !== view.incarnation)
         reasons.push(
           `${name} does not hold the admitted copy of its data (incarnation ${view.incarnation}, expected ` +

@@ -48,7 +48,7 @@ import { describeUnknown } from './no-answer.js';
 import { nextToSettle, startBlock } from './adoption.js';
 import { noteChange } from './reconfigure.js';
 import { fencedOut } from './quorum.js';
-import { refusalText } from './refusals.js';
+import { admissionText, refusalText } from './refusals.js';
 import type { TermAlarmCode } from './term-codes.js';
 import {
   MAX_EPOCH_LEAP,
@@ -496,12 +496,7 @@ export function onInspected(context: StepContext, node: NodeIndex, reply: NodeRe
   const view = reply.value;
   const { owner, previousOwner, ttlMs } = state.settings;
   if (view.admission !== 'admitted') {
-    setStanding(
-      context,
-      node,
-      'unclaimed',
-      `NOT_ADMITTED: ${view.admission}${view.admissionWhy ? ` (${view.admissionWhy})` : ''}`,
-    );
+    setStanding(context, node, 'unclaimed', `NOT_ADMITTED: ${admissionText(view.admission, view.admissionWhy)}`);
     damageGone(progress); // the server itself now sees that its incarnation does not count
     // The server would refuse the call: it takes the stray configuration for a later one.
     if (view.strayConfig === undefined && mayReadmit(state, view.admission)) beginAdmission(context, node, view);

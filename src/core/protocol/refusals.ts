@@ -1,5 +1,22 @@
 // A node's refusal as a sentence, for logs, errors and the reasons why a term ends.
-import type { Refused } from './types.js';
+import type { AdmissionState, Refused } from './types.js';
+
+const ADMISSIONS: Record<AdmissionState, string> = {
+  admitted: 'it is admitted',
+  pristine: 'it is empty',
+  bootstrap: 'seq cluster init did not finish on it',
+  admitting: 'its re-admission is not finished',
+  wiped: 'its admission record is gone, so it may have lost data',
+  restarted: 'its server restarted and may have lost recent writes',
+  damaged: 'its data is damaged',
+  foreign: 'it holds data of another cluster or node',
+};
+
+/** A node's admission state as a clause. A state that only a later release knows is shown by its name. */
+export function admissionText(state: string, detail = ''): string {
+  const text = Object.hasOwn(ADMISSIONS, state) ? ADMISSIONS[state as AdmissionState] : state;
+  return detail === '' ? text : `${text} (${detail})`;
+}
 
 export function refusalText(reply: Refused): string {
   const d = reply.detail;
@@ -25,7 +42,7 @@ export function refusalText(reply: Refused): string {
     case 'TRIMMED':
       return `TRIMMED: it has trimmed blocks up to ${d.floor ?? '?'}`;
     case 'NOT_ADMITTED':
-      return `NOT_ADMITTED: ${d.why ?? '?'}`;
+      return `NOT_ADMITTED: ${admissionText(d.why ?? '?')}`;
     case 'WRONG_CLUSTER':
       return `WRONG_CLUSTER: it is ${d.actual ?? '?'}`;
     case 'CONFIG_STALE':

@@ -5,7 +5,7 @@ import { withFlags } from '../../../core/base/given-step.js';
 import { advice, distinct, seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
 import { EXIT } from '../../../core/base/errors.js';
 import { ok, type Judgement } from '../../../core/base/verdicts.js';
-import type { RepairPlan, Undecidable } from '../../../core/change/repair/plan.js';
+import type { RepairPlan, RepairStep, Undecidable } from '../../../core/change/repair/plan.js';
 import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
 import { withStandstill } from '../../../core/inspect/view/standstill.js';
@@ -13,6 +13,23 @@ import { count, verb } from '../../../core/inspect/view/words.js';
 import type { Result } from '../result.js';
 
 const SHORT = 8;
+
+const STEP_MEANINGS: Record<RepairStep['kind'], string> = {
+  backfill: 'copy the committed blocks that the node lacks',
+  rebase: 'rebuild the stream of a node that is too far behind for a backfill',
+  supersede: "replace the node's newest block with the one that the chain keeps",
+  settle: 'commit the newest block, by writing it to a quorum again',
+  replace: 'rebuild a damaged stream from the other nodes',
+  readmit: 'copy the blocks to a node that has no vote, and give it its vote back',
+};
+
+function stepLegend({ steps }: RepairPlan): string[] {
+  return [...new Set(steps.map(({ kind }) => kind))].map((kind) => `${kind} = ${STEP_MEANINGS[kind]}`);
+}
+
+function digestFact({ digest }: RepairPlan): [name: string, value: string] {
+  return ['plan digest', `${digest.slice(0, 16)} (a hash of this plan, for --confirm)`];
+}
 
 /** `apply`: the steps that carry the plan out. */
 function judgeStreams(plan: RepairPlan, apply: readonly NextStep[]): Judgement {
@@ -51,7 +68,8 @@ export function planLines(plan: RepairPlan): string[] {
     ...plan.chosen.map(
       (one) => `  chosen for height ${one.height}: ${one.hash.slice(0, 16)}, held by ${one.holders.join(', ')}`,
     ),
-    `digest ${plan.digest.slice(0, 16)}`,
+    ...stepLegend(plan),
+    digestFact(plan).join(': '),
   ];
 }
 
@@ -105,7 +123,7 @@ export function planResult(plan: RepairPlan, apply: GivenStep): Result {
       ]),
       ['digest', plan.digest],
     ],
-    ...(plan.steps.length === 0 && { terminalFacts: { by: null, digest: null } }),
+    terminalFacts: plan.steps.length === 0 ? { by: null, digest: null } : { digest: digestFact(plan) },
     tables: [stepTable(plan), ...openTables(plan.undecidable)],
     items: plan.steps,
     next: verdict.verdict === 'OK' ? [seq('stream verify')] : next,
@@ -116,6 +134,7 @@ function stepTable(plan: RepairPlan) {
   return {
     title: 'steps',
     hideIfEmpty: true,
+    legend: stepLegend(plan),
     columns: [
       { key: 'node' },
       { key: 'step' },
@@ -186,6 +205,7 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
   const rate = done.ms > 0 ? Math.round((done.blocks * 1000) / done.ms) : 0;
   const open = after === null ? [] : after.undecidable;
   const standing = after?.standstill;
+  const left = (after?.steps ?? []).map((step) => `${step.node}: ${step.kind}`).join(', ');
   return {
     data: {
       ...planData(plan),
@@ -208,16 +228,13 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
       ['blocks', done.blocks],
       ['took', `${done.ms} ms${rate > 0 && done.blocks > 100 ? ` (${rate} blocks/s)` : ''}`],
       ['head', after === null ? '' : `height ${after.goal.height}`],
-      [
-        'left',
-        after === null || after.steps.length === 0
-          ? 'nothing'
-          : after.steps.map((step) => `${step.node}: ${step.kind}`).join(', '),
-      ],
+      ['left', left || 'nothing'],
     ],
+    terminalFacts: { left: left === '' ? null : ['still to repair', left] },
     tables: [
       {
         columns: [{ key: 'node' }, { key: 'step' }, { key: 'blocks', align: 'right' }, { key: 'removed' }],
+        legend: stepLegend(plan),
         rows: plan.steps.map((step) => ({
           node: step.node,
           step: step.kind,
@@ -298,7 +315,7 @@ export function undoneResult(undone: Undone, dryRun: boolean, command: GivenStep
       [plan === null ? 'nothing to undo' : done === null ? 'would undo' : 'undone', said],
       ...(plan === null ? [] : [['digest', plan.digest] as [string, string]]),
     ],
-    ...(plan === null ? {} : { tables: [stepTable(plan)] }),
+    ...(plan === null ? {} : { tables: [stepTable(plan)], terminalFacts: { digest: digestFact(plan) } }),
     next:
       plan !== null && done === null ? [advice(stepLine(confirmedUndo(command, plan)).text)] : [seq('repair verify')],
     warnings,

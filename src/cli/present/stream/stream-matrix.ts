@@ -3,13 +3,15 @@ import { decodeBlockData } from '../../../core/format/items.js';
 import type { Matrix, MatrixCell, MatrixRow, MatrixSummary } from '../../../core/inspect/stream/matrix.js';
 import type { Stray } from '../../../core/inspect/stream/strays.js';
 import type { Divergence } from '../../../core/inspect/stream/stream-findings.js';
-import { verb } from '../../../core/inspect/view/words.js';
+import { span, verb } from '../../../core/inspect/view/words.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import { wire } from '../envelope.js';
 import type { Column, Result, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
+import { seq } from '../../../core/base/steps.js';
+import type { Judgement } from '../../../core/base/verdicts.js';
 
 /** The legend explains only the marks that the table shows. */
 const LEGEND: [mark: RegExp, meaning: string][] = [
@@ -169,7 +171,7 @@ export function matrixResult(
   { withData, only, asText, runs, listsDivergence = false }: MatrixDisplay,
 ): Result {
   const { view, range, strays, firstDivergence, divergentRows } = matrix;
-  const own = summary.verdict(view, strays.found, only);
+  const own = withTrimmed(summary.verdict(view, strays.found, only), matrix);
   const { next, ...verdict } = withStandstill(own, saidByAll(view));
   const shown = view.nodes.filter((n) => only.has(n.id));
   const ids = shown.map((n) => n.id);
@@ -223,6 +225,19 @@ export function matrixResult(
       : [],
     ...(listed.length === 0 ? {} : { text: [...notes.slice(0, MAX_NOTES), ...legendOf(listed)].join('\n') }),
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
+  };
+}
+
+/** Trimmed heights are no fault, but without a word about them the blocks would seem to be lost. */
+function withTrimmed(own: Judgement, { trimmed }: Matrix): Judgement {
+  if (trimmed === null || own.verdict !== 'OK') return own;
+  const { from, to } = trimmed;
+  const text = `the nodes have trimmed ${span('height', from, to)}`;
+  const source = 'seq stream tail reads older blocks from a sequencer, a --store or a --backup';
+  return {
+    ...own,
+    reason: `${own.reasonCode === 'EMPTY' ? text : `${own.reason}; ${text}`}; ${source}`,
+    next: [seq('stream tail', { from: String(from), to: String(to) })],
   };
 }
 

@@ -21,6 +21,7 @@ import { describeReply } from '../../protocol/describe.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { isDone } from '../../protocol/reconfigure.js';
 import { serverOf, type Height, type NodeReply, type NodeView } from '../../protocol/types.js';
+import { admissionText } from '../../protocol/refusals.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { RECOVERY_NONCE } from '../recovery/stand-ins.js';
@@ -326,7 +327,7 @@ async function progressOf({ wanted, limitMs, clock }: ChangeMembersOptions): Pro
   if (reply.outcome !== 'accepted') return { text: `${wanted.server.id}: ${describeReply(reply)}`, runs: false };
   const { admission, head, pending } = reply.value;
   const runs = admission === 'admitting' && !pending.startsWith(RECOVERY_NONCE);
-  return { text: `${wanted.server.id} is ${admission}, at height ${head}`, runs };
+  return { text: `${wanted.server.id} is at height ${head}, and ${admissionText(admission)}`, runs };
 }
 
 /** A removed server counts for nobody. Retired, it also refuses everybody who still takes it for a node. */

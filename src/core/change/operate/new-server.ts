@@ -19,6 +19,7 @@ import { handToLeader } from '../recovery/recover.js';
 import { LeaderAsker, type AskingOptions } from './ask-leader.js';
 import { refused, type OperatorChange } from './operator-change.js';
 import { answerText, isRefusal } from '../../format/leader-answer.js';
+import { admissionText } from '../../protocol/refusals.js';
 
 const EVERY_MS = 50;
 /** A leader that has changed meanwhile never sees the request, so it is made again. */
@@ -52,7 +53,7 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
   if (admission === 'pristine' || hasBegun) return;
   throw refused(
     'NOT_PRISTINE',
-    `${url} is not empty: ${admission}${admissionWhy ? ` (${admissionWhy})` : ''}`,
+    `${url} is not empty: ${admissionText(admission, admissionWhy)}`,
     'the server may hold votes or blocks of another node, which must not be overwritten',
     [advice('use an empty server, or run FLUSHALL on this one if nothing else needs its data')],
   );

@@ -10,6 +10,7 @@ import { describeReply } from '../../protocol/describe.js';
 import { displaced, memberOf } from '../../protocol/configuration.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js';
+import { admissionText } from '../../protocol/refusals.js';
 import { refuseUnfit } from './unfit-nodes.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { nodeMoved, requireExpected } from '../../nodes/change-all.js';
@@ -291,7 +292,8 @@ async function untilAdmitted(options: ReplaceOptions, plan: ReplacePlan, endAt: 
     told =
       view === null
         ? describeReply(reply)
-        : `${view.admission}, height ${view.head}${admitted ? ', not yet used by the current leader' : ''}`;
+        : `height ${view.head}, ` +
+          `${admissionText(view.admission)}${admitted ? ', but the current leader does not use it yet' : ''}`;
     const refusal = view?.admission === 'pristine' ? await asker.readRefusal() : '';
     if (refusal !== '') told += `; ${refusal}`;
     options.step(`waiting for the leader to backfill and admit ${plan.to}: ${told}`);

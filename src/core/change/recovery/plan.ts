@@ -71,6 +71,8 @@ export interface NodePlan {
 export interface RecoveryPlan {
   /** The next generation, `<id>.<g+1>`. */
   cluster: string;
+  /** The latest generation that a node or a store knows. Nodes that restarted from dumps may show an older one. */
+  previous: string;
   /** Above every epoch seen anywhere. */
   epoch: Epoch;
   top: { height: Height; hash: Hash };
@@ -370,6 +372,7 @@ function planOf(
   ];
   const plan = {
     ...next,
+    previous: `${familyOf(scene.cluster)}.${lastGeneration(scene)}`,
     chain: nodes.some(({ plan: one }) => one.action === 'refill') ? chain : whole,
     source,
     nodes: nodes.map((one) => one.plan),

@@ -328,7 +328,7 @@ async function recoverLane(
   confirmed: LaneOutcome<LaneDecision>,
   request: RecoveryRequest,
 ): Promise<{ warnings: string[] }> {
-  const { decision, now, evidence } = probe;
+  const { decision, evidence } = probe;
   const { access, random, command, operator, reason, changing } = request;
   const { digest, doubts = [] } = planOf(probe);
   const isRiskier =
@@ -359,7 +359,7 @@ async function recoverLane(
   await carryOut(plan, evidence, options);
   const record = {
     what: 'cluster recover',
-    before: `${now}: ${plan.nodes.map((node) => `${node.id} ${node.finding}`).join('; ')}`.slice(0, 2000),
+    before: `${plan.previous}: ${plan.nodes.map((node) => `${node.id} ${node.finding}`).join('; ')}`.slice(0, 2000),
     after: `${plan.cluster}, head ${plan.top.height} ${plan.top.hash}`,
     outcome: 'recovered',
     plan: plan.digest,

@@ -18,6 +18,7 @@ import { count, span } from '../../inspect/view/words.js';
 import { findObstacles, type Obstacle } from './obstacles.js';
 import type { Contest, Copy } from './scan.js';
 import { refuseSilentStores, type SilentStores } from './store-copies.js';
+import { admissionText } from '../../protocol/refusals.js';
 
 type StepKind =
   /** Committed blocks that it lacks. */
@@ -235,9 +236,10 @@ function stepFor(
         : 're-admission only (no retained block is known to be committed)',
   };
   if (!plan.counts) {
-    const detail = `${view.admission}${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}`;
     const state =
-      view.admission === 'pristine' ? 'it is empty and has lost its data' : `it is not admitted (${detail})`;
+      view.admission === 'pristine'
+        ? 'it is empty and has lost its data'
+        : admissionText(view.admission, view.admissionWhy);
     return {
       ...base,
       ...anew,

@@ -157,7 +157,9 @@ export class Rounds {
     const text =
       `this sequencer has stopped ${lanesText(call.lanes)} so that automatic recovery can start (new ` +
       `generation ${call.round})`;
-    this.host.ports.log.line('warn', `a quorum of nodes has lost its data; ${text}`, { event: 'recovery' });
+    this.host.ports.log.line('warn', `a quorum of nodes has restarted or lost its data; ${text}`, {
+      event: 'recovery',
+    });
   }
 
   /** Recovers this store's lanes beside the turns: the others must see that it still runs. */

@@ -10,6 +10,7 @@ import { reachCommand } from '../view/reach-command.js';
 import { mib, partOf } from './doctor-memory.js';
 import type { CheckedNode, DoctorFinding, DoctorOptions, Severity } from './doctor-finding.js';
 import { isHanging } from '../../protocol/no-answer.js';
+import { admissionText } from '../../protocol/refusals.js';
 
 const MIB = 1024 * 1024;
 
@@ -33,10 +34,9 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
   const judged = judgedOf(id, options);
   if (view.outcome === 'accepted' && view.value.admission !== 'admitted' && judged === undefined) {
     const { admission, admissionWhy } = view.value;
-    const why = admissionWhy === '' ? '' : ` (${admissionWhy})`;
     // No leader takes over another cluster's data. Before there is a cluster, no leader admits any node.
     const fix = admission === 'foreign' ? seq('config show') : noCluster ? INIT_IF_NEW : seq('node admit', { on: id });
-    return [remark('WARN', 'admission', `not admitted: ${admission}${why}`, fix)];
+    return [remark('WARN', 'admission', `not admitted: ${admissionText(admission, admissionWhy)}`, fix)];
   }
   if (view.outcome === 'refused') {
     const { reason, detail } = view;

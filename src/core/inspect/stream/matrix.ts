@@ -71,6 +71,8 @@ export interface Matrix {
   probes: NodeProbe[];
   /** null: no node holds anything. */
   range: { from: Height; to: Height } | null;
+  /** The heights that were asked for, as far as every node that responded has trimmed them. */
+  trimmed: { from: Height; to: Height } | null;
   /** Entries outside the records of the nodes that are shown. */
   strays: Strays;
   firstDivergence: Divergence | null;
@@ -97,7 +99,23 @@ export async function openMatrix(options: MatrixOptions, wish: MatrixRange): Pro
       divergentRows.push(...rows);
   }
   const pieces = matrixPieces(options, { view, probes, range }, wish.keepData);
-  return { view, probes, range, strays, firstDivergence: first, divergentRows, pieces };
+  return {
+    view,
+    probes,
+    range,
+    trimmed: trimmedPart(wish, held),
+    strays,
+    firstDivergence: first,
+    divergentRows,
+    pieces,
+  };
+}
+
+function trimmedPart({ from, to, limit }: MatrixRange, held: Matrix['range']): Matrix['trimmed'] {
+  if (held === null || (from === undefined && to === undefined)) return null;
+  const last = Math.min(to ?? held.to, held.to);
+  const part = { from: Math.max(from ?? 1, last - limit + 1), to: Math.min(last, held.from - 1) };
+  return part.from <= part.to ? part : null;
 }
 
 async function* matrixPieces(

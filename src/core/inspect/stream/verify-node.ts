@@ -3,6 +3,7 @@
 // order, piece by piece, and keeps only the last one. Pure.
 import type { DamagedEntry, Entry, Height, NodeView } from '../../protocol/types.js';
 import { span } from '../view/words.js';
+import { admissionText } from '../../protocol/refusals.js';
 
 export type ViolationCode =
   | 'NOT_ADMITTED'
@@ -45,8 +46,7 @@ export class NodeProof {
       this.found(
         null,
         'NOT_ADMITTED',
-        `the node is not admitted (${view.admission === 'pristine' ? 'empty' : view.admission}` +
-          `${view.admissionWhy === '' ? '' : `: ${view.admissionWhy}`}), so its blocks are not trusted`,
+        `the node is not admitted, so its blocks are not trusted; ${admissionText(view.admission, view.admissionWhy)}`,
       );
     }
   }

@@ -10,6 +10,7 @@ import type { SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork } from './proof.js';
 import { count } from './words.js';
 import { whyNoWrites } from './write-refusal.js';
+import { admissionText } from '../../protocol/refusals.js';
 
 /** What a node is compared with. */
 export interface RowContext {
@@ -161,21 +162,9 @@ export function isInConflict({ id, head }: NodeRow, conflicts: readonly Conflict
 }
 
 function whyNotAdmitted({ admission, admissionWhy, strayConfig }: NodeView): string {
-  const why = admissionWhy === '' ? '' : ` (${admissionWhy})`;
-  switch (admission) {
-    case 'restarted':
-      return `its server restarted and may have lost recent writes${why}`;
-    case 'wiped':
-      return 'its admission record is gone, so it may have lost data';
-    case 'damaged':
-      return strayConfig === undefined
-        ? `its data is damaged${why}`
-        : `${admissionWhy}; that field was written by hand and must be deleted`;
-    case 'admitting':
-      return `its re-admission is not finished${why}`;
-    default:
-      return `seq cluster init did not finish on it${why}`;
-  }
+  if (admission === 'damaged' && strayConfig !== undefined)
+    return `${admissionWhy}; that field was written by hand and must be deleted`;
+  return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
 }
 
 function admittedNote(view: NodeView, row: NodeRow, { leader, conflicts }: RowContext): string {

@@ -7,6 +7,7 @@ import type { CopiedNode } from '../copied-node.js';
 import type { OffClock } from '../off-clocks.js';
 import type { OtherLeader } from '../other-leader.js';
 import type { ClusterView, Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 
 export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings' | 'untoldFailures'> & {
   /** '' is the default lane. */
@@ -60,6 +61,14 @@ export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
 export function runStep({ producer }: Pick<Facts, 'producer'>, flags: StepFlags): NextStep {
   if (!producer.startsWith('exec:')) return seq('run', flags);
   return { ...seq('run', { ...flags, producer: 'exec' }), child: [blank('CMD')] };
+}
+
+/**
+ * The address for a lane's first sequencer, which accepts no items without one. A named lane gets a free port, because
+ * the sequencer of the default lane may already listen on this host.
+ */
+export function firstHttpAddress(lane: string): string {
+  return lane === DEFAULT_LANE ? '127.0.0.1:7070' : '127.0.0.1:0';
 }
 
 /**

@@ -6,7 +6,19 @@ import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import { beforeStart, canLead, helpUnready, holdsOtherChain, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
-import { crit, idsOf, isSilent, known, letIn, list, members, restartSteps, runStep, type Facts } from './facts.js';
+import {
+  firstHttpAddress,
+  crit,
+  idsOf,
+  isSilent,
+  known,
+  letIn,
+  list,
+  members,
+  restartSteps,
+  runStep,
+  type Facts,
+} from './facts.js';
 
 export function leaderFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   const { leader } = facts;
@@ -165,7 +177,8 @@ function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): 
   if (facts.committed?.height !== 0) return restartSteps(facts, blank('ID'));
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
   const otherLanes = facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [];
-  if (!wasRecovered(facts)) return [runStep(facts, { id }), ...otherLanes];
+  const http = firstHttpAddress(facts.lane);
+  if (!wasRecovered(facts)) return [runStep(facts, { id, http }), ...otherLanes];
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
     ...restartSteps(facts, blank('ID')),
@@ -173,7 +186,7 @@ function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): 
       'the lane was recovered with an empty chain; start a sequencer with a new store only if no ' +
         'existing store has blocks of this lane',
     ),
-    runStep(facts, { id: blank('NEW') }),
+    runStep(facts, { id: blank('NEW'), http }),
     ...otherLanes,
   ];
 }

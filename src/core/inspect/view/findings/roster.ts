@@ -10,6 +10,7 @@ import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.j
 import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
 import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
+import { verb } from '../words.js';
 
 const WITHOUT_SILENT = advice(
   `or wait ${HOST_TIMES.recovery.silentNodeMs / 1000} s; if all sequencers are running, they then ` +
@@ -28,7 +29,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   // No automatic recovery follows a fork.
   if (openForks(seen.roster).has(facts.lane)) return finding;
   const nodes = members(facts);
-  const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node)).map(({ id }) => id);
+  const forgetful = nodes.filter((node) => !node.admitted && !isSilent(node));
   const isToldLost = seen.posts.some(({ isLive, lost }) => isLive && lost.includes(facts.lane));
   // A lane of `cluster init --lane` shares the servers with the roster, and no store of that knows it.
   if (facts.cluster === '' && facts.lane !== DEFAULT_LANE && !isToldLost) return finding;
@@ -45,7 +46,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     return withNewcomers(finding, seen, options);
   const lost = isGivenUp
     ? 'the sequencers have stopped writing so that the cluster can be recovered'
-    : `${forgetful.length} of ${facts.configured} nodes have lost their data`;
+    : lossText(forgetful, facts.configured);
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
   // One recovery covers all lanes, and only that one takes a lost store off the roster.
@@ -98,6 +99,19 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     seq('wait', { for: 'leader', timeout: '1m' }),
     failure === undefined ? IF_IT_LASTS : seq('doctor'),
   ]);
+}
+
+/** A node that restarted with its files has no vote either, but it may lack only its last write, or nothing. */
+function lossText(voteless: readonly NodeRow[], configured: number): string {
+  const empty = voteless.filter(({ state }) => state === 'EMPTY').length;
+  const others = voteless.filter(({ state }) => state !== 'EMPTY');
+  const lost = `${empty} of ${configured} nodes have lost their data`;
+  if (empty > 0 && others.length === 0) return lost;
+  const state = others.every(({ admission }) => admission === 'restarted')
+    ? `${verb(others, 'has', 'have')} restarted`
+    : `${verb(others, 'is', 'are')} not admitted`;
+  if (empty > 0) return `${lost}, and ${list(others.map(({ id }) => id))} ${state}`;
+  return others.length > 0 ? `${others.length} of ${configured} nodes ${state}` : 'the nodes have no quorum';
 }
 
 /**
