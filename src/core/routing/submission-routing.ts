@@ -248,7 +248,8 @@ function settle(
       const why = `the item's commit was not confirmed within ${Math.round(limitMs)} ms`;
       resolve(new Array<SubmitOutcome>(count).fill({ outcome: 'unknown', why }));
     });
-    submitted.finally(cancelTimer).then(resolve, reject);
+    submitted.then(cancelTimer, cancelTimer);
+    submitted.then(resolve, reject);
   });
 }
 

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { Redis } from 'ioredis';
 import { backoffMs, type Backoff } from '../../protocol/backoff.js';
 import type { NodeReply, Refused, Step, Unknown } from '../../protocol/types.js';
-import { fairDeadline, idleDeadline } from './deadline.js';
+import { Deadlines } from './deadline.js';
 import { clientOptions, type Endpoint, type TlsSettings } from './client-options.js';
 import { assertMaster, sentinelAddresses } from './sentinel.js';
 import { containSocketErrors } from './socket-errors.js';
@@ -120,6 +120,7 @@ export class Connection {
    */
   private silences = 0;
   private silentSince = -Infinity;
+  private readonly deadlines = new Deadlines();
   private readonly lossListeners = new Set<() => void>();
 
   constructor(readonly settings: ConnectionSettings) {
@@ -153,7 +154,7 @@ export class Connection {
   /** As `run`, for long answers: `limitMs` is the longest silence, however long all of the answer takes. */
   stream<T>(limitMs: number, work: Work<T>): Promise<Answer<T>> {
     const once = (client: Wire): Promise<Answer<T>> =>
-      this.attempt(client, limitMs, limitMs, work, (due) => idleDeadline(limitMs, () => received(client), due));
+      this.attempt(client, limitMs, limitMs, work, (due) => this.deadlines.afterSilence(limitMs, () => received(client), due));
     if (this.client !== null) return once(this.client);
     return this.openThrough(limitMs, performance.now()).then((session) =>
       'failed' in session ? { answered: false, reply: session.failed } : once(session.client),
@@ -182,7 +183,7 @@ export class Connection {
     leftMs: number,
     limitMs: number,
     work: Work<T>,
-    deadline: (due: () => void) => () => void = (due) => fairDeadline(leftMs, due),
+    deadline: (due: () => void) => () => void = (due) => this.deadlines.after(leftMs, due),
   ): Promise<Answer<T>> {
     return new Promise((resolve) => {
       const at: { step: Step } = { step: 'call' };
@@ -268,7 +269,7 @@ export class Connection {
     }
     const { opening } = this;
     return new Promise((resolve) => {
-      const cancel = fairDeadline(waitMs, () => resolve({ failed: noAnswer(opening.step, limitMs) }));
+      const cancel = this.deadlines.after(waitMs, () => resolve({ failed: noAnswer(opening.step, limitMs) }));
       void opening.session.then((session) => {
         cancel();
         resolve(session);
@@ -326,7 +327,7 @@ export class Connection {
         }
         resolve(session);
       };
-      const cancel = fairDeadline(connectLimitMs, () => settle({ failed: noAnswer(opening.step, connectLimitMs) }));
+      const cancel = this.deadlines.after(connectLimitMs, () => settle({ failed: noAnswer(opening.step, connectLimitMs) }));
       opening.abort = () => settle({ failed: unknown(opening.step, 'the connection is closed') });
       redis.once('end', () => {
         settle({ failed: unknown(stepOf(opening.step, lastError), lossCause(lastError)) });

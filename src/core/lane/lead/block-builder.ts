@@ -179,7 +179,8 @@ export class BlockBuilder {
       this.gathering = false;
       if (!this.wanted || this.making) return;
       this.awaitBatch();
-      this.schedule();
+      // Without work, the timer that is already set stays right.
+      if (this.options.inbox.queued > 0) this.schedule();
     });
   }
 
