@@ -22,8 +22,8 @@ export const broken = [
   {
     name: 'receipt-before-sync',
     file: 'lane/commit-pipeline.ts',
-    from: '.then(() => synced)',
-    to: '.then(() => undefined)',
+    from: 'await synced;',
+    to: '',
     args: ['--seed', '1'],
     by: 'acknowledged',
   },

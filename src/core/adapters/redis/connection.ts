@@ -154,7 +154,9 @@ export class Connection {
   /** As `run`, for long answers: `limitMs` is the longest silence, however long all of the answer takes. */
   stream<T>(limitMs: number, work: Work<T>): Promise<Answer<T>> {
     const once = (client: Wire): Promise<Answer<T>> =>
-      this.attempt(client, limitMs, limitMs, work, (due) => this.deadlines.afterSilence(limitMs, () => received(client), due));
+      this.attempt(client, limitMs, limitMs, work, (due) =>
+        this.deadlines.afterSilence(limitMs, () => received(client), due),
+      );
     if (this.client !== null) return once(this.client);
     return this.openThrough(limitMs, performance.now()).then((session) =>
       'failed' in session ? { answered: false, reply: session.failed } : once(session.client),
@@ -327,7 +329,9 @@ export class Connection {
         }
         resolve(session);
       };
-      const cancel = this.deadlines.after(connectLimitMs, () => settle({ failed: noAnswer(opening.step, connectLimitMs) }));
+      const cancel = this.deadlines.after(connectLimitMs, () =>
+        settle({ failed: noAnswer(opening.step, connectLimitMs) }),
+      );
       opening.abort = () => settle({ failed: unknown(opening.step, 'the connection is closed') });
       redis.once('end', () => {
         settle({ failed: unknown(stepOf(opening.step, lastError), lossCause(lastError)) });
