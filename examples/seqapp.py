@@ -83,8 +83,11 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             hashed = digest_now(state)
             _write_snapshot(message["path"], state, save)
             # A loss would otherwise show only at the next start. A state with its own digest may live elsewhere.
-            if save and not digest and hashed:
+            # A load without save is only checked for seq replay, because its snapshots are intact whatever it does.
+            if (save or (load and message.get("trial"))) and not digest and hashed:
                 loaded = _read_snapshot({**message, "version": version}, load)
+                if loaded is None and not save:
+                    return _say("snapshotted", lane=lane, state=hashed, declined=True)
                 if digest_now(loaded) != hashed:
                     raise ValueError(LOSSY)
                 if order := _lost_order(state, loaded, "state"):

@@ -15,6 +15,7 @@ interface Snapshot {
   type: 'snapshot';
   height: number;
   path: string;
+  trial?: boolean;
 }
 
 interface Committed extends Block {
@@ -91,14 +92,17 @@ export class Lanes {
   /**
    * A `save` that loses data would show only at the next start, when `--keep` may have removed the blocks. So the
    * snapshot is loaded once. A state with a `digest` of its own may live elsewhere, where `load` would change it.
+   * A `load` without `save` is only checked for `seq replay`, because its snapshots are intact whatever it does.
    */
-  private async snapshot(lane: string, { state }: Lane, { height, path }: Snapshot): Promise<string> {
+  private async snapshot(lane: string, { state }: Lane, { height, path, trial }: Snapshot): Promise<string> {
     const { app } = this;
     const hashed = app.digest ? undefined : new Digests().hash(state);
     const digest = app.digest ? app.digest(state) : hashed?.digest;
     await writeSnapshot(app, state, path, hashed);
-    if (app.save && !app.digest && digest !== undefined) {
+    if ((app.save || (trial === true && app.load)) && !app.digest && digest !== undefined) {
       const loaded = await readSnapshot(app, lane, { height, path, version: app.version });
+      if (loaded === undefined && !app.save)
+        return JSON.stringify({ type: 'snapshotted', lane, state: digest, declined: true });
       if (loaded === undefined || this.digestNow(loaded) !== digest) throw new Error(LOSSY);
       const order = lostOrder(state, loaded);
       if (order) writeOrder(order, path);

@@ -56,6 +56,7 @@ const KITS = [
     timers: `tick: (state, block) => state.words.push(block.timestamp), wakeAt: ({ words }) => (words.length > 1 ? Infinity : 7.5)`,
     notJson: 'serve({ initial: () => ({ all: new Set() }), apply() {} })',
     misspelt: 'querry() {}',
+    loads: { intact: 'load: (saved) => saved', lossy: 'load: () => ({ words: [] })', declines: 'load() {}' },
   },
   {
     name: 'seqapp.py',
@@ -74,6 +75,7 @@ serve(version="1", initial=lambda lane: {"words": []}, apply=apply, query=lambda
     timers: `tick=lambda s, block: s["words"].append(block.timestamp), wake_at=lambda s: None if len(s["words"]) > 1 else 7.5`,
     notJson: 'serve(initial=lambda lane: {"all": set()}, apply=print)',
     misspelt: 'querry=print',
+    loads: { intact: 'load=lambda s, _: s', lossy: 'load=lambda s, _: {"words": []}', declines: 'load=lambda s, _: None' },
   },
 ];
 
@@ -172,6 +174,16 @@ for (const kit of KITS)
         type: 'failed',
         reason: expect.stringContaining('does not return the same state'),
       });
+    });
+
+    test.each([
+      ['intact', ['snapshotted', undefined]],
+      ['lossy', ['failed', undefined]],
+      ['declines', ['snapshotted', true]],
+    ] as const)('a load without save, %s → only a trial snapshot checks it', async (load, ofTrial) => {
+      const snapshots = [undefined, true].map((trial) => ({ type: 'snapshot', height: 1, path: newHome(), trial }));
+      const { replies } = await run([open(), block(1, ['a']), ...snapshots], kit.loads[load]);
+      expect(replies.slice(3).map(({ type, declined }) => [type, declined])).toEqual([['snapshotted', undefined], ofTrial]);
     });
 
     test('a state of 100 kB → a digest at every fourth height', async () => {

@@ -140,6 +140,14 @@ describe('replay', () => {
   });
 
   test.each([
+    [[], 'if (path) reply.declined = JSON.parse(line).trial', 'declines the test snapshot'],
+    [['--lanes', 'sum,s*,tt-*'], '', 'tt-* in --lanes matches no lane'],
+  ])('replay %j %s → passes with the warning "%s"', async (flags, change, warning) => {
+    const ran = await replay(['--store', store, ...flags], change);
+    expect(ran).toMatchObject({ code: 0, warnings: [expect.stringContaining(warning)] });
+  });
+
+  test.each([
     ['all are declined', [], 'reply.declined = snapshot?.version === "old"', /it declined every one/],
     ['none is below --to', ['--to', '9'], '', /has no usable one$/],
   ])(

@@ -56,7 +56,8 @@ export type LaneMessage =
   | { type: 'block'; height: number; data: Uint8Array; taken: number; refused?: ReadonlyMap<number, string> }
   /** `json` is null when the line was too long to be read. */
   | { type: 'answer'; id: number; json: string | null }
-  | { type: 'snapshotted'; state?: string }
+  /** `declined`: the child cannot load the trial snapshot that it has just written. */
+  | { type: 'snapshotted'; state?: string; declined?: true }
   | { type: 'digested'; state?: string }
   | { type: 'failed'; reason: string }
   | { type: 'garbage'; why: string };
@@ -88,7 +89,8 @@ export type SeqMessage =
   | { type: 'digest' }
   /** `json` is one line. */
   | { type: 'query'; id: number; json: string }
-  | ({ type: 'snapshot' } & SnapshotPlace)
+  /** `trial`: `seq replay` discards this snapshot, and only wants the child to check it. */
+  | ({ type: 'snapshot'; trial?: true } & SnapshotPlace)
   | { type: 'leading'; epoch: Epoch; fence?: string | undefined }
   | { type: 'produce'; request: ProduceRequest; items: readonly Item[]; maxBytes: number }
   /** `epoch`: that of the last `leading`. Null when the child was not told of this leadership. */
@@ -194,6 +196,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       if (message.answer instanceof CutAnswer) return { type: 'answer', id: message.id, json: message.answer.text };
       return { type: 'answer', id: message.id, json: fieldOf(line, 'answer') ?? 'null' };
     case 'snapshotted':
+      return { type: 'snapshotted', ...digestOf(message.state), ...(message.declined === true && { declined: true }) };
     case 'digested':
       return { type: message.type, ...digestOf(message.state) };
     case 'block': {

@@ -29,6 +29,9 @@ export async function replayLanes(request: ReplayRequest, pattern: string): Prom
   const named = pattern.split(',').flatMap((part) => (/[*?]/.test(part) ? [] : part.trim()));
   const unknown = named.find((lane) => !held.includes(lane) && !registry.has(lane));
   if (unknown !== undefined || !held.some(matches)) throw noLaneMatches(request, unknown ?? pattern, held);
+  for (const part of new Set(pattern.split(',').map((one) => one.trim())))
+    if (!named.includes(part) && !names.some(lanePattern(part)))
+      request.warn(`${part} in --lanes matches no lane in ${request.store ?? request.backup}`);
 
   const lanes: LaneReplay[] = [];
   let canStart = true;

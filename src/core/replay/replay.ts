@@ -177,7 +177,7 @@ class Replay {
     if (this.isOver) return;
     if (message.type === 'ack') this.compare(message);
     else if (message.type === 'opened') this.opened(message);
-    else if (message.type === 'snapshotted' && this.isSaving) this.finish({ end: 'through' });
+    else if (message.type === 'snapshotted' && this.isSaving) this.savedTrial(message.declined === true);
     else if (message.type === 'failed')
       this.fail(`the child process reported a failure in this lane: ${message.reason}`);
     else this.fail(`it wrote ${message.type === 'garbage' ? message.why : `${message.type} without a request`}`);
@@ -279,7 +279,16 @@ class Replay {
       return this.finish(outcome);
     }
     this.isSaving = true;
-    this.send({ type: 'snapshot', height: this.applied, path: trialFolder });
+    this.send({ type: 'snapshot', height: this.applied, path: trialFolder, trial: true });
+  }
+
+  private savedTrial(isDeclined: boolean): void {
+    if (isDeclined)
+      this.options.warn(
+        'this build declines the test snapshot that it wrote itself; every start would need a snapshot of ' +
+          'another build, or the whole chain',
+      );
+    this.finish({ end: 'through' });
   }
 
   private fail(why: string): void {
