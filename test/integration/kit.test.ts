@@ -75,7 +75,11 @@ serve(version="1", initial=lambda lane: {"words": []}, apply=apply, query=lambda
     timers: `tick=lambda s, block: s["words"].append(block.timestamp), wake_at=lambda s: None if len(s["words"]) > 1 else 7.5`,
     notJson: 'serve(initial=lambda lane: {"all": set()}, apply=print)',
     misspelt: 'querry=print',
-    loads: { intact: 'load=lambda s, _: s', lossy: 'load=lambda s, _: {"words": []}', declines: 'load=lambda s, _: None' },
+    loads: {
+      intact: 'load=lambda s, _: s',
+      lossy: 'load=lambda s, _: {"words": []}',
+      declines: 'load=lambda s, _: None',
+    },
   },
 ];
 
@@ -183,7 +187,10 @@ for (const kit of KITS)
     ] as const)('a load without save, %s → only a trial snapshot checks it', async (load, ofTrial) => {
       const snapshots = [undefined, true].map((trial) => ({ type: 'snapshot', height: 1, path: newHome(), trial }));
       const { replies } = await run([open(), block(1, ['a']), ...snapshots], kit.loads[load]);
-      expect(replies.slice(3).map(({ type, declined }) => [type, declined])).toEqual([['snapshotted', undefined], ofTrial]);
+      expect(replies.slice(3).map(({ type, declined }) => [type, declined])).toEqual([
+        ['snapshotted', undefined],
+        ofTrial,
+      ]);
     });
 
     test('a state of 100 kB → a digest at every fourth height', async () => {

@@ -35,6 +35,8 @@ export interface ChildReport {
   behind?: string | undefined;
   /** Blocks wait for it, and it is not known yet whether it keeps up. */
   busy?: true | undefined;
+  /** It is starting, loading its state or catching up, and has not failed at that. */
+  loading?: true | undefined;
   /** Mistakes that do not end it. */
   warnings?: readonly string[] | undefined;
   /** Why its snapshots are of no use, while that lasts. */

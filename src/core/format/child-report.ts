@@ -11,12 +11,13 @@ import type { ChildFailure, ChildReport, ReplayPlan } from '../base/child-report
 export function readChildReport(text: string): ChildReport | undefined {
   const fields = parseObject(text);
   if (fields === undefined) return undefined;
-  const { version, failure, behind, busy, warnings, snapshots, rewrite } = fields;
+  const { version, failure, behind, busy, loading, warnings, snapshots, rewrite } = fields;
   const report: ChildReport = {};
   if (isText(version)) report.version = version;
   if (isFailure(failure)) report.failure = failure;
   if (isText(behind)) report.behind = behind;
   if (busy === true) report.busy = busy;
+  if (loading === true) report.loading = loading;
   if (isTexts(warnings)) report.warnings = warnings;
   if (isText(snapshots)) report.snapshots = snapshots;
   if (isRewrite(rewrite)) report.rewrite = rewrite;

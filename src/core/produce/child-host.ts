@@ -71,7 +71,8 @@ interface Run {
   ending: boolean;
   /** After a failure of the process: the lane that it is attributed to. */
   culprit?: string | undefined;
-  hasAcknowledged: boolean;
+  /** It has written a line after its hello, so it does flush its output. */
+  hasReplied: boolean;
   /** The time that it has spent on opening lanes and on catching them up. */
   reloadMs: number;
   /** The lanes whose last line found the pipe full. */
@@ -253,7 +254,7 @@ export class ChildHost {
       protocol: null,
       features: [],
       ending: false,
-      hasAcknowledged: false,
+      hasReplied: false,
       reloadMs: 0,
       backlogged: new Set(),
       sessions: new Map(sessions.map((session) => [session.lane, session])),
@@ -265,7 +266,7 @@ export class ChildHost {
           run.scheduler.settled(request, ownMs);
         },
         timedOut: (request) =>
-          run.sessions.get(request.lane)?.broken(describeTimeout(request, run.hasAcknowledged), 'timeout'),
+          run.sessions.get(request.lane)?.broken(describeTimeout(request, run.hasReplied), 'timeout'),
         unresponsive: () => this.fail(run, 'it stopped responding', 'timeout'),
       }),
       scheduler: new ChildScheduler({
@@ -273,6 +274,7 @@ export class ChildHost {
         traits,
         isServing: (lane) => run.serving.has(lane),
         isSuspect: (lane) => quarantine.isSuspect(lane),
+        isSilent: () => run.pending.isSilent,
       }),
       cancelHello: clock.after(helloMs, () =>
         this.fail(
@@ -335,8 +337,8 @@ export class ChildHost {
   /** Matches a message to its request. Returns false when it is a late reply to the lane's previous session. */
   private settle(run: Run, lane: string, message: LaneMessage): boolean {
     const kind = REQUEST_OF_REPLY[message.type];
+    run.hasReplied = true;
     if (kind === undefined) return run.pending.givenUp(lane);
-    run.hasAcknowledged ||= kind === 'committed';
     if (!run.pending.answered(lane, kind, message.type === 'answer' ? message.id : undefined)) return false;
     if (kind === 'digest') this.quarantine.digested(lane);
     if (kind === 'open') run.opening.set(lane, false);
@@ -405,8 +407,11 @@ export class ChildHost {
     const lanes = new Set(candidates.map(({ lane }) => lane));
     run.culprit = lanes.size === 1 ? candidates[0]!.lane : run.scheduler.laneOnTrial;
     const request = candidates.find(({ lane }) => lane === run.culprit);
-    if (request === undefined) for (const lane of lanes) this.quarantine.suspect(lane);
-    else if ([...run.sessions.keys()].some((lane) => lane !== request.lane))
+    // A child that is opening lanes may be concurrent without having shown it yet. A second wrong blame would cost the
+    // lane its snapshot, so the next attempt must not overlap with the other lanes that may be at fault.
+    const others = request?.kind === 'open' ? run.pending.lanes : [];
+    for (const lane of request === undefined ? lanes : others) this.quarantine.suspect(lane);
+    if (request !== undefined && [...run.sessions.keys()].some((lane) => lane !== request.lane))
       this.quarantine.strike(request, kind === 'timeout' ? 'hang' : 'crash', run.reloadMs);
     for (const session of run.sessions.values()) session.broken(why, kind);
   }

@@ -11,7 +11,7 @@ import { ChildFeed, type FeedChain } from './child-feed.js';
 import type { Cause, ChildHost, FailureKind, Session } from './child-host.js';
 import { APPLY_LAG_BLOCKS, ChildLag } from './child-lag.js';
 import { appliedOf, type Ack, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
-import { BUSY, whyNotUp, type Phase } from './child-phase.js';
+import { BUSY, isLoading, whyNotUp, type Phase } from './child-phase.js';
 import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
@@ -120,6 +120,7 @@ export class ChildMachine implements StateMachine {
       isAtHead: () => this.acked >= head(),
       behind: () => (this.lag.isBehind ? `the child process has applied block ${this.acked} of ${head()}` : undefined),
       isBusy: () => this.lag.isBusy,
+      isLoading: () => isLoading(this.state) && !this.isDelayed && this.failure?.isOver !== false && !this.distrusted,
       failure: () => this.failure,
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
@@ -321,9 +322,9 @@ export class ChildMachine implements StateMachine {
   }
 
   private work(): Work {
-    const isLoading = this.state.phase === 'starting' && this.state.step === 'loading';
+    const isOpening = this.state.phase === 'starting' && this.state.step === 'loading';
     return workOf({
-      open: isLoading ? { snapshot: this.replica.offered?.height } : undefined,
+      open: isOpening ? { snapshot: this.replica.offered?.height } : undefined,
       query: this.queries.isInWork,
       block: this.feed.owed?.height,
       applied: this.acked,

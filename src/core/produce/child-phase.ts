@@ -16,6 +16,10 @@ export type Phase =
 
 export const BUSY = 'the child process is busy with a snapshot or other work';
 
+export function isLoading({ phase }: Phase): boolean {
+  return phase === 'starting' || phase === 'catching-up';
+}
+
 interface Progress {
   /** The snapshot that the child was offered. */
   snapshot: Height | undefined;

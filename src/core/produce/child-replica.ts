@@ -17,6 +17,7 @@ export interface ReplicaOptions {
   isAtHead(): boolean;
   behind(): string | undefined;
   isBusy(): boolean;
+  isLoading(): boolean;
   failure(): ChildFailure | undefined;
   /** The lane makes no empty blocks by itself. */
   rests: boolean;
@@ -70,9 +71,11 @@ export class ChildReplica implements ChildState {
   }
 
   report(): ChildReport {
-    const { host, failure, isBusy } = this.options;
+    const { host, failure, isBusy, isLoading } = this.options;
     const busy = isBusy() || undefined;
-    return { version: this.version, failure: failure(), behind: this.behind, busy, warnings: host.warnings.all };
+    const loading = isLoading() || undefined;
+    const { version, behind } = this;
+    return { version, failure: failure(), behind, busy, loading, warnings: host.warnings.all };
   }
 
   watch(watcher: ChildWatcher): void {

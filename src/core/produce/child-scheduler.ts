@@ -41,6 +41,8 @@ export interface SchedulerOptions {
   isServing(lane: string): boolean;
   /** The lane may have caused the last failure of the child. Such lanes take turns, so that the next one names it. */
   isSuspect(lane: string): boolean;
+  /** The child may be hanging. The long timeout of a snapshot or a digest would then delay the detection. */
+  isSilent(): boolean;
 }
 
 export class ChildScheduler {
@@ -77,7 +79,7 @@ export class ChildScheduler {
   /** A digest has the lowest priority. */
   get hasRoomForDigest(): boolean {
     const waiting = this.waitingOpens.size + this.waitingSnapshots.size + this.waitingBlocks.size;
-    return waiting + this.expensive.size === 0 && this.trial === undefined;
+    return waiting + this.expensive.size === 0 && this.trial === undefined && !this.options.isSilent();
   }
 
   scheduleOpen(lane: string, bytes: number, send: () => void): void {
@@ -204,6 +206,7 @@ export class ChildScheduler {
   }
 
   private hasRoomForSnapshot(): boolean {
+    if (this.options.isSilent()) return false;
     const all = [...this.expensive];
     const snapshots = all.filter(({ kind }) => kind === 'snapshot').length;
     return this.trial === undefined && snapshots < MAX_SNAPSHOTS && all.every(({ isOvertaken }) => isOvertaken);

@@ -46,6 +46,8 @@ const STALL_MS = 5000;
 /** A concurrent child that was silent this long and then answers a younger request may have been blocked by it. */
 const BLOCKED_MS = 1000;
 const MAX_CREDIT_MS = 600_000;
+/** A child that has owed a reply for this long without any output may be hanging. */
+const SILENT_MS = 250;
 
 export class PendingRequests {
   private readonly queue = new Set<Request>();
@@ -76,6 +78,19 @@ export class PendingRequests {
     // The child may have dropped a cancelled request, and moved on to the next one.
     const next = head.state === 'cancelled' ? this.oldestLive() : undefined;
     return next === undefined ? [head] : [head, next];
+  }
+
+  /** The lanes that have unanswered requests. */
+  get lanes(): Set<string> {
+    return new Set([...this.queue].map(({ lane }) => lane));
+  }
+
+  /** The child may be hanging. This ends with its next reply, or with a timeout. */
+  get isSilent(): boolean {
+    for (const { state, kind, sentAt } of this.queue)
+      if (state === 'live' && kind !== 'snapshot')
+        return this.clock.now() - Math.max(sentAt, this.lastLineAt) >= SILENT_MS;
+    return false;
   }
 
   add(request: Request): void {
@@ -156,6 +171,14 @@ export class PendingRequests {
     return undefined;
   }
 
+  /** A child works through the requests of a session in order. Only a snapshot may continue beside later ones. */
+  private mayHaveStarted(request: Request): boolean {
+    const first = this.byLane
+      .get(request.lane)!
+      .find((one) => one === request || (one.isStale === request.isStale && one.kind !== 'snapshot'));
+    return first === request;
+  }
+
   private remove(request: Request): void {
     this.queue.delete(request);
     const ofLane = this.byLane.get(request.lane)!;
@@ -233,9 +256,9 @@ export class PendingRequests {
     if (this.clock.now() < expiry || this.lastLineAt >= expiry) return { at: expiry, isOfChild: false };
     // Another lane's request may be blocking the thread. The child's next line shows whether the head alone is late.
     // At its start, a concurrent child may have had no chance to answer out of order, so an `open` always counts.
-    const others = [...this.queue].filter(
-      ({ lane, kind, sentAt }) => lane !== head.lane && sentAt < expiry && (isConcurrent || kind === 'open'),
-    );
+    const others = [...this.queue]
+      .filter(({ lane, kind, sentAt }) => lane !== head.lane && sentAt < expiry && (isConcurrent || kind === 'open'))
+      .filter((other) => this.mayHaveStarted(other));
     const at = others.reduce((last, other) => Math.max(last, silentSince(other) + other.timeoutMs), expiry);
     return { at, isOfChild: isConcurrent && others.length > 0 };
   }

@@ -51,16 +51,19 @@ export function requestOf(
   }
 }
 
-/** `hasAcknowledged`: the child has acknowledged a block before, so it does flush its output. */
-export function describeTimeout({ kind, id, timeoutMs }: Request, hasAcknowledged: boolean): string {
+/** `hasReplied`: the child has written a line after its hello, so it does flush its output. */
+export function describeTimeout({ kind, id, bytes = 0, timeoutMs }: Request, hasReplied: boolean): string {
   const within = `within ${timeoutMs} ms`;
+  const hint = hasReplied ? '' : `; ${FLUSH_HINT}`;
   switch (kind) {
-    case 'open':
-      return `the child process did not answer the "open" message ${within}; ${FLUSH_HINT}`;
+    case 'open': {
+      if (bytes === 0) return `the child process did not answer the "open" message ${within}${hint}`;
+      const baseMs = timeoutMs - Math.floor(bytes / LOAD_BYTES_PER_MS);
+      const rule = `${baseMs / 1000} s plus 1 s per MB, and the snapshot has ${bytes} bytes`;
+      return `the child process did not load the snapshot ${within} (the timeout is ${rule})`;
+    }
     case 'committed':
-      return (
-        `the child process did not acknowledge block ${id} ${within}` + `${hasAcknowledged ? '' : `; ${FLUSH_HINT}`}`
-      );
+      return `the child process did not acknowledge block ${id} ${within}${hint}`;
     case 'produce':
       return `the child process did not answer the request to build block ${id} ${within}`;
     case 'query':

@@ -13,3 +13,11 @@ test('npm run sim -- --children --seeds 100 → no sound lane or snapshot is bla
   }
   expect([...faults].sort()).toEqual(['crash', 'failed', 'hang', 'kill', 'lane hang']);
 });
+
+test.each([1403, 1423, 1527])(
+  'seed %i, a crash before the child has shown that it is concurrent → the blame is corrected, and costs no snapshot',
+  async (seed) => {
+    const { anomalies, trace } = await runChildren(drawPlan(seed));
+    expect([trace.isUndecidable, anomalies]).toEqual([true, []]);
+  },
+);

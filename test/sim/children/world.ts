@@ -24,6 +24,8 @@ export interface Outcome {
   failures: Lane['failures'];
   /** From the fault to the first failure that names its lane. */
   foundAfterMs: number | undefined;
+  /** How many sound lanes were blamed. */
+  wronglyBlamed: number;
 }
 
 export async function runChildren(plan: Plan): Promise<Outcome> {
@@ -49,18 +51,24 @@ export async function runChildren(plan: Plan): Promise<Outcome> {
   const failures = lanes.flatMap((lane) => lane.failures);
   const found = failures.find(({ blamed }) => blamed === fault?.lane);
   const foundAfterMs = found && found.at - trace.faultAt!;
-  const outcome = { anomalies, trace, failures, foundAfterMs };
+  const outcome = { anomalies, trace, failures, foundAfterMs, wronglyBlamed: 0 };
   const staysUp = trace.faultAt === undefined || fault!.how === 'failed';
   if (trace.faultAt === undefined && trace.starts > 1) anomalies.push('a working child was killed');
   for (const { lane, why, at } of failures)
     if (trace.faultAt === undefined || at < trace.faultAt || (staysUp && lane !== fault!.lane))
       anomalies.push(`${lane} failed at ${at} ms without a fault: ${why}`);
-  if (trace.faultAt === undefined || trace.isUndecidable) return outcome;
+  if (trace.faultAt === undefined) return outcome;
 
-  for (const { lane, why, at, blamed } of failures)
-    if (blamed !== undefined && blamed !== fault!.lane)
-      anomalies.push(`${blamed} is blamed by ${lane} at ${at}: ${why}`);
-  for (const { name, loadFailures } of sound) if (loadFailures > 0) anomalies.push(`the snapshot of ${name} is blamed`);
+  // After an undecidable fault, the blame may be wrong at first. It must be corrected, and must cost no snapshot.
+  const wrongBlames = failures.filter(({ blamed }) => blamed !== undefined && blamed !== fault!.lane);
+  const lastFoundAt =
+    failures.reduce((last, { at, blamed }) => (blamed === fault!.lane ? Math.max(last, at) : last), 0) || Infinity;
+  outcome.wronglyBlamed = new Set(wrongBlames.map(({ blamed }) => blamed)).size;
+  for (const { lane, why, at, blamed } of wrongBlames)
+    if (!trace.isUndecidable || at > lastFoundAt) anomalies.push(`${blamed} is blamed by ${lane} at ${at}: ${why}`);
+  for (const { name, isSnapshotBlamed, isSnapshotSetAside } of sound)
+    if (trace.isUndecidable ? isSnapshotSetAside : isSnapshotBlamed)
+      anomalies.push(`the snapshot of ${name} is blamed`);
   // A fault that happens once in a concurrent child ends that child, but cannot always be attributed.
   const recurs = fault!.how !== 'kill' && (fault!.at === 'open' || fault!.at === 'committed');
   const noticed = recurs || plan.style === 'serial' ? found : failures[0];
@@ -73,7 +81,10 @@ class Lane {
   readonly name: string;
   /** `blamed`: the lane that the failure is attributed to. */
   readonly failures: { lane: string; at: number; why: string; blamed: string | undefined }[] = [];
-  loadFailures = 0;
+  isSnapshotBlamed = false;
+  /** As in a sequencer, after two failures without a successful load between them. */
+  isSnapshotSetAside = false;
+  private loadFailures = 0;
   private readonly blocks: CommittedBlock[] = [];
   private readonly maker = new ChainMaker();
   private readonly producer: ReturnType<typeof applyProducer>;
@@ -94,9 +105,13 @@ class Lane {
     this.producer = plan.produces ? execProducer(options) : applyProducer(options);
     const { replica } = this.producer.machine;
     replica.watch({
-      offer: async () => (this.loadFailures < 2 ? { height: 1, path: name, bytes: snapshotBytes } : undefined),
-      unusable: () => void (replica.offered && this.loadFailures++),
-      opened() {},
+      offer: async () => (this.isSnapshotSetAside ? undefined : { height: 1, path: name, bytes: snapshotBytes }),
+      unusable: () => {
+        if (replica.offered === undefined) return;
+        this.isSnapshotBlamed = true;
+        this.isSnapshotSetAside = ++this.loadFailures >= 2;
+      },
+      opened: () => void (this.loadFailures = 0),
       judge: () => undefined,
       wasApplied: () => false,
       needsDigest: () => false,
