@@ -1,9 +1,12 @@
 // A fleet as an operator runs it: three servers, three processes of `seq run --lanes`, a lease of 3 s. What do its lanes
 // cost at rest and at work, and what do they notice when something comes or goes? The full form has 1,000 lanes.
 import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { emptied, joined, killed, stopped } from './fleet/changes.js';
 import { RunningFleet } from './fleet/running-fleet.js';
+import { interleave } from './harness/rounds.js';
 import { median } from './harness/statistics.js';
 import { atLeast, atMost, type Bench, type Measuring } from './harness/words.js';
 import { itemsBody, load, submitClient, type Client } from './support/load.js';
@@ -94,13 +97,33 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
 }
 
 async function listing(on: Measuring, fleet: RunningFleet): Promise<void> {
-  for (const command of ['lane ls', 'status --lanes tile-*']) {
+  const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
+  const { releasedBin, FOURTH } = (await import(script)) as typeof import('../scripts/releases.mjs');
+  const released = releasedBin(FOURTH);
+  for (const [id, command] of [
+    ['ls', 'lane ls'],
+    ['status', 'status --lanes tile-*'],
+  ] as const) {
+    const args = [...command.split(' '), ...fleet.flags];
     const runs: Run[] = [];
-    while (runs.length < on.pick(5, 1))
-      runs.push(await runSeq([...command.split(' '), ...fleet.flags], { watchMemory: true }));
+    const measured = await interleave(
+      [
+        { name: '0.3.0', work: async () => void (await runSeq(args, { watchMemory: true, bin: released })) },
+        { name: 'this build', work: async () => void runs.push(await runSeq(args, { watchMemory: true })) },
+      ],
+      { rounds: on.pick(6, 4), perRound: 1, warm: 0 },
+    );
     const peakMb = Math.max(...runs.map((run) => run.peakMb));
     on.figure({ what: `seq ${command}, p50`, value: median(runs.map(({ ms }) => ms)), unit: 'ms', goal: atMost(1500) });
     on.figure({ what: `seq ${command}: memory`, value: peakMb, unit: 'MB', goal: atMost(150) });
+    on.ratio({
+      id: `fleet.${id}.${fleet.lanes.length}`,
+      what: `time of seq ${command} with ${fleet.lanes.length} lanes, this build over 0.3.0`,
+      ...measured.ratio('0.3.0', 'this build'),
+      // With few lanes, most of the time is the start of the program.
+      goal: id === 'status' && !on.short ? atMost(0.5) : null,
+      fullOnly: !on.short,
+    });
   }
 }
 

@@ -52,9 +52,12 @@ export function runNode(
   });
 }
 
-/** As runNode. Throws unless the exit code is 0. */
-export async function runSeq(args: readonly string[], options: Parameters<typeof runNode>[1] = {}): Promise<Run> {
-  const run = await runNode([SEQ, ...args], options);
+/** As runNode. Throws unless the exit code is 0. `bin` is the program of another release. */
+export async function runSeq(
+  args: readonly string[],
+  { bin = SEQ, ...options }: Parameters<typeof runNode>[1] & { bin?: string } = {},
+): Promise<Run> {
+  const run = await runNode([bin, ...args], options);
   if (run.code !== 0) throw new Error(`seq ${args.join(' ')}: exit ${run.code}: ${run.errors.trim().slice(-300)}`);
   return run;
 }
