@@ -44,5 +44,6 @@ export function judgeFindings<Code extends string>(
   allIsWell: string,
 ): Judgement<Code> & { findings: Finding<Code>[] } {
   const findings = [...found].sort((a, b) => VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict]);
-  return { ...(findings[0] === undefined ? ok(allIsWell) : judgementOf(findings[0])), findings };
+  const { verdict, reason, reasonCode, next } = findings[0] === undefined ? ok(allIsWell) : judgementOf(findings[0]);
+  return { verdict, reason, reasonCode, next, findings };
 }

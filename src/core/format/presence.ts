@@ -188,7 +188,7 @@ export function presenceRecord({
   const extra: Record<string, string> = {};
   for (const [name, value] of Object.entries(facts))
     if (value !== undefined) extra[name] = (FACTS[name as FactName] as Fact<unknown>).write(value);
-  return { ...fields, extra };
+  return { extra, ...fields };
 }
 
 /** The id of an operator's order begins with `!`, as no sequencer's does. */

@@ -47,7 +47,7 @@ export class ElectionDriver {
     private readonly parts: ElectionParts,
   ) {
     const { standbyMs, attempts } = options.schedule.times;
-    this.settings = { ...options.timing, recheckMs: TIMES.turnMs, standbyMs, backoffMs: (n) => backoffMs(attempts, n) };
+    this.settings = { recheckMs: TIMES.turnMs, standbyMs, backoffMs: (n) => backoffMs(attempts, n), ...options.timing };
   }
 
   /** Why attempts are held back, given what this probe shows; '' when they are not. */

@@ -90,7 +90,7 @@ export class Parts {
     this.clusterState = new ClusterState(nodes, this.membership, emit);
     this.chainTime = new ChainTime(() => this.membership.quorum);
     this.clocks = new ClockWatch(options, this.chainTime);
-    this.damage = new DamageReports({ ...options, leader: () => this.clusterState.leader });
+    this.damage = new DamageReports({ leader: () => this.clusterState.leader, ...options });
     this.addresses = makeAddresses(options, this);
     this.presences = makePresences(options, this);
     this.terms = new TermRecorder(options, () => this.membership.nodes);
@@ -235,8 +235,8 @@ function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Par
 function makeFollower(options: SequencerOptions, membership: Membership, parts: Parts): Follower {
   const { id, nodes, clock, store, timing, limits, random, schedule, emit } = options;
   return new Follower({
-    ...timing,
     id,
+    ...timing,
     nodes,
     membership,
     clock,
@@ -266,7 +266,7 @@ function makeLaneSettings(options: SequencerOptions, membership: Membership): La
   const { store, agreedProducer, chosen = {} } = options;
   const configuration = () => membership.configuration;
   return new LaneSettings({
-    producer: agreedProducer ? new LaneProducer({ ...agreedProducer, store, configuration }) : null,
+    producer: agreedProducer ? new LaneProducer({ store, configuration, ...agreedProducer }) : null,
     chosen,
     confirmed: options.chosenConfirmed,
     configuration,

@@ -201,7 +201,7 @@ export class RedisNode implements NodePort {
   private open(url: string, watched: SentinelSettings | undefined): Lines {
     this.reachedBy = { url, ...(watched && { sentinel: watched }) };
     const { pool, identity } = this.options;
-    const settings = connectionSettings({ ...this.options, url, sentinel: watched }, pool);
+    const settings = connectionSettings(Object.assign({}, this.options, { url, sentinel: watched }), pool);
     const { address } = settings;
     const hintChannel = hintChannelOf(identity.lane);
     const { lock } = this.context.keys;

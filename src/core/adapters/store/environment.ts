@@ -164,7 +164,7 @@ function tableUnder(table: () => Plain, prefix: Buffer): Table {
     typeof key === 'string' ? Buffer.from(prefixText + key) : Buffer.concat([prefix, key]);
   const beyond = Buffer.concat([prefix.subarray(0, -1), Buffer.of(END + 1)]);
   const upwards = prefix.length === 0 ? {} : { start: prefix, end: beyond };
-  const downwards = { ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }), reverse: true };
+  const downwards = { reverse: true, ...(prefix.length === 0 ? {} : { start: beyond, end: prefix }) };
   const firstOf = (range: RangeOptions): Buffer | undefined => {
     for (const key of table().getKeys({ ...range, limit: 1 })) return key.subarray(prefix.length);
     return undefined;

@@ -126,11 +126,11 @@ export class FleetProcess {
   /** For the sequencer of this lane. */
   share(lane: string): Schedule {
     return {
-      ...this.shared,
       beat: this.beats.next(),
       restBeat: this.restBeats.next(),
       isStandby: (views) => this.known.isStandby(lane, views),
       turnMs: (views) => this.waitMs(this.known.turns(lane, views)),
+      ...this.shared,
     };
   }
 

@@ -5,7 +5,6 @@ import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
-import { configurationAmong } from '../../nodes/membership.js';
 import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
@@ -77,9 +76,8 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<
   const { lanes, doubt, silent } = await set.survey((lane) => {
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
-    const agreed = configurationAmong(lane.probes)?.settings;
     // A listed lane that the nodes have lost has its settings in the stores.
-    const isManual = !lane.isListed || (lane.view.cluster !== '' && !agreed?.autoRecover);
+    const isManual = !lane.isListed || (lane.view.cluster !== '' && !lane.view.autoRecover);
     if (row.state === 'open' && (isManual || withReplacedChain(lane.view).length > 0)) manual.push(row.name);
     if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;

@@ -46,7 +46,8 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 /** The view of the cluster, together with the nodes' answers. */
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
   const first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
-  const options = { ...given, lane: given.nodes[0]?.lane ?? DEFAULT_LANE, roster: await postsBeside(first, given) };
+  const lane = given.nodes[0]?.lane ?? DEFAULT_LANE;
+  const options = { brief: false, ...given, lane, roster: await postsBeside(first, given) };
   let view = summarize(first, options);
   const ofFleet = await fleetFacts(view, options);
   if (ofFleet !== undefined) view = summarize(first, Object.assign(options, ofFleet));
@@ -73,6 +74,7 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
 
 /** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */
 export async function postsBeside(probes: readonly NodeProbe[], options: InspectOptions): Promise<Posts | undefined> {
+  if (options.brief && options.nodes[0]?.lane) return undefined;
   const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
   const configuration = newest(...views.map(({ config }) => config));
   const isPossible = configuration?.settings.autoRecover || views.every(({ admission }) => admission !== 'admitted');
@@ -80,7 +82,6 @@ export async function postsBeside(probes: readonly NodeProbe[], options: Inspect
     probes.some((one) => one.id === id && one.reply.outcome === 'accepted'),
   );
   if (!isPossible || nodes.length === 0 || nodes[0]!.recordedRttMs !== undefined) return undefined;
-  if (options.brief && nodes[0]!.lane) return undefined;
   const cluster = options.expectedCluster || commonCluster(probes.map(({ reply }) => reply));
   return new RosterPosts(clusterIdOf(cluster), options).exchange(nodes);
 }

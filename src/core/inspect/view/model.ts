@@ -119,7 +119,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       nowMs: Math.max(0, ...answers.map(({ view }) => view.timeMs)),
     }),
   };
-  const besides = {
+  const allFacts = {
     lane: options.lane ?? DEFAULT_LANE,
     producer,
     newer: answers.filter(({ view }) => view.newer).map(({ id }) => id),
@@ -131,9 +131,12 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       probes.filter((o) => own.some(({ id }) => id === o.id)),
       quorum,
     ),
+    ...facts,
   };
-  // No spread: in Node 20 a copy that gets further fields has a shape of its own, which slows a thousand lanes down.
-  return Object.assign(judge(Object.assign(besides, facts), options), facts);
+  // The spreads come last. In Node 20, an object that begins with a spread and gets further fields has a hidden class
+  // of its own, which slows down the code that reads a thousand of them.
+  const { verdict, reason, reasonCode, next, findings, untoldFailures } = judge(allFacts, options);
+  return { verdict, reason, reasonCode, next, findings, untoldFailures, ...facts };
 }
 
 function headEntryOf(read: NodeReply<EntriesRead> | undefined, view: NodeView) {

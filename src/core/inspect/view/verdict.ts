@@ -45,7 +45,7 @@ export function judge(
   // Without a leader nothing heals the nodes, so their remedies are listed too. They come first, because
   // they would be pointless after the steps that start a sequencer.
   const remedies = judgement.reasonCode === 'NO_LEADER' ? findings.flatMap(({ next }) => next.filter(isRemedy)) : [];
-  return { ...judgement, next: distinct([...remedies, ...judgement.next]), untoldFailures };
+  return { untoldFailures, ...judgement, next: distinct([...remedies, ...judgement.next]) };
 }
 
 function isRemedy(step: NextStep): boolean {

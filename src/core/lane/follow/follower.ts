@@ -47,8 +47,8 @@ export class Follower {
       rest: () => this.watch.active,
     });
     const follows = (node: number): boolean => this.tails.views[node]?.admitted === true;
-    this.hints = new LockHints({ ...options, follows, told: () => this.lockWent() });
-    this.watch = new LeaseWatch({ ...options, wake: (freeAt, changed) => this.watchEnded(freeAt, changed) });
+    this.hints = new LockHints({ follows, told: () => this.lockWent(), ...options });
+    this.watch = new LeaseWatch({ wake: (freeAt, changed) => this.watchEnded(freeAt, changed), ...options });
   }
 
   /** `standby`: another sequencer is expected to lead. */
