@@ -21,8 +21,8 @@ export default class Chaos extends SeqCommand {
   static override description = [
     'Starts its own Redis servers and sequencers in a temporary directory, with a proxy on every ' +
       'connection. It never touches another lab or cluster.',
-    'Clients submit and readers read throughout. Faults come in rounds. After each round all faults are ' +
-      'healed, and the cluster must converge within a time limit.',
+    'Clients submit items and read blocks during the whole test. Faults come in rounds. After each ' +
+      'round all faults are healed, and the cluster must converge within a time limit.',
     'At the end, every response that a client or reader received is checked against the chain. There ' +
       'must be one block per height, each item must appear exactly once, in order and at the position ' +
       'in its receipt, epochs must rise, the nodes must be identical, and the chain must only have ' +

@@ -174,5 +174,7 @@ test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved 
 test('store downgrade: the store of a fleet → ready now, and nothing moved', async () => {
   await writeLanes(['', 'a'], true);
   const { stdout } = await runSeq(['store', 'downgrade', '--store', dir]);
-  expect(stdout).toContain('release 0.1.0 can open the store now, with --lanes; no lane was moved');
+  expect(stdout).toContain(
+    'release 0.1.0 can open the store now, if it runs with --lanes; the store needed no conversion',
+  );
 });

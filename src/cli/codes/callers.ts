@@ -24,18 +24,18 @@ export const CALLERS = {
   },
   TOO_MANY_FEEDS: {
     meaning: 'The sequencer is already serving its maximum number of block or item feeds.',
-    causes: ['too many consumers are connected to this sequencer'],
+    causes: ['too many consumers are reading feeds from this sequencer'],
     todo: ['read from another sequencer'],
   },
   ITEM_REFUSED: {
     meaning:
-      'The application (the exec producer) rejected this item, so it was not committed. The error includes the ' +
-      "application's reason. " +
+      'The application (the child process that builds blocks) rejected this item, so it was not ' +
+      "committed. The error includes the application's reason. " +
       OTHERS,
     causes: ["the application never accepts this item, or does not accept it in the application's current " + 'state'],
     todo: [
       CHANGE_ITEM,
-      'the corrected item may use the same key',
+      'the corrected item may use the same idempotency key',
       'to have the application evaluate the same item again, use another key or wait one minute',
     ],
   },
@@ -83,7 +83,7 @@ export const CALLERS = {
     causes: ['the child process cannot handle this item', 'the child process has a bug'],
     todo: [
       CHANGE_ITEM,
-      'or fix the child process and restart the sequencers, which clears their list of skipped items',
+      "or fix the child process and restart the sequencers, which clears the sequencers' list of " + 'skipped items',
     ],
   },
   ITEM_TOO_LARGE: {
@@ -102,8 +102,8 @@ export const CALLERS = {
   },
   BODY_TOO_LARGE: {
     meaning: 'The request body exceeds the size limit.',
-    causes: ['the batch is too large', 'a proxy in front of the sequencers has a lower limit'],
-    todo: ['send smaller requests', "or raise the proxy's limit"],
+    causes: ['the batch is too large', 'a proxy in front of the sequencers has a lower limit on the request body size'],
+    todo: ['send smaller requests', "or raise the proxy's limit on the request body size"],
   },
   KEYS_MISSING: {
     meaning:
@@ -164,8 +164,8 @@ export const CALLERS = {
   OUT_OF_ORDER: {
     meaning: 'An item was committed before an earlier item of the same input. Both are in the chain. ' + OTHERS,
     causes: [
-      'the block producer rejected the earlier item, the rejection was lost, and the next leader ' +
-        'accepted the retry of that item',
+      'the block producer rejected the earlier item, the client never received that rejection, and the ' +
+        'next leader accepted the retry of that item',
       "another submission had already used the item's idempotency key",
       'a bug in seq',
     ],
@@ -272,7 +272,9 @@ export const CALLERS = {
   },
   TOKEN_SCOPE: {
     meaning: 'The token is valid, but its scopes do not allow this route or this lane.',
-    causes: ["the token's line in the token file has other scopes, or a pattern that does not match the lane"],
+    causes: [
+      "the token's line in the token file lacks the required scope, or its lane pattern does not match " + 'this lane',
+    ],
     todo: [
       'use another token',
       "or add the scope to the token's line: submit, read, metrics, or a lane scope such as read:t-*",

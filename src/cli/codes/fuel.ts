@@ -33,12 +33,15 @@ export const FUEL = {
     meaning:
       'The block at this height is on fewer than a quorum of nodes, but it can still reach a quorum if ' +
       'it is also stored on the nodes that have no block at that height.',
-    causes: ['a leader died while it was publishing the block', 'the write is still in progress'],
+    causes: ['a fuel-core leader died while it was writing the block to the nodes', 'the write is still in progress'],
     todo: ['if there is a leader, no action is needed: the leader repairs that height', INSPECT],
   },
   WINNABLE_CONFLICT: {
     meaning: 'The nodes hold different blocks at one height, and one of those blocks can still reach a quorum.',
-    causes: ['two leaders each wrote to some of the nodes', 'the same block was signed twice'],
+    causes: [
+      'two leaders each wrote to some of the nodes',
+      'fuel-core signed the same block twice, so the two copies have different bytes',
+    ],
     todo: ['if there is a leader, no action is needed: the leader repairs that height', INSPECT],
   },
   UNWINNABLE_CONFLICT: {
@@ -49,11 +52,12 @@ export const FUEL = {
     causes: [
       'a repair wrote a block to the only remaining node that had no block at that height',
       'two leaders wrote at the same height',
-      'the same block was signed twice',
+      'fuel-core signed the same block twice, so the two copies have different bytes',
     ],
     todo: [
       INSPECT_HEIGHT,
-      "agree with the chain's operators on which block to keep, and repair that height with their tools",
+      "agree with the chain's operators on which block to keep, and repair that height with their own " +
+        "tools, because this command only reads fuel-core's keys",
     ],
   },
   SHADOWED: {
@@ -88,7 +92,10 @@ export const FUEL = {
     meaning:
       'Two entries at one height have different bytes. The payload is not decoded, so they may be the same ' +
       'block with two signatures.',
-    causes: ['two leaders wrote at the same height', 'the same block was signed twice'],
+    causes: [
+      'two leaders wrote at the same height',
+      'fuel-core signed the same block twice, so the two copies have different bytes',
+    ],
     todo: [INSPECT],
   },
   UNREADABLE_ENTRY: {
@@ -103,7 +110,7 @@ export const FUEL = {
   },
   EPOCH_ABOVE_COUNTER: {
     meaning: "A node holds an entry whose epoch is higher than the node's own epoch counter.",
-    causes: ['the counter was lost in a restart or a restore', 'the data was edited by hand'],
+    causes: ["the node's epoch counter was lost in a restart or a restore", 'the data was edited by hand'],
     todo: [STATUS, 'treat the node as one that has lost its data'],
   },
   WRONG_KEY: {
@@ -128,7 +135,7 @@ export const FUEL = {
       'needs, although there are entries at later heights.',
     causes: [
       'the height was trimmed from every stream, because this fuel-core instance is too far behind',
-      'the only copies are on nodes that did not respond',
+      'the only copies of that block are on nodes that did not respond',
     ],
     todo: [INSPECT_HEIGHT, 'if the height was trimmed, first synchronise the fuel-core instance from its peers'],
   },
@@ -137,7 +144,7 @@ export const FUEL = {
     causes: [
       'nodes that hold a different block at that height reject the repair',
       'nodes are down or slow',
-      "the height is in a node's index, but not in its stream",
+      "the height is in a node's height index, but not in its stream",
     ],
     todo: [INSPECT_HEIGHT],
   },
@@ -166,7 +173,7 @@ export const FUEL = {
     meaning:
       'fuel-core logged "Backlog unresolved at height H". It could not decide the block at the next height, so ' +
       'it produces nothing.',
-    causes: ['the rest of the log message has the reason'],
+    causes: ['the reason follows in the same fuel-core log message'],
     todo: [INSPECT_HEIGHT],
   },
   FUEL_PUBLISH_FAILED: {

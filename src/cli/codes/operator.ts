@@ -22,12 +22,12 @@ export const OPERATOR = {
       'the successor runs with a different node list than the leader',
       "the successor's heartbeats have stopped",
     ],
-    todo: ['run `seq status -o wide` to see which sequencers are ready', 'choose another sequencer'],
+    todo: ['run `seq status -o wide` to see which sequencers are ready to lead', 'choose another sequencer'],
   },
   BENCH_NO_QUORUM: {
     meaning:
-      'The benchmark stopped because fewer than a quorum of nodes accepted one of its blocks. Its temporary ' +
-      'lane was removed.',
+      'The benchmark stopped because fewer than a quorum of nodes accepted one of its blocks. The ' +
+      "benchmark's temporary lane was removed.",
     causes: ['nodes are failing or slow', '--node-timeout is too short for these servers'],
     todo: ['run `seq status` and `seq doctor` to check the nodes', 'retry with `seq bench --node-timeout 1s`'],
   },
@@ -63,7 +63,7 @@ export const OPERATOR = {
     ],
     todo: [
       'bring back any unreachable nodes that still have their data',
-      'run `seq cluster recover`, which can also restore the registry from a store (--store DIR)',
+      'run `seq cluster recover`, which can also restore the lane registry from a store (--store DIR)',
       'until the registry is restored, `seq lane ls` does not work, but the logs of the `seq run ' +
         '--lanes` processes list their lanes',
       'or run `seq lane add --from-file lanes.txt --list-was-lost`, which rebuilds the registry from what the ' +
@@ -80,7 +80,7 @@ export const OPERATOR = {
   LANE_NOT_FOUND: {
     meaning: 'The cluster has no registered lane with this name, or the sequencer that was asked does not run it.',
     causes: [
-      'the name or pattern is mistyped',
+      'the lane name or pattern is mistyped',
       'the lane was not created with `seq lane add`, which is the only command that registers a new lane',
     ],
     todo: ['run `seq lane ls` to list the lanes', 'create the lane with `seq lane add LANE`'],
@@ -88,7 +88,7 @@ export const OPERATOR = {
   LANE_OTHER_CLUSTER: {
     meaning: 'A lane with this name already exists on these servers, but it has a different cluster id.',
     causes: ['the existing lane is a separate cluster, because it was created by `seq cluster init --lane`'],
-    todo: ['run that lane on its own with `seq run --lane`', 'or choose another name'],
+    todo: ['run the existing lane as a separate cluster with `seq run --lane`', 'or choose another name'],
   },
   DRAINING: {
     meaning:
@@ -101,7 +101,7 @@ export const OPERATOR = {
     ],
     todo: [
       'wait for the drain to finish with `seq lane drain ID --wait`',
-      'if it is stuck, start another process, or cancel it with `seq lane drain ID --undo`',
+      'if the drain is stuck, start another process, or cancel the drain with `seq lane drain ID ' + '--undo`',
     ],
   },
   LANE_IN_USE: {
@@ -130,7 +130,7 @@ export const OPERATOR = {
     meaning:
       'Some lanes did not move to their new process before the timeout. The sequencers keep trying to ' + 'move them.',
     causes: [
-      'the new process is still catching up, or has stopped',
+      'the process that should take over the lane is still catching up, or has stopped',
       "leader elections in the lane are paused (`seq hold`), or one of the lane's nodes is being " + 're-admitted',
       'the lane changed its leader recently, which delays the next move',
     ],
@@ -144,7 +144,7 @@ export const OPERATOR = {
   ONE_AT_A_TIME: {
     meaning: 'Another node is being changed. Only one node can be changed at a time.',
     causes: ['a re-admission or a replacement is in progress'],
-    todo: ['wait for that change to finish with `seq node admit`, then run the command again'],
+    todo: ["wait for the other node's change to finish with `seq node admit`, then run the command again"],
   },
   LANES_LEFT: {
     meaning:
@@ -153,8 +153,8 @@ export const OPERATOR = {
       'default lane could not be found, and its name could be reused by mistake.',
     causes: [
       'the command was run without --lanes',
-      'a lane was added in the meantime',
-      'a lane uses different node ids for these servers',
+      'a lane was added while the command was running',
+      'a lane refers to the same Redis servers by other node ids than the default lane does',
     ],
     todo: [
       "run the same command with --lanes '*', which changes the other lanes first and the default lane last",
@@ -221,14 +221,15 @@ export const OPERATOR = {
       'the sequencer stopped a few seconds ago, and its heartbeat has not expired yet',
     ],
     todo: [
-      'upgrade or stop that sequencer',
+      'upgrade or stop the sequencer that runs the older release',
       'run `seq cluster upgrade --dry-run` to see the release of each sequencer',
     ],
   },
   OLD_SERVER_SILENT: {
     meaning:
-      'A server that was a member does not respond, so it cannot be retired before another server takes its ' +
-      'place. If it is only cut off by the network, it could keep voting and cause a split-brain.',
+      'A server that was a member does not respond, so it cannot be retired (told to reject all ' +
+      'further requests) before another server takes its place. If it is only cut off by the network, ' +
+      'it could keep voting and cause a split-brain.',
     causes: [
       'the old server is switched off or unreachable',
       'the node list has the address of an empty server, or of a copy of the node, instead of the ' +
@@ -236,7 +237,7 @@ export const OPERATOR = {
       "the member's recorded address cannot be reached from this host",
     ],
     todo: [
-      'bring the old server back, or use the address that the cluster has recorded for it',
+      "bring the old server back, or use the address that the cluster's membership has for that node",
       'or check the old server to make sure that it is permanently stopped, and confirm that with ' +
         '--old-server-is-gone',
     ],
@@ -246,7 +247,7 @@ export const OPERATOR = {
     causes: ['another node is unreachable, is not admitted, or is still being re-admitted'],
     todo: [
       'run `seq status` to check the other nodes',
-      'wait for those nodes to be re-admitted with `seq node admit`, then run the command again',
+      'wait until the other nodes are re-admitted, with `seq node admit`, then run the command again',
     ],
   },
   REQUEST_UNANSWERED: {
@@ -263,14 +264,14 @@ export const OPERATOR = {
     meaning:
       'The stepdown was requested, but no new leader committed a block before the timeout. The handover may ' +
       'have happened, or may still happen.',
-    causes: ['the successor is slow', 'nodes or the network failed during the handover'],
+    causes: ['the next leader is slow to take over', 'nodes or the network failed during the handover'],
     todo: ['run `seq status` to see the current leader', 'run `seq history` to see whether the leader changed'],
   },
   WRONG_SUCCESSOR: {
     meaning: 'The leader stepped down, but a different sequencer took over than the one you named.',
     causes: [
       'the named sequencer failed while taking over',
-      'the named sequencer did not take over within the time reserved for it',
+      'the named sequencer did not take over within one lease period, during which only it could be ' + 'elected',
     ],
     todo: ['run `seq status` to check that the sequencer you chose is ready', 'then run `seq stepdown --to ID` again'],
   },
@@ -306,7 +307,7 @@ export const OPERATOR = {
     meaning: 'The comparison is incomplete, so it is not known whether the streams match.',
     causes: [
       'a node did not respond, or stopped responding while it was being read',
-      'no block is known to be committed at those heights',
+      'no block is known to be committed at the compared heights',
     ],
     todo: ['run `seq status` to check the nodes', 'run the command again with a longer --node-timeout'],
   },
@@ -331,12 +332,12 @@ export const OPERATOR = {
     todo: [
       'stop whatever writes the unexpected entries',
       'run `seq stream verify` to list the unexpected entries',
-      'if there is a leader, it re-admits the node automatically',
+      'if there is a leader, it rebuilds and re-admits the node automatically',
     ],
   },
   FINDINGS: {
     meaning: 'The cluster is working, but `seq doctor` found something on a server that should be changed.',
-    causes: ['each finding describes its cause'],
+    causes: ['each finding in the output of `seq doctor` describes its own cause'],
     todo: ['run `seq doctor`, and apply the fix that it gives for each finding'],
   },
   VIOLATIONS: {
@@ -373,7 +374,7 @@ export const OPERATOR = {
   },
   CHOICE_REFUSED: {
     meaning: "This block cannot be chosen, because a sequencer's store holds the other block as committed.",
-    causes: ['a client may already have a receipt for the block in the store'],
+    causes: ['a client may already have a receipt for the block that the store holds'],
     todo: ['choose the block that the store holds, with `seq repair plan --choose-block HASH`'],
   },
   LOCKS_HELD: {
@@ -414,7 +415,7 @@ export const OPERATOR = {
   },
   REPAIR_REFUSED: {
     meaning: 'The leader refused the repair, for the reason in the error message. Nothing was changed.',
-    causes: ['the leader runs an older release', "the chosen block is not in the leader's chain"],
+    causes: ['the leader runs an older release', "the block given to --choose-block is not in the leader's chain"],
     todo: ['run `seq repair plan` to make a new plan'],
   },
   REPAIR_UNANSWERED: {
@@ -442,7 +443,7 @@ export const OPERATOR = {
     causes: [
       'the sequencer is stopped or hanging',
       'the sequencer has no HTTP address',
-      'the sequencer requires a token',
+      'the sequencer requires a bearer token',
     ],
     todo: [
       'start the sequencer, or give access to its store with --store DIR, --peer URL or --http-token-file FILE',
@@ -467,7 +468,10 @@ export const OPERATOR = {
   },
   MARGIN_LOW: {
     meaning: 'The cluster can tolerate fewer node failures than the check requires.',
-    causes: ['nodes are down, not admitted or lagging', 'the threshold is too high for a cluster of this size'],
+    causes: [
+      'nodes are down, not admitted or lagging',
+      'the threshold (--margin-warn or --margin-crit) is too high for a cluster of this size',
+    ],
     todo: ['run `seq status`, and fix the nodes that are not OK'],
   },
   BOOTSTRAP_MIXED: {
@@ -476,7 +480,7 @@ export const OPERATOR = {
       'No block was written.',
     causes: ['two operators, or two sequencers with different node lists, initialised the cluster at the same time'],
     todo: [
-      'run the commands printed with the error, which remove the keys of one initialisation',
+      'run the commands printed with the error, which remove the Redis keys of one of the two ' + 'initialisations',
       'then run `seq cluster init` again',
     ],
   },

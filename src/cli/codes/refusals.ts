@@ -8,8 +8,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
       'Another leadership term holds the leader lock on this node, so no other sequencer can acquire ' + 'the lock.',
     causes: ['a leader is running normally', 'a leader died, and its lease has not expired yet'],
     todo: [
-      'no action is needed: the lock becomes free after the TTL shown, unless it is renewed',
-      'run `seq status` to see who holds it',
+      'no action is needed: the lock becomes free when its TTL expires, unless the leader renews it',
+      'run `seq status` to see who holds the lock',
     ],
   },
   HELD: {
@@ -36,7 +36,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
       'the membership was edited by hand, or two sequencers adopted different node lists',
     ],
     todo: [
-      'for a newer membership, no action is needed: the sequencer adopts it and retries',
+      "if the node's membership is newer, no action is needed: the sequencer adopts it and retries",
       'if the membership differs but has the same version, `seq status` shows the affected node and ' +
         'the command that fixes it',
       'run `seq history` to see recent membership changes',
@@ -48,16 +48,16 @@ export const REFUSALS: Record<RefusalReason, Code> = {
       'or to a later admission of the same server. Two servers must never count as one node.',
     causes: [
       'two servers respond for one node id, because of an old address, a Sentinel failover or an edited context',
-      'the node was re-admitted at another address in the meantime',
+      'the node was re-admitted at another address while the request was on its way',
     ],
     todo: [
       'run `seq status` to see which server is the member',
-      'stop the other server, or correct the address with --node ID=URL',
+      'stop the server that is not the member, or correct the address with --node ID=URL',
     ],
   },
   EPOCH_MOVED: {
     meaning: "The node rejected a candidate for leader, because the node's epoch changed after the candidate read it.",
-    causes: ['another sequencer was elected in the meantime', 'the request arrived late'],
+    causes: ['another sequencer was elected in the meantime', 'the request was delayed on its way to the node'],
     todo: ['no action is needed: the next attempt reads the epoch again'],
   },
   FENCING_ERROR: {
@@ -122,7 +122,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     meaning:
       'The node rejected a request to rebuild its stream from scratch, because the node is close ' +
       'enough to the leader for a normal backfill.',
-    causes: ['the node caught up in the meantime'],
+    causes: ['the node caught up before the request arrived'],
     todo: ['no action is needed'],
   },
   WOULD_DEPOSE: {
@@ -168,7 +168,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     meaning:
       'The node rejected a request from a re-admission that has already ended, or that a newer ' +
       're-admission has replaced.',
-    causes: ['the request arrived late', 'another leader started the re-admission again'],
+    causes: ['the request was delayed on its way to the node', 'another leader started the re-admission again'],
     todo: ['no action is needed'],
   },
   EXPECTATION: {
@@ -236,7 +236,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
       'INFO lacks run_id or master_replid, or is not allowed in scripts',
       'a required command is missing',
     ],
-    todo: ['run `seq explain SERVER_UNSUPPORTED` for the requirements'],
+    todo: ['run `seq explain SERVER_UNSUPPORTED` to see what a Redis server must support'],
   },
   NOPERM: {
     meaning: 'The Redis user lacks permission for a command, key or channel that is needed.',
@@ -251,7 +251,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     causes: ['no password is configured', 'the password was changed on the server'],
     todo: [
       'set SEQ_PASSWORD_FILE to a file that contains the password',
-      'or save it in the context with `seq context set NAME --password-file FILE`',
+      "or save the password file's path in the context with `seq context set NAME --password-file FILE`",
     ],
   },
 };

@@ -13,7 +13,7 @@ export const RESULTS = {
   },
   RESULT_CUT_OFF: {
     meaning: 'The item is committed, but its result was omitted, because one response holds at most 8 MiB of results.',
-    causes: ['the batch has many large results'],
+    causes: ['the submitted batch of items has many large results'],
     todo: [ASK_AGAIN],
   },
   RESULT_IN_DOUBT: {

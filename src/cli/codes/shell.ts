@@ -113,7 +113,7 @@ export const SHELL = {
   SECRET_UNREADABLE: {
     meaning: 'The password could not be read from its file, command or environment variable.',
     causes: ['the file is not readable', 'the variable is not set'],
-    todo: ['check the password source mentioned in the error message'],
+    todo: ['check the password file, command or variable mentioned in the error message'],
   },
   CERTIFICATE_EXPIRED: {
     meaning:
@@ -193,7 +193,7 @@ export const SHELL = {
   },
   INVARIANT: {
     meaning: 'A safety rule of the protocol was violated (docs/PROTOCOL.md, section 3).',
-    causes: ['a bug in seq', 'another program or a person modified the data'],
+    causes: ['a bug in seq', 'another program or a person modified the data on the nodes or in a store'],
     todo: [
       "keep the logs, the stores and the nodes' data as evidence",
       'run the command again with --trace, and report the output',
@@ -221,10 +221,10 @@ export const SHELL = {
       'The server lacks a feature that a node needs. Lua scripts must be able to read run_id and master_replid ' +
       'from INFO, because that is how a server that lost its data is detected.',
     causes: [
-      'the server is Redis-compatible, but its INFO lacks one of these fields',
+      'the server is Redis-compatible, but its INFO lacks run_id or master_replid',
       'a managed service does not allow INFO in scripts',
       'a command was disabled with rename-command',
-      'the address is that of a Sentinel',
+      'the address leads to a Redis Sentinel instead of a Redis server',
     ],
     todo: ['use standalone Redis 6.2 or newer, or Valkey', 'see "Supported servers" in docs/OPERATING.md'],
   },
@@ -258,12 +258,12 @@ export const SHELL = {
       'The command timed out while waiting for something to happen. The error message says what it was ' +
       'waiting for.',
     causes: ['a lab process did not become ready'],
-    todo: ["run `seq lab logs NAME` to read that process's log", 'run `seq status` to check the cluster'],
+    todo: ['run `seq lab logs NAME` to read the log of the lab process', 'run `seq status` to check the cluster'],
   },
   COMMAND_FAILED: {
     meaning: 'This command started another command, which failed.',
     causes: ['the error message includes the last output of the command that failed'],
-    todo: ['run that command on its own to see the full error'],
+    todo: ['run the failed command on its own to see the full error'],
   },
   BAD_BLOCK_TIME: {
     meaning: 'The block time must be at least 1 ms.',

@@ -25,7 +25,10 @@ export const TERMS = {
     meaning:
       'The sequencer acquired the lease but lost the election, because fewer than a quorum of nodes accepted ' +
       'its new epoch.',
-    causes: ['another sequencer claimed a higher epoch', 'the newest block is damaged on too many nodes'],
+    causes: [
+      'another sequencer raised the nodes to a higher epoch first',
+      'the newest block is damaged on too many nodes',
+    ],
     todo: [
       'if it happens once, no action is needed',
       'if it repeats, run `seq stream verify` to look for damaged blocks',
@@ -78,7 +81,7 @@ export const TERMS = {
   BAD_PROPOSAL: {
     meaning:
       'The term ended because the proposed block does not follow directly after the newest committed ' + 'block.',
-    causes: ['the block producer returned the block too late', 'a bug in seq'],
+    causes: ['the block producer returned the block after the chain had already moved on', 'a bug in seq'],
     todo: ["read the sequencer's log", 'run `seq history` to see whether it repeats'],
   },
   RENEW: {
@@ -101,7 +104,7 @@ export const TERMS = {
   },
   STORE_HOLE: {
     meaning: 'The sequencer cannot lead, because its store lacks a block that it must write back to the nodes.',
-    causes: ['blocks were removed from the store'],
+    causes: ["blocks were removed from this sequencer's store"],
     todo: ['let another sequencer lead', 'restart this sequencer with an empty store'],
   },
   LINK_TOO_SLOW: {
@@ -144,7 +147,7 @@ export const TERMS = {
     causes: ['the newest stream entry was edited or corrupted on so many nodes that no quorum of valid copies is left'],
     todo: [
       'run `seq stream verify` to find the damaged entries',
-      "start a sequencer whose store has that block, because such a sequencer does not need the nodes' " + 'copies',
+      'start a sequencer whose store has the newest block, because that sequencer does not need the ' + "nodes' copies",
       'otherwise run `seq cluster recover --dry-run`',
     ],
   },
@@ -199,7 +202,7 @@ export const TERMS = {
   },
   AHEAD_OF_LEADER: {
     meaning: 'A node holds a block at a higher height than the leader has committed.',
-    causes: ['an earlier leader left an uncommitted block there'],
+    causes: ['an earlier leader left an uncommitted block on that node'],
     todo: ['no action is needed: the leader replaces the block'],
   },
   PRODUCER_FAILED: {

@@ -10,12 +10,12 @@ export const VERDICTS = {
   },
   WARN: {
     meaning: 'The cluster commits blocks, but something needs attention before the next failure.',
-    causes: ['the reason is on the line below the verdict (WARN) in the output'],
+    causes: ['the cause is printed next to the verdict WARN, or on the line below it'],
     todo: ['run the command on the `next:` line'],
   },
   CRIT: {
     meaning: 'The cluster cannot commit blocks, or a safety guarantee is broken.',
-    causes: ['the reason is on the line below the verdict (CRIT) in the output'],
+    causes: ['the cause is printed next to the verdict CRIT, or on the line below it'],
     todo: ['run the command on the `next:` line'],
   },
   UNKNOWN: {
@@ -90,13 +90,13 @@ export const VERDICTS = {
       'as successor in a planned leader change, and leads only if no other sequencer can. On a leader, ' +
       'receipts wait for the child process.',
     causes: [
-      'a slow or busy host',
-      'items that take long to apply',
-      'a child process that stops applying blocks while it writes a snapshot',
+      "the sequencer's host is slow or overloaded",
+      'some items take the child process a long time to apply',
+      'the child process stops applying blocks while it writes a snapshot',
     ],
     todo: [
       'wait until the child process has caught up',
-      'if it stays behind, give that host more CPU, or submit fewer items',
+      'if the child process stays behind, give its host more CPU, or submit fewer items',
     ],
   },
   SNAPSHOT_DAMAGED: {
@@ -120,7 +120,7 @@ export const VERDICTS = {
       'the child process is down or behind',
       'the disk is full',
       'the child process wrote a symbolic link into the snapshot',
-      'another sequencer does not respond',
+      'the sequencer from which the snapshot is fetched does not respond',
       'one build of the child process cannot read what another build wrote',
       'the child process loses or changes data when it saves or loads a snapshot',
     ],
@@ -135,7 +135,10 @@ export const VERDICTS = {
       'the sequencer runs no child process',
       'the child process did not list the feature "snapshot" in its hello message',
     ],
-    todo: ['see "Snapshots" in docs/EXEC.md', 'to copy the chain itself, run `seq backup create`'],
+    todo: [
+      'see "Snapshots" in docs/EXEC.md',
+      'to copy the blocks instead of the application state, run `seq backup create`',
+    ],
   },
   NO_QUORUM: {
     meaning: 'Fewer than a majority of the nodes are reachable and admitted, so nothing can be committed.',
@@ -161,7 +164,7 @@ export const VERDICTS = {
   },
   LEADER_UNKNOWN: {
     meaning: 'Too few nodes responded to tell whether there is a leader.',
-    causes: ["the unreachable nodes may hold a leader's lock"],
+    causes: ['the nodes that did not respond may hold the lock of a leader'],
     todo: ['restore the connection to those nodes', 'raise --node-timeout'],
   },
   LEADER_STALLED: {
@@ -202,7 +205,7 @@ export const VERDICTS = {
     todo: [
       'copy the stores of both chains, and do not yet empty any of them or run `seq store forget`',
       'seq status prints one recovery command for each chain; run the command for the chain that you ' +
-        'keep (docs/RECOVERY.md)',
+        'want to keep (docs/RECOVERY.md)',
       'then give empty stores to the sequencers of the discarded chain, and have clients resubmit the ' + 'lost items',
     ],
   },
@@ -215,7 +218,7 @@ export const VERDICTS = {
       'the membership was edited by hand',
     ],
     todo: [
-      'stop the sequencer mentioned in the message, and every client that submits to it',
+      'stop the sequencer mentioned in the message, and every client that submits to that sequencer',
       'run `seq stream diff` on each list of nodes to find the items that are only in the wrong chain, and ' +
         'submit them again',
       'empty the Redis servers that hold the wrong chain (FLUSHALL) before you use them again',
@@ -290,7 +293,7 @@ export const VERDICTS = {
     causes: ['all nodes lost their data at once'],
     todo: [
       "run `seq cluster recover --dry-run` to plan rebuilding the nodes from the sequencers' stores",
-      'if you no longer want the old chain, stop those sequencers first',
+      'if you no longer want the old chain, first stop the sequencers that hold it',
     ],
   },
   CLUSTER_MIXED: {
@@ -323,7 +326,11 @@ export const VERDICTS = {
   },
   NODE_FOREIGN: {
     meaning: 'A node reports that it belongs to another cluster or has another id.',
-    causes: ['an address is wrong', 'two nodes were swapped', 'the server was made a replica of another node'],
+    causes: [
+      'an address is wrong',
+      'the addresses of two nodes were swapped',
+      'the server was made a replica of another node',
+    ],
     todo: [
       'run `seq config show --origin` to see where the address comes from',
       'if the server holds a copy of another node of this cluster, `seq status` prints the commands that fix it',
@@ -349,7 +356,7 @@ export const VERDICTS = {
       'it is slow',
       'the leader cannot reach the node, although this command can (because of a firewall, DNS, TLS or ' +
         'a password)',
-      'the last leader stopped before the node had caught up',
+      'the previous leader stopped before the node had caught up',
     ],
     todo: [
       'if the leader is backfilling the node, run `seq wait --for healthy`',
@@ -366,11 +373,11 @@ export const VERDICTS = {
   },
   NODE_UNLEASED: {
     meaning: "The leader does not hold this node's lock.",
-    causes: ['the lock expired while the node was slow', 'the node has just come back'],
+    causes: ['the lock expired while the node was slow', 'the node has only just become reachable again'],
     todo: ['wait; the leader takes the lock again with its next write'],
   },
   NODE_ORPHAN: {
-    meaning: "A node's last block differs from the committed block at the head of the chain.",
+    meaning: "A node's last block differs from the committed block at the newest height of the chain.",
     causes: ['an old leader wrote the block to this node, but did not reach a quorum'],
     todo: [
       'run `seq stream inspect` to see both blocks',
@@ -417,7 +424,10 @@ export const VERDICTS = {
   CONFIG_DRIFT: {
     meaning: 'Sequencers of one cluster run with different node lists or limits.',
     causes: ['the configuration was changed on only some of the sequencers'],
-    todo: ['run `seq status -o wide` to compare them', 'restart the sequencers one at a time with the same settings'],
+    todo: [
+      "run `seq status -o wide` to compare the sequencers' settings",
+      'restart the sequencers one at a time with the same settings',
+    ],
   },
   NODE_ADDRESS: {
     meaning:
@@ -486,7 +496,8 @@ export const VERDICTS = {
       'the follower fell behind because it was too slow for the load',
     ],
     todo: [
-      'wait, if another sequencer runs with --http and has the blocks',
+      'if another sequencer runs with --http and has the missing blocks, wait; the follower fetches ' +
+        'them automatically',
       'if the sequencer that has the blocks sends no heartbeats to these nodes, give the follower that ' +
         "sequencer's address with --peer URL",
       'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds ' + 'them',
@@ -503,7 +514,7 @@ export const VERDICTS = {
   },
   ITEM_WAITS: {
     meaning: 'A sequencer has received the item, but it is not in a committed block yet.',
-    causes: ["the item's block is being committed", 'there is no leader, and the item waits for the next one'],
+    causes: ["the item's block is being committed", 'there is no leader, and the item waits for the next leader'],
     todo: ['run `seq status`'],
   },
   ITEM_NOT_SEEN: {

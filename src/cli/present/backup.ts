@@ -229,7 +229,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
     next: [
       advice(`${toMove}the command below backs up the missing data again`),
       seq('backup create', target, { store: blank('DIR') }),
-      advice(`blocks that are no longer in any store stay missing${untilOf(catalog, found)}`),
+      advice(`blocks that are no longer in any store stay missing from the backup${untilOf(catalog, found)}`),
       advice('if all stores are lost, seq backup restore reports what it can still restore'),
     ],
     exit: EXIT.no,

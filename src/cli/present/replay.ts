@@ -122,7 +122,8 @@ function whyNothing(hasBlocks: boolean, { snapshot, applied }: ReplayOutcome): s
       'run and this replay'
     );
   return snapshot === undefined
-    ? 'the child process was sent no block, because its own state already includes all of them'
+    ? 'the child process was sent no block, because the state that it keeps on its own already ' +
+        'includes every block'
     : 'no block follows the snapshot, so the state that the child process loaded is unchecked; --to ' +
         `${snapshot} uses an older snapshot`;
 }

@@ -72,7 +72,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
           'this machine has no resume state from an earlier run, so all lines are sent. Lines that were ' +
             'already sequenced are ' +
             (keyPrefix === undefined
-              ? 'detected as duplicates only if the file has not changed or grown since'
+              ? 'detected as duplicates only if the file has not changed or grown since the earlier run'
               : 'detected as duplicates by their keys, within the de-duplication window'),
         );
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);

@@ -73,7 +73,7 @@ export default class ClusterRecover extends ChangeCommand {
     'fence-above': Flags.string({
       helpGroup: 'CHANGE',
       helpValue: 'N',
-      description: 'make every later fencing token greater than N (docs/LOCKS.md)',
+      description: 'make every fencing token after the recovery greater than N (docs/LOCKS.md)',
     }),
     'accept-possible-loss': Flags.boolean({
       helpGroup: 'CHANGE',

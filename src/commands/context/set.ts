@@ -12,7 +12,7 @@ export default class ContextSet extends SeqCommand {
     use: Flags.boolean({ description: 'also make it the default context' }),
     cluster: Flags.string({
       helpValue: 'ID.GENERATION',
-      description: "cluster identity ID.GENERATION (if unset or '', it is read from the nodes)",
+      description: "expected cluster id, as ID.GENERATION (if unset or '', it is read from the nodes)",
     }),
     username: Flags.string({ helpValue: 'USER', description: 'Redis ACL user' }),
     'password-file': Flags.string({

@@ -61,7 +61,7 @@ export default class NodeAdmit extends ChangeCommand {
           this.confirmed(
             {
               level: 'disruptive',
-              what: `set aside and rebuild the stream of ${nodes.map((node) => node.id).join(', ')}`,
+              what: `rebuild the stream (keeping a copy of the old one) of ${nodes.map((node) => node.id).join(', ')}`,
               effect: [
                 `  until the re-admission, the number of nodes that can fail drops from ${margin} to ${margin - 1}`,
                 '  the old stream is kept for a day under seq:block:orphans:<nonce>',

@@ -32,7 +32,7 @@ export default class RepairUndo extends RepairCommand {
     'without-store': REPAIR_FLAGS['without-store'],
     'replace-committed': Flags.boolean({
       helpGroup: 'CHANGE',
-      description: 'undo although the chosen block is committed',
+      description: 'undo the repair although the block that it chose is now committed',
     }),
   };
   protected readonly kind = 'repair.undo';

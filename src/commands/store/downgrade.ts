@@ -7,7 +7,7 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 const REASONS = {
   moved: 'release 0.1.0 can open the store now',
   there: 'the store needs no downgrade',
-  fleet: 'release 0.1.0 can open the store now, with --lanes; no lane was moved',
+  fleet: 'release 0.1.0 can open the store now, if it runs with --lanes; the store needed no conversion',
   settled: 'release 0.2.0 can open the store now, with all its lanes',
 };
 

@@ -6,7 +6,8 @@ import { readOrphans } from '../../core/read/orphans.js';
 
 export default class StreamOrphans extends SeqCommand {
   static override summary =
-    'List the uncommitted blocks that were replaced on each node, and the streams that were set aside';
+    'List the uncommitted blocks that were replaced on each node, and the old streams that were kept ' +
+    'when a node was rebuilt';
   static override description =
     'A node keeps the newest 100 replaced blocks, up to 32 MiB. It also keeps its previous stream for one day ' +
     'after a re-admission. --on shows only some nodes.';

@@ -160,7 +160,10 @@ export function backupNotFound(target: string, lacks?: string, more: NextStep[] 
         ? 'no backup has been written there'
         : 'the requested data was never backed up to this target, or has been pruned',
     changed: 'nothing',
-    next: lacks === undefined ? [advice('check the name of the target')] : [seq('backup ls', target), ...more],
+    next:
+      lacks === undefined
+        ? [advice('check the path or URL of the backup target')]
+        : [seq('backup ls', target), ...more],
   });
 }
 

@@ -63,7 +63,8 @@ async function idInSnapshots(target: BackupTarget, chain: BackedChain): Promise<
 export function stepsWithoutNote({ lane, folder }: BackedChain): NextStep[] {
   return [
     advice(
-      `no other file identifies the cluster of ${laneName(lane)}, so the lane cannot be restored from this backup`,
+      `no remaining file in the backup identifies the cluster of ${laneName(lane)}, so the lane cannot ` +
+        'be restored from this backup',
     ),
     advice(
       `if another copy of the backup has a note-….json in ${folder}, copy that file here; or pass any ` +

@@ -222,7 +222,8 @@ function readItems(bytes: Buffer, into: Item[] | null): number {
     const data = bytes.subarray(dataAt, cursor.at);
     into.push(keyAt === keyEnd ? { data } : { key: bytes.toString('utf8', keyAt, keyEnd), data });
   }
-  if (cursor.at !== bytes.length) throw new Malformed(`${bytes.length - cursor.at} bytes follow the last item`);
+  if (cursor.at !== bytes.length)
+    throw new Malformed(`${bytes.length - cursor.at} unexpected bytes follow the last item of the block`);
   return count;
 }
 
@@ -269,7 +270,7 @@ function passKey(bytes: Buffer, cursor: Cursor): number {
 /** Moves the cursor over `length` bytes, and returns where they begin. */
 function pass(bytes: Buffer, cursor: Cursor, length: number): number {
   const from = cursor.at;
-  if (from + length > bytes.length) throw new Malformed('the data ends inside an item');
+  if (from + length > bytes.length) throw new Malformed("the block's data is truncated inside an item");
   cursor.at = from + length;
   return from;
 }
@@ -279,15 +280,16 @@ function readVarint(bytes: Buffer, cursor: Cursor): number {
   let value = 0;
   for (let shift = 0, weight = 1; shift < 5; shift++, weight *= 0x80) {
     const byte = bytes[cursor.at++];
-    if (byte === undefined) throw new Malformed('the data ends inside a number');
+    if (byte === undefined) throw new Malformed("the block's data is truncated inside a number");
     value += (byte & 0x7f) * weight;
     if (byte < 0x80) {
-      if (byte === 0 && shift > 0) throw new Malformed('a number is not in its shortest form');
+      if (byte === 0 && shift > 0)
+        throw new Malformed("a number in the block's data is not encoded in its shortest form");
       if (value > 0xffffffff) break;
       return value;
     }
   }
-  throw new Malformed('a number is too large');
+  throw new Malformed("a number in the block's data is too large");
 }
 
 function writeVarint(out: Buffer, at: number, value: number): number {

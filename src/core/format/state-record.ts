@@ -67,7 +67,7 @@ export function describeVotes(votes: readonly StateVote[]): string {
     .sort((a, b) => b.length - a.length)
     .map((group) => {
       const digest = group.find((vote) => vote.digest !== undefined)?.digest;
-      const shown = digest === undefined ? 'digest not reported yet' : JSON.stringify(digest);
+      const shown = digest === undefined ? 'state digest not reported yet' : JSON.stringify(digest);
       return `${group.map(({ id }) => id).join(', ')}: ${shown}`;
     })
     .join('; ');

@@ -76,7 +76,7 @@ export class RosterPosts {
       shown.set(node, posts.find(({ id }) => id === own?.id)?.digest ?? '');
       if (reply.outcome !== 'accepted') troubles.push(`${node}: ${describeReply(reply)}`);
       else if (own !== undefined && shown.get(node) !== digest)
-        troubles.push(`${node} had lost this store's heartbeat`);
+        troubles.push(`${node} no longer had the heartbeat that this sequencer had written for its store`);
       else if (reply.value.founding === cluster) founding += 1;
       for (const post of posts) {
         if (!this.known.has(post.digest))

@@ -142,7 +142,7 @@ export class ChildReplica implements ChildState {
     // A child that serves other lanes already is greeted before this lane has set its watcher.
     await Promise.resolve();
     const offer = await this.watcher?.offer(signal).catch((error: Error) => {
-      if (!signal.aborted) this.options.fail(`its snapshots cannot be read: ${error.message}`);
+      if (!signal.aborted) this.options.fail(`the child process's snapshots cannot be read: ${error.message}`);
     });
     if (signal.aborted) return null;
     this.offered = offer ?? undefined;

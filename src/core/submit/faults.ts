@@ -39,7 +39,7 @@ export function otherLanesFault(by: readonly { url: string }[], lane: string | u
     why: lane
       ? `the token is not valid for lane ${lane}`
       : 'the token is valid only for certain lanes, and no lane was given',
-    next: [advice("select one of the token's lanes with --lane, or use another token")],
+    next: [advice('select a lane that the token allows with --lane, or use another token')],
   };
 }
 

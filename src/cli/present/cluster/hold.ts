@@ -41,8 +41,8 @@ export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep
       ? []
       : [
           advice(
-            `the hold (failover pause) may remain on ${missed.join(', ')}; run seq resume again when every ` +
-              'node is reachable',
+            `the failover pause (seq hold) may remain on ${missed.join(', ')}; run seq resume again when ` +
+              'every node is reachable',
           ),
         ];
   return {

@@ -66,7 +66,8 @@ export class BodyReader {
     throw unavailable(
       'BUSY',
       `too many ${this.kind} are waiting`,
-      `the bodies of pending requests have filled this lane's share of memory (${limits.maxHeldBytes} bytes)`,
+      'the bodies of pending requests have filled the memory that this process allows for the lane (' +
+        `${limits.maxHeldBytes} bytes)`,
     );
   }
 

@@ -103,7 +103,8 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
   if (from === undefined && after === undefined && unknown !== undefined)
     throw malformed(
       `${JSON.stringify(unknown.slice(0, 40))} is not a known parameter`,
-      'ignoring the parameter would start the feed at block 1',
+      'unknown parameters are rejected, because a misspelt "from" or "after" would otherwise start the ' +
+        'feed at block 1',
       ['GET /v1/items?after=CURSOR', 'GET /v1/items?from=HEIGHT'],
     );
   const range = rangeOf(from ?? '1', to);

@@ -86,7 +86,10 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
     }
     const lane = lanes.get(api)!;
     if (!reads.shares.hasRoom(lane.lane, 1, reads.mostOfLane))
-      throw failure(lane, { outcome: 'busy', why: "pending reads have filled this lane's share of the connections" });
+      throw failure(lane, {
+        outcome: 'busy',
+        why: 'pending reads use all HTTP connections that this process allows for the lane',
+      });
     reads.shares.add(lane.lane, 1);
     try {
       return await read(api, lane);

@@ -106,7 +106,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         throw unavailable(
           'BUSY',
           'too many submissions are waiting',
-          `uncommitted items have filled this lane's share of memory (at most ${MOST_HELD_ITEMS} items)`,
+          'uncommitted items have filled the memory that this process allows for the lane (at most ' +
+            `${MOST_HELD_ITEMS} items)`,
         );
       const parsing = parseBody(request, sent, batch, limits, api);
       const { items, body, keysInHeader } = count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : atOnce(parsing);
@@ -115,7 +116,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         throw unavailable(
           'BUSY',
           'too many submissions are waiting',
-          "pending submissions have filled this lane's share of the connections",
+          'pending submissions use all HTTP connections that this process allows for the lane',
         );
       const caller = new AbortController();
       const gone = () => {

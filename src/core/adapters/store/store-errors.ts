@@ -232,7 +232,10 @@ export function twoChains(dir: string, lane: string): SeqError {
     next: [
       program('mkdir', aside),
       program('mv', '-n', `${here}/chain.mdb`, aside),
-      advice('each directory then has one of the two chains; point --store to the one that belongs to this cluster'),
+      advice(
+        'each of the two directories then has one of the chains; point --store to the one that belongs ' +
+          'to this cluster',
+      ),
     ],
   });
 }

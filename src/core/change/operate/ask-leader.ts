@@ -67,7 +67,7 @@ export function notTaken(replies: Replies, leader: Leader, what: string, next: N
     message: `every node rejected the ${what} (${describeReplies(replies, replies.length)})`,
     why: moved
       ? `${leader.id} is no longer the leader in epoch ${leader.epoch}`
-      : 'the nodes rejected it before anything was written',
+      : 'the nodes rejected the request before anything was written',
     changed: 'nothing',
     next: [next],
     retryable: true,

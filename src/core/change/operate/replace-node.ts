@@ -210,7 +210,8 @@ function refuseSameServer(old: NodePort, was: NodeReply<NodeView>, successor: No
 function oldIsSilent(old: NodePort, was: NodeReply<NodeView>): SeqError {
   return refused(
     'OLD_SERVER_SILENT',
-    `cannot retire ${old.id}, because ${old.url} does not respond: ${describeReply(was)}`,
+    `cannot disable (retire) the old server of ${old.id}, because ${old.url} does not respond: ` +
+      `${describeReply(was)}`,
     'if the old server came back, sequencers that still use its address would treat two servers as the same node',
     [
       advice('bring the old server back, or shut it down permanently'),

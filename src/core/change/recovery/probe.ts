@@ -171,7 +171,9 @@ function impossible(
     code,
     exit: code === 'NO_QUORUM' ? EXIT.noQuorum : forks ? EXIT.safety : EXIT.precondition,
     message: why,
-    why: "a recovery needs a quorum of the cluster's own nodes, and a node or store that holds the chain",
+    why:
+      "a recovery needs a quorum of this cluster's nodes to respond, and at least one node or store " +
+      'that still holds the chain',
     changed: 'nothing',
     next: strayAt === undefined ? usual : [deleteEpoch(strayAt, lane), asDryRun(command)],
     retryable: code === 'NO_QUORUM' && strayAt === undefined,

@@ -153,7 +153,7 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
     step: () => undefined,
     changing: () => undefined,
     operator: { by, host: own.roster.stores.get(own.id)?.host ?? '', command: 'seq run' },
-    reason: 'automatic: every store of the roster has answered',
+    reason: 'automatic recovery, after every registered store had responded',
     roster: own.roster,
     vouched: { lanes, birth: call.id, reported, retention },
   };

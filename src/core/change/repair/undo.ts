@@ -260,7 +260,7 @@ function planUndo(evidence: RepairEvidence, { block, holders }: { block: Block; 
         incarnation,
         writes: `block ${block.height} (hash ${block.hash.slice(0, 8)}), to commit it`,
         removes: there ? '' : `block ${block.height} ${headHash.slice(0, 8)} is kept as an orphan block`,
-        why: there ? 'an earlier undo was interrupted' : 'the repair is undone',
+        why: there ? 'an earlier seq repair undo was interrupted' : 'the repair is undone',
       };
     });
   const digest = createHash('sha256')

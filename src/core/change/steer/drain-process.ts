@@ -107,12 +107,12 @@ async function order(
   options: SteerOptions & { id: string },
 ): Promise<string[]> {
   const { id, nodes } = options;
-  options.step(`writing the request for ${id} to the nodes`);
+  options.step(`writing the drain request for ${id} to the nodes`);
   options.changing('unknown', []);
   const stored = await askProcessLane(options, call);
   if (stored.size < quorumOf(nodes.length))
     throw unknown(
-      `only ${stored.size} of ${nodes.length} nodes accepted the request for ${id}`,
+      `only ${stored.size} of ${nodes.length} nodes accepted the drain request for ${id}`,
       'the request takes effect when a quorum has it, and nodes that did not respond may have received it',
     );
   options.changing('some', [...stored.keys()]);
@@ -127,7 +127,7 @@ async function recordOf({ id, instance }: FleetMember, options: SteerOptions): P
   if (now === null || now.instance === instance) return now;
   throw unknown(
     `${id} was restarted before this command saw the drain finish`,
-    'the new process is not draining, and takes its share of the lanes',
+    'a restart cancels a drain, so the restarted process is assigned lanes again',
   );
 }
 

@@ -134,7 +134,9 @@ export class Inbox {
       if (problem !== null) throw new RangeError(problem);
     }
     if (order?.after !== undefined && !this.batches.delete(order.after))
-      return Promise.resolve(items.map(() => notLeader('the current leader has not accepted the previous batch')));
+      return Promise.resolve(
+        items.map(() => notLeader('the current leader has not accepted the batch that must precede this one')),
+      );
     return new Promise((resolve) => {
       const outcomes = new Array<SubmitOutcome>(items.length);
       let open = items.length;

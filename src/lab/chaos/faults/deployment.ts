@@ -46,7 +46,7 @@ export const DEPLOYMENT_FAULTS: readonly Fault[] = [
   },
   {
     name: 'slow-link',
-    help: 'connections share a link of 50 kB/s to 4 MB/s in each direction',
+    help: 'throttle connections to a shared bandwidth of 50 kB/s to 4 MB/s in each direction',
     aim: aPlace,
     begin: async ({ cluster, ttlMs }, target, prng) => {
       const proxies = proxiesAt(cluster, target);

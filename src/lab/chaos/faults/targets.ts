@@ -76,7 +76,11 @@ export function aNodeThatMayForget(
 ): { target: string; locks: string[] } | { skip: string } {
   const aimed = aNode(setting, prng);
   if ('skip' in aimed || setting.intact.mayLose(aimed.target)) return aimed;
-  return { skip: `a quorum must keep its data; nodes already without data: ${setting.intact.without.join(', ')}` };
+  return {
+    skip:
+      'a quorum must keep its data; these nodes have already lost their data: ' +
+      `${setting.intact.without.join(', ')}`,
+  };
 }
 
 /** A link, all links of a sequencer, or all links of a node. */

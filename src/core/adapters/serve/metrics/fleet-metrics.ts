@@ -16,7 +16,7 @@ const REASONS = ['lane_failed', 'child_failed', 'state_diverged', 'child_behind'
 type Reason = (typeof REASONS)[number];
 
 export class FleetMetrics extends ProcessMetrics {
-  readonly #failures = this.counter('lane_failures_total', 'Lanes that ended with an error and were tried again');
+  readonly #failures = this.counter('lane_failures_total', 'Times that this process restarted a lane after an error');
   readonly #roles = this.gauge('lanes', 'Lanes of this process, by role', ['role']);
   readonly #wanted = this.gauge('lanes_wanted', 'Lanes that should run in this process');
   readonly #ready = this.gauge('lanes_ready', 'Lanes that this sequencer leads or could lead');

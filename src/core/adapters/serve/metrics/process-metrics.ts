@@ -35,7 +35,11 @@ type Phase = 'claim' | 'first_block';
 export abstract class ProcessMetrics {
   readonly #registry = new Registry();
   readonly #counters = {
-    blocks: this.counter('committed_blocks_total', "Blocks committed, by this sequencer's role in the commit", ['by']),
+    blocks: this.counter(
+      'committed_blocks_total',
+      'Blocks committed, by whether this sequencer was the leader or a follower',
+      ['by'],
+    ),
     items: this.counter('committed_items_total', 'Items in committed blocks'),
     bytes: this.counter('committed_bytes_total', 'Payload bytes of committed blocks'),
     elections: this.counter('elections_total', 'Election attempts by this sequencer', ['result']),

@@ -36,7 +36,7 @@ function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Findi
         'copy the stores of both chains first; when you choose one chain, the items that only the other ' +
           'chain has are lost',
       ),
-      advice('to keep the chain on the nodes', plan([])),
+      advice('to continue with the chain that is now on the nodes', plan([])),
       advice(`to keep the chain of ${fork.store.name}, run ${where}`, plan([...new Set(stores.map(({ dir }) => dir))])),
     ],
   );

@@ -17,7 +17,7 @@ const WITHOUT_SILENT = advice(
     'recover the cluster on the nodes that respond',
 );
 
-const IF_IT_LASTS = advice('if there is still no leader, this command shows what is missing', {
+const IF_IT_LASTS = advice('if there is still no leader, the following command shows what the recovery is missing', {
   ...seq('cluster recover', { 'dry-run': true }),
   lane: DEFAULT_LANE,
 });
