@@ -424,7 +424,7 @@ describe('resize', () => {
     const nodes = withAudit(ports(cluster, [...cluster.servers, server]));
     const remove = (): Promise<void> => cluster.remove('r3', 'r1 r2 r4');
     expect(await replaceR3(cluster, nodes, remove)).toMatch(
-      /^NOT_ADMITTED_YET: .*pristine.*; seq-[ab] refused: r3 is not a member of the cluster$/,
+      /^NOT_ADMITTED_YET: .*it is empty; seq-[ab] refused: r3 is not a member of the cluster$/,
     );
   });
 
