@@ -48,6 +48,14 @@ test('more than it holds → the oldest are forgotten, and since when is said', 
   const knows = (n: number) => remembered.find('', { key: `k${n}` }).length === 1;
   const first = remembered.sinceMs! - 1000;
   expect([knows(39_999), knows(first), knows(first - 1)]).toEqual([true, true, false]);
-  expect(40_000 - first, 'at least').toBeGreaterThanOrEqual(16_384);
-  expect(40_000 - first, 'at most').toBeLessThanOrEqual(2 * 16_384);
+  expect(40_000 - first).toBe(16_384);
+});
+
+test('an answer that comes after its item was forgotten → the item that has its slot now is untouched', () => {
+  const { remembered } = recent();
+  const late = remembered.begin('', [item('old'), item('kept')], false);
+  for (let n = 0; n < 16_383; n += 1) remembered.begin('', [item(`k${n}`)], false);
+  remembered.answered(late, { outcomes: [at(1, 0), at(1, 1, true)] });
+  const answers = (key: string) => remembered.find('', { key }).map(({ answer }) => answer);
+  expect(['old', 'kept', 'k16382'].map(answers)).toEqual([[], ['duplicate'], [null]]);
 });

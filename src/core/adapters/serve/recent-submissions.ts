@@ -1,126 +1,118 @@
-// Remembers the outcomes of this server's recent submissions, for `seq trace`. Each request is one small record. The
-// oldest records are dropped, so that memory stays bounded.
+// Remembers the outcomes of this server's recent submissions, for `seq trace`. It is a ring with one slot for each item,
+// held in columns: an object for each request would cost several times as much when items come one at a time.
 import type { Item, SubmitOutcome } from '../../base/ports.js';
 import { failureFrom, failureOf } from '../../routing/envelope.js';
 import type { SubmittedItem } from '../../format/trace.js';
 
-/** A record holds the keys of its items, and a key has at most 256 bytes. */
-const MOST_ITEMS = 16_384;
+const MAX_ITEMS = 16_384;
 /** One item that was sent again and again does not make the answer longer than this. */
-const MOST_FOUND = 20;
+const MAX_FOUND = 20;
 
-/** Times are ms since 1970 by the clock of this process. */
+/** The serial numbers of a request's items. `end` is the first one after them. */
 interface Submission {
-  lane: string;
-  keys: readonly (string | undefined)[];
-  receivedMs: number;
-  /** Another sequencer forwarded it. */
-  forwarded: boolean;
-  /** The leader that it was forwarded to. '' when this sequencer took it itself. */
-  to: string;
-  /** 0: not yet. */
-  answeredMs: number;
-  /** In the order of the items. null: it was forwarded, or refused as a whole. */
-  outcomes: readonly SubmitOutcome[] | null;
-  /** The code of the error that answered the whole request. '' for none. */
-  error: string;
+  start: number;
+  end: number;
 }
 
 export class RecentSubmissions {
-  private records: Submission[] = [];
-  private items = 0;
+  /** The serial number of the next item. An item's slot is its number modulo MAX_ITEMS. */
+  private next = 0;
+  private readonly lanes = new Array<string>(MAX_ITEMS);
+  private readonly keys = new Array<string | undefined>(MAX_ITEMS);
+  private readonly forwardedTo = new Array<string | null>(MAX_ITEMS);
+  /** null: not answered yet. */
+  private readonly answers = new Array<string | null>(MAX_ITEMS);
+  private readonly isFromSequencer = new Uint8Array(MAX_ITEMS);
+  /** Times are ms since 1970 by the clock of this process. */
+  private readonly receivedMs = new Float64Array(MAX_ITEMS);
+  private readonly answeredMs = new Float64Array(MAX_ITEMS);
+  /** NaN: this sequencer has no receipt for the item. */
+  private readonly heights = new Float64Array(MAX_ITEMS);
+  private readonly indexes = new Uint32Array(MAX_ITEMS);
 
   constructor(private readonly wall: () => number = Date.now) {}
 
-  /** `forwarded`: by another sequencer. The outcome is added to the record later. */
+  /** `forwarded`: by another sequencer. The outcome is added later. */
   begin(lane: string, items: readonly Item[], forwarded: boolean): Submission {
-    const record: Submission = {
-      lane,
-      keys: items.map(({ key }) => key),
-      receivedMs: this.wall(),
-      forwarded,
-      to: '',
-      answeredMs: 0,
-      outcomes: null,
-      error: '',
-    };
-    this.records.push(record);
-    this.items += items.length;
-    if (this.items > 2 * MOST_ITEMS) this.forget();
-    return record;
+    const start = this.next;
+    const now = this.wall();
+    for (const { key } of items) {
+      const slot = this.next++ % MAX_ITEMS;
+      this.lanes[slot] = lane;
+      this.keys[slot] = key;
+      this.forwardedTo[slot] = this.answers[slot] = null;
+      this.isFromSequencer[slot] = Number(forwarded);
+      this.receivedMs[slot] = now;
+      this.heights[slot] = NaN;
+    }
+    return { start, end: this.next };
   }
 
-  answered(record: Submission, by: { to: string } | { outcomes: readonly SubmitOutcome[] }): void {
-    record.answeredMs = this.wall();
-    if ('to' in by) record.to = by.to;
-    else record.outcomes = by.outcomes;
+  answered(submission: Submission, by: { to: string } | { outcomes: readonly SubmitOutcome[] }): void {
+    this.answerEach(submission, (slot, position) => {
+      if ('to' in by) {
+        this.forwardedTo[slot] = by.to;
+        return 'forwarded';
+      }
+      const outcome = by.outcomes[position]!;
+      if (outcome.outcome !== 'committed') return failureOf(outcome, this.keys[slot] !== undefined).code;
+      this.heights[slot] = outcome.receipt.height;
+      this.indexes[slot] = outcome.receipt.index;
+      return outcome.duplicate ? 'duplicate' : 'committed';
+    });
   }
 
-  failed(record: Submission, error: unknown): void {
-    record.answeredMs = this.wall();
-    record.error = failureFrom(error).code;
+  failed(submission: Submission, error: unknown): void {
+    const { code } = failureFrom(error);
+    this.answerEach(submission, () => code);
   }
 
   /** Since when every submission is remembered: ms since 1970. null: nothing was submitted. */
   get sinceMs(): number | null {
-    return this.records[0]?.receivedMs ?? null;
+    return this.next === 0 ? null : this.receivedMs[this.oldest % MAX_ITEMS]!;
   }
 
   /** The same for a caller who must not learn when other lanes were busy. */
   sinceMsOf(lane: string): number | null {
-    return this.records.find((record) => record.lane === lane)?.receivedMs ?? null;
+    for (let serial = this.oldest; serial < this.next; serial++)
+      if (this.lanes[serial % MAX_ITEMS] === lane) return this.receivedMs[serial % MAX_ITEMS]!;
+    return null;
   }
 
   /** The submissions of an item, the newest last. Its position finds an item without a key, too. */
-  find(lane: string, wanted: { key?: string; height?: number; index?: number }): SubmittedItem[] {
+  find(lane: string, { key, height, index }: { key?: string; height?: number; index?: number }): SubmittedItem[] {
     const found: SubmittedItem[] = [];
-    for (let at = this.records.length - 1; at >= 0 && found.length < MOST_FOUND; at -= 1) {
-      const record = this.records[at]!;
-      if (record.lane !== lane) continue;
-      const position = positionOf(record, wanted);
-      if (position >= 0) found.push(itemOf(record, position));
+    for (let serial = this.next - 1; serial >= this.oldest && found.length < MAX_FOUND; serial--) {
+      const slot = serial % MAX_ITEMS;
+      const matches =
+        key === undefined ? this.heights[slot] === height && this.indexes[slot] === index : this.keys[slot] === key;
+      if (matches && this.lanes[slot] === lane) found.push(this.itemAt(slot));
     }
     return found.reverse();
   }
 
-  /** Drops half of it at once: the cost of one item stays the same however much is remembered. */
-  private forget(): void {
-    let from = 0;
-    while (this.items > MOST_ITEMS && from < this.records.length - 1) this.items -= this.records[from++]!.keys.length;
-    this.records = this.records.slice(from);
+  private get oldest(): number {
+    return Math.max(0, this.next - MAX_ITEMS);
   }
-}
 
-function positionOf(
-  { keys, outcomes }: Submission,
-  { key, height, index }: { key?: string; height?: number; index?: number },
-) {
-  if (key !== undefined) return keys.indexOf(key);
-  return (outcomes ?? []).findIndex(
-    (one) => one.outcome === 'committed' && one.receipt.height === height && one.receipt.index === index,
-  );
-}
+  /** Skips the items whose slots have been reused while the request was waiting. */
+  private answerEach({ start, end }: Submission, answerOf: (slot: number, position: number) => string): void {
+    const now = this.wall();
+    for (let serial = Math.max(start, this.oldest); serial < end; serial++) {
+      const slot = serial % MAX_ITEMS;
+      this.answers[slot] = answerOf(slot, serial - start);
+      this.answeredMs[slot] = now;
+    }
+  }
 
-function itemOf(record: Submission, position: number): SubmittedItem {
-  const { keys, receivedMs, forwarded, to, answeredMs, outcomes, error } = record;
-  const outcome = outcomes?.[position];
-  return {
-    receivedMs,
-    from: forwarded ? 'sequencer' : 'client',
-    forwardedTo: to === '' ? null : to,
-    answeredMs: answeredMs === 0 ? null : answeredMs,
-    answer:
-      answeredMs === 0
-        ? null
-        : error !== ''
-          ? error
-          : outcome === undefined
-            ? 'forwarded'
-            : wordOf(outcome, keys[position]),
-  };
-}
-
-function wordOf(outcome: SubmitOutcome, key: string | undefined): string {
-  if (outcome.outcome !== 'committed') return failureOf(outcome, key !== undefined).code;
-  return outcome.duplicate ? 'duplicate' : 'committed';
+  private itemAt(slot: number): SubmittedItem {
+    const answer = this.answers[slot] ?? null;
+    return {
+      receivedMs: this.receivedMs[slot]!,
+      from: this.isFromSequencer[slot] ? 'sequencer' : 'client',
+      forwardedTo: this.forwardedTo[slot] ?? null,
+      answeredMs: answer === null ? null : this.answeredMs[slot]!,
+      answer,
+    };
+  }
 }

@@ -39,8 +39,8 @@ export class DigestTrail {
     if (digest === undefined) return;
     const { marks, leastKept } = this;
     marks.push({ height, digest, print: printOf(digest), at: now });
-    // A quarter goes at once, so that the list is seldom moved.
-    const surplus = marks.length >> 2;
+    // A sixteenth goes at once, so that the list is seldom moved and its memory hardly varies.
+    const surplus = marks.length >> 4;
     if (
       marks.length - surplus > leastKept &&
       (marks.length > MOST_KEPT || marks[surplus]!.at < now - TIMES.digestKeptMs)
