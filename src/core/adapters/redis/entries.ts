@@ -42,10 +42,13 @@ interface Checked {
 
 /**
  * Nodes hold the same blocks. A copy that equals a checked block byte for byte needs no second SHA-256, and comparing
- * is ten times as fast. The cache is emptied when it is full, so that its size is bounded.
+ * is ten times as fast. The cache is emptied when it is full or old: the copies arrive together, and each entry keeps the
+ * buffer of its whole answer alive.
  */
 let checked = new Map<number, Checked>();
 let checkedBytes = 0;
+let emptiedAt = 0;
+const MAX_CHECKED_AGE_MS = 5000;
 const MOST_CHECKED = 2048;
 const MOST_CHECKED_BYTES = 8 * 1024 * 1024;
 
@@ -56,7 +59,10 @@ function placeOf(height: number, rawHash: Buffer): number {
 
 function remember(place: number, one: Checked): void {
   const former = checked.get(place)?.data.length ?? 0;
-  if (checked.size >= MOST_CHECKED || checkedBytes - former + one.data.length > MOST_CHECKED_BYTES) {
+  const now = performance.now();
+  const isFull = checked.size >= MOST_CHECKED || checkedBytes - former + one.data.length > MOST_CHECKED_BYTES;
+  if (isFull || now - emptiedAt > MAX_CHECKED_AGE_MS) {
+    emptiedAt = now;
     checked = new Map();
     checkedBytes = 0;
   } else {
