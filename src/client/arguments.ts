@@ -1,11 +1,11 @@
 // Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { AsyncResource } from 'node:async_hooks';
-import { createSecureContext } from 'node:tls';
 import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
 import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
+import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Outgoing } from '../core/submit/call.js';
@@ -80,10 +80,13 @@ function readerOf(credentials: unknown, fixed: Fields): (() => Credentials) | un
     }
     const given = fieldsOf(read, example);
     const { token, ca, certificate } = { ...fixed, ...given };
-    // A file is empty for a moment while it is rewritten.
-    if (given['token'] === '' || given['ca'] === '')
+    const current = { token: tokenOf(token), tls: tlsOf(ca, certificate) };
+    // A file is empty or truncated for a moment while it is rewritten.
+    if ((typeof given['token'] === 'string' && current.token === undefined) || given['ca'] === '')
       throw usage('the credentials function returned an empty value', example);
-    return { token: tokenOf(token), tls: tlsOf(ca, certificate) };
+    const fault = given['ca'] ? caFault(current.tls.ca ?? '') : undefined;
+    if (fault !== undefined) throw usage(`the ca of the credentials function cannot be used: ${fault}`, example);
+    return current;
   };
 }
 
@@ -265,14 +268,9 @@ function tlsOf(ca: unknown, certificate: unknown): ClientTls {
   if (certificate === undefined || certificate === null) return tls;
   const { cert, key } = fieldsOf(certificate, 'certificate: { cert, key }');
   const pair = { cert: pemOf(cert, 'certificate.cert'), key: pemOf(key, 'certificate.key') };
-  try {
-    createSecureContext(pair);
-  } catch (error) {
-    throw usage(
-      `certificate cannot be used: ${(error as Error).message}`,
-      'pass a certificate together with its own private key',
-    );
-  }
+  const fault = pairFault(pair);
+  if (fault !== undefined)
+    throw usage(`certificate cannot be used: ${fault}`, 'pass a certificate together with its own private key');
   return { ...tls, ...pair };
 }
 

@@ -112,7 +112,7 @@ export default class Submit extends SeqCommand {
         between: () => outcomes.flushed(),
         onSending: () => this.changing(),
         ...access,
-        readProofs: () => readCallerFiles(files),
+        readProofs: access.renew,
       });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
       warnings.push(...outcomes.warnings());

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { advice } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
+import { LastValid } from '../../core/base/last-valid.js';
 import { disabledShortcuts } from '../../core/base/shortcuts.js';
 import type { SecretRefs } from '../config/config-types.js';
 import type { NodeSettings } from './settings.js';
@@ -29,16 +30,35 @@ export interface NodeAddress {
   fastAppend?: boolean;
 }
 
+/** For all nodes of the process, so that a node that joins later gets the same content as the others. */
+const inForce = new LastValid();
+
+/** The passwords and certificates that could not be used when they were last read. */
+export function unusableCredentials(): Error[] {
+  return inForce.problems();
+}
+
+function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string): Promise<string | undefined> {
+  const read = (): Promise<string | undefined> => readSecretNow(refs, env, what);
+  if (refs.passwordFile === undefined && refs.passwordCommand === undefined) return read();
+  return inForce.read(JSON.stringify(['password', refs.passwordFile, refs.passwordCommand]), read, (password) =>
+    password?.trim() ? undefined : unreadableSecret(what, `from ${refs.passwordFile ?? 'its command'}`, 'it is empty'),
+  );
+}
+
+function unreadableSecret(what: string, how: string, why: string): SeqError {
+  return new SeqError({
+    code: 'SECRET_UNREADABLE',
+    message: `${what}: the password could not be read ${how}`,
+    why,
+    changed: 'nothing',
+    next: [advice('check that the file, command or variable provides the password')],
+  });
+}
+
 /** Reads the password that a reference points to. Blank lines after it are dropped. Spaces may be part of it. */
-async function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string): Promise<string | undefined> {
-  const failed = (how: string, why: string): SeqError =>
-    new SeqError({
-      code: 'SECRET_UNREADABLE',
-      message: `${what}: the password could not be read ${how}`,
-      why,
-      changed: 'nothing',
-      next: [advice('check that the file, command or variable provides the password')],
-    });
+async function readSecretNow(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string): Promise<string | undefined> {
+  const failed = (how: string, why: string): SeqError => unreadableSecret(what, how, why);
   if (refs.passwordFile !== undefined) {
     const text = await readFile(refs.passwordFile, 'utf8').catch((error: NodeJS.ErrnoException) => {
       throw failed(`from ${refs.passwordFile}`, error.code ?? 'unreadable');
@@ -69,19 +89,36 @@ async function readSecret(refs: SecretRefs, env: NodeJS.ProcessEnv, what: string
 
 async function tlsOf(node: NodeSettings, id: string): Promise<NodeAddress['tls']> {
   if (!node.tls) return undefined;
-  const pem = async (path: string | undefined) =>
+  const { caFault, pairFault } = await import('../../core/base/pem.js');
+  const { ca: caPath, cert: certPath, key: keyPath } = node.tls;
+  const failed = (message: string, why: string, check: string): SeqError =>
+    new SeqError({
+      code: 'CERTIFICATE_UNREADABLE',
+      message: `node ${id}: ${message}`,
+      why,
+      changed: 'nothing',
+      next: [advice(`check that ${check}`)],
+    });
+  const pem = async (path: string | undefined): Promise<string> =>
     path === undefined
-      ? undefined
+      ? ''
       : readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-          throw new SeqError({
-            code: 'CERTIFICATE_UNREADABLE',
-            message: `node ${id}: ${path} could not be read`,
-            why: error.code ?? 'unreadable',
-            changed: 'nothing',
-            next: [advice(`check that ${path} exists and is readable`)],
-          });
+          throw failed(`${path} could not be read`, error.code ?? 'unreadable', `${path} exists and is readable`);
         });
-  const [ca, cert, key] = await Promise.all([pem(node.tls.ca), pem(node.tls.cert), pem(node.tls.key)]);
+  const unusable = (files: string, why: string | undefined): SeqError | undefined =>
+    why === undefined ? undefined : failed(`${files} cannot be used`, why, 'the PEM content is complete');
+  const [ca, { cert, key }] = await Promise.all([
+    inForce.read(
+      JSON.stringify(['ca', caPath]),
+      () => pem(caPath),
+      (text) => unusable(`${caPath}`, caFault(text)),
+    ),
+    inForce.read(
+      JSON.stringify(['pair', certPath, keyPath]),
+      async () => ({ cert: await pem(certPath), key: await pem(keyPath) }),
+      (pair) => unusable(`${certPath} and ${keyPath}`, pairFault(pair)),
+    ),
+  ]);
   return {
     ...(ca && { ca }),
     ...(cert && { cert }),

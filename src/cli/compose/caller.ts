@@ -3,7 +3,7 @@
 import { Flags } from '@oclif/core';
 import { SeqError } from '../../core/base/errors.js';
 import type { ClientTls } from '../../core/base/http-call.js';
-import { pemPair } from '../../core/adapters/serve/http-files.js';
+import { pemPair, readAuthorities } from '../../core/adapters/serve/http-files.js';
 import { readCaFile } from '../../core/adapters/serve/listen.js';
 import { readTokenFile } from '../../core/adapters/serve/tokens.js';
 
@@ -31,7 +31,7 @@ export const HTTP_FLAG = {
 export interface CallerAccess {
   token?: string;
   tls: ClientTls;
-  /** Reads the files again. While one of them cannot be used, the last valid content is returned. */
+  /** Reads the files again. For one that cannot be used, the last valid content is returned. */
   renew?: () => CallerAccess;
 }
 
@@ -49,22 +49,27 @@ export async function callerFiles(get: (flag: keyof CallerFiles) => Promise<stri
 
 /** Throws SeqError 78. */
 export function readCallerFiles(files: CallerFiles): CallerAccess {
-  let last = readOnce(files);
+  const { 'http-token-file': tokens, 'http-ca': caPath, 'http-cert': cert, 'http-key': key } = files;
+  const readToken = () => (tokens === '' ? {} : { token: readTokenFile(tokens) });
+  const readPair = () => (cert === '' ? {} : pemPair(cert, key));
+  let token = readToken();
+  let ca = caPath === '' ? undefined : readCaFile(caPath);
+  let pair = readPair();
+  const current = (): CallerAccess => ({ ...token, tls: { ...(ca === undefined ? {} : { ca }), ...pair } });
   const renew = (): CallerAccess => {
-    try {
-      last = readOnce(files);
-    } catch (error) {
-      if (!(error instanceof SeqError)) throw error;
-    }
-    return last;
+    token = unlessUnusable(readToken) ?? token;
+    if (ca !== undefined) ca = unlessUnusable(() => readAuthorities(caPath, ca)) ?? ca;
+    pair = unlessUnusable(readPair) ?? pair;
+    return current();
   };
-  return { ...last, renew };
+  return { ...current(), renew };
 }
 
-function readOnce(files: CallerFiles): CallerAccess {
-  const { 'http-token-file': tokens, 'http-ca': ca, 'http-cert': cert, 'http-key': key } = files;
-  return {
-    ...(tokens === '' ? {} : { token: readTokenFile(tokens) }),
-    tls: { ...(ca === '' ? {} : { ca: readCaFile(ca) }), ...(cert === '' ? {} : pemPair(cert, key)) },
-  };
+function unlessUnusable<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof SeqError) return undefined;
+    throw error;
+  }
 }

@@ -6,7 +6,7 @@ import { SeqError } from '../../core/base/errors.js';
 import type { HostLog } from '../../core/base/log.js';
 import type { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import type { HttpServer } from '../../core/adapters/serve/server.js';
-import type { NodeAddress } from '../cluster/address.js';
+import { unusableCredentials, type NodeAddress } from '../cluster/address.js';
 
 const POLL_MS = 1000;
 /** Polls between two warnings about the same unusable files. */
@@ -26,8 +26,8 @@ export interface Reloadable {
 export async function reload({ files, http, nodes, log, followMovedNames, onReloaded }: Reloadable): Promise<void> {
   const problems: unknown[] = files.reload();
   if (files.certificate) http?.useCertificate(files.certificate);
-  for (const read of await Promise.allSettled(nodes.map((node) => Promise.resolve(node.renew?.()))))
-    if (read.status === 'rejected') problems.push(read.reason);
+  await Promise.allSettled(nodes.map((node) => Promise.resolve(node.renew?.())));
+  problems.push(...unusableCredentials());
   for (const problem of problems)
     log.line('warn', `SIGHUP: ${describe(problem)}`, { event: 'hangup', code: codeOf(problem) });
   const result = problems.length === 0 ? 'all were read' : `${problems.length} could not be used`;

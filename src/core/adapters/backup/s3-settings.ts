@@ -8,6 +8,8 @@ import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import { isIP } from 'node:net';
 import { loadConfig, loadSharedConfigFiles } from '@smithy/core/config';
 import { fetchChain, type CertificateSource } from '../../base/certificates.js';
+import { LastValid } from '../../base/last-valid.js';
+import { caFault } from '../../base/pem.js';
 import { installResolver } from '../../base/resolver.js';
 
 const CONNECT_MS = 10_000;
@@ -46,9 +48,16 @@ async function ownEndpoint(): Promise<string | undefined> {
   return url || undefined;
 }
 
+const bundles = new LastValid();
+
 async function trustedAuthorities(): Promise<Buffer | undefined> {
   const bundle = await setting(['AWS_CA_BUNDLE'], 'ca_bundle');
-  return bundle === undefined ? undefined : readFile(bundle);
+  if (bundle === undefined) return undefined;
+  return bundles.read(
+    bundle,
+    () => readFile(bundle),
+    (pem) => (caFault(pem) === undefined ? undefined : new Error(`${bundle} is not a complete CA file`)),
+  );
 }
 
 /** The certificates of an endpoint that the operator has set. Amazon renews its own. */

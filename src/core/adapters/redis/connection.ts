@@ -91,16 +91,9 @@ export function send(client: Wire, name: string, args: readonly Part[]): Promise
   return client.send(name, args);
 }
 
-/** What each `renew` returned last. A file that cannot be read now must not bring back the secret of the start. */
-const lastRenewed = new WeakMap<() => Promise<Renewed>, Renewed>();
-
 /** The settings with the secrets and certificates that are in force now. */
 export async function renewed(settings: ConnectionSettings): Promise<ConnectionSettings> {
-  const { renew } = settings;
-  if (renew === undefined) return settings;
-  const read = await renew().catch(() => lastRenewed.get(renew) ?? {});
-  lastRenewed.set(renew, read);
-  return withRenewed(settings, read);
+  return settings.renew === undefined ? settings : withRenewed(settings, await settings.renew().catch(() => ({})));
 }
 
 /** The established connections of this process, with the time at which each attempt began. */

@@ -2,11 +2,11 @@
 // signed the other sequencers' certificates, and the authority of callers' certificates. A file that cannot be used is
 // ignored, and its last valid content stays in effect.
 import { readFileSync } from 'node:fs';
-import { createSecureContext } from 'node:tls';
 import { advice } from '../../base/steps.js';
 import { authorityIn, certificatesIn, validityOf, type CertificateSource } from '../../base/certificates.js';
 import { SeqError } from '../../base/errors.js';
 import type { ClientTls } from '../../base/http-call.js';
+import { caFault, pairFault } from '../../base/pem.js';
 import { readCaFile } from './listen.js';
 import { TokenFile, versionOf } from './tokens.js';
 
@@ -100,23 +100,25 @@ export class HttpFiles {
     const { certificate, key, clientAuthority } = this.paths;
     if (certificate === '') return undefined;
     const pair = pemPair(certificate, key);
-    return clientAuthority === '' ? pair : { ...pair, clientCa: readAuthorities(clientAuthority) };
+    if (clientAuthority === '') return pair;
+    return { ...pair, clientCa: readAuthorities(clientAuthority, this.certified?.clientCa) };
   }
 
   private readAuthority(): string | undefined {
     const { authority } = this.paths;
-    return authority === '' ? undefined : readAuthorities(authority);
+    return authority === '' ? undefined : readAuthorities(authority, this.trusted);
   }
 }
 
-/** With an empty file, Node would trust the public authorities instead. */
-function readAuthorities(path: string): string {
+/** A file with a usable beginning is good enough to start with, but does not replace `inForce`. Throws SeqError 78. */
+export function readAuthorities(path: string, inForce: string | undefined): string {
   const pem = readCaFile(path);
-  if (certificatesIn(pem).length > 0) return pem;
+  const why = caFault(pem);
+  if (why === undefined || (certificatesIn(pem).length > 0 && (inForce ?? pem) === pem)) return pem;
   throw new SeqError({
     code: 'CERTIFICATE_UNREADABLE',
-    message: `the CA file ${path} holds no certificate`,
-    why: 'the file is empty, or it is not in PEM format',
+    message: `the CA file ${path} cannot be used`,
+    why,
     changed: 'nothing',
     next: [advice("write the CA's certificate into the file, in PEM format")],
   });
@@ -125,27 +127,24 @@ function readAuthorities(path: string): string {
 /** Throws SeqError 78. */
 export function pemPair(certificate: string, key: string): { cert: Buffer; key: Buffer } {
   const pair = { cert: pem(certificate, '--http-cert'), key: pem(key, '--http-key') };
-  try {
-    createSecureContext(pair);
-  } catch (error) {
-    throw unusable(`--http-cert ${certificate} and --http-key ${key} are not a usable certificate and key pair`, error);
-  }
-  return pair;
+  const why = pairFault(pair);
+  if (why === undefined) return pair;
+  throw unusable(`--http-cert ${certificate} and --http-key ${key} are not a usable certificate and key pair`, why);
 }
 
 function pem(path: string, flag: string): Buffer {
   try {
     return readFileSync(path);
   } catch (error) {
-    throw unusable(`${flag}: ${path} cannot be read`, error);
+    throw unusable(`${flag}: ${path} cannot be read`, (error as Error).message, error);
   }
 }
 
-function unusable(message: string, cause: unknown): SeqError {
+function unusable(message: string, why: string, cause?: unknown): SeqError {
   return new SeqError({
     code: 'CERTIFICATE_UNREADABLE',
     message,
-    why: (cause as Error).message,
+    why,
     changed: 'nothing',
     next: [advice('check that both are PEM files, and that the key is the key of that certificate')],
     cause,
