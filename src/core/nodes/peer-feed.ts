@@ -11,6 +11,7 @@ import { SeqError } from '../base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
 import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
 import type { CommittedBlock } from '../base/ports.js';
+import { resolver } from '../base/resolver.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { provenRange } from './proven-range.js';
@@ -282,12 +283,10 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     throw notAFeed(range, response, Buffer.concat(parts));
   } catch (error) {
     if (error instanceof SeqError || range.signal.aborted) throw error;
-    throw peerError(
-      range.url,
-      'PEER_UNREACHABLE',
-      "the peer's block feed could not be read",
-      (error as Error).message || String((error as { code?: string }).code),
-    );
+    const cause = (error as Error).message || String((error as { code?: string }).code);
+    const dnsProblem = request.socket?.bytesRead ? undefined : resolver.problem(target.hostname);
+    const why = dnsProblem === undefined ? cause : `DNS: ${dnsProblem} (${cause})`;
+    throw peerError(range.url, 'PEER_UNREACHABLE', "the peer's block feed could not be read", why);
   } finally {
     clearTimeout(timer);
     range.signal.removeEventListener('abort', stop);

@@ -166,7 +166,7 @@ export class BringUp {
     const why =
       height === 0
         ? 'the store was empty'
-        : `its blocks up to ${height} were dropped, because no node or peer has the blocks that follow them`;
+        : `its blocks up to ${height} were dropped, because no node or peer supplied the blocks that follow them`;
     emit({ type: 'store-begun', height: block.height, why });
   }
 }

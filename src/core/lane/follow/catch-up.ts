@@ -6,9 +6,12 @@ import { advice } from '../../base/steps.js';
 import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import type { BackedBlocks } from '../../base/trimmed.js';
+import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { joined, lowestTrimmed, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
+
+/** A cause may quote a peer. */
+const MAX_CAUSE_CHARACTERS = 300;
 
 export interface CatchUpOptions {
   head(): { height: Height; hash: Hash };
@@ -42,10 +45,11 @@ interface Source {
 /** The blocks that lead to the nodes' hash do not continue the store, so no other source can help. */
 export class OtherChain extends Error {}
 
-/** Resolves when the store has reached `to`. Throws OtherChain, or SeqError NO_PEER when nobody has the blocks. */
+/** Resolves when the store has reached `to`. Throws OtherChain, or SeqError NO_PEER when nobody supplies them. */
 export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
   const { head, to, anew } = options;
-  const sources = sourcesOf(options);
+  const unread = new Map<string, unknown>();
+  const sources = sourcesOf(options, unread);
   const failures = new Map<Source, unknown>();
   const attempt = async (source: Source, start: () => Height | Promise<Height>): Promise<boolean> => {
     try {
@@ -65,7 +69,7 @@ export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
     const first = firstOf(source);
     if (mayBeginAt(first, options) && (await attempt(source, () => first))) return;
   }
-  throw nobodyHasThem(options, failures);
+  throw notSupplied(options, failures, unread);
 }
 
 function mayBeginAt(first: Height, { anew, to }: CatchUpOptions): boolean {
@@ -94,40 +98,74 @@ async function fetchFrom({ read }: Source, start: Height, options: CatchUpOption
   }
 }
 
-/** The backup fills in below each peer's first block. It is asked alone, too, for when no peer runs. */
-function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions): Source[] {
-  const backed: ReadBlocks[] = backup ? [(from, to) => backup.read(from, to)] : [];
+/**
+ * The backup fills in below each peer's first block. It is asked alone, too, for when no peer runs. `unread` gets the
+ * error of each source that has failed without saying which blocks it has.
+ */
+function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions, unread: Map<string, unknown>): Source[] {
+  const noteFailure = (name: string, error: unknown): never => {
+    const isLacking = error instanceof BlockTrimmed || (error instanceof SeqError && error.code === 'PEER_LACKS_BLOCKS');
+    if (isLacking) unread.delete(name);
+    else unread.set(name, error);
+    throw error;
+  };
+  const noting = (name: string, read: ReadBlocks): ReadBlocks =>
+    async function* (from, to) {
+      try {
+        yield* read(from, to);
+      } catch (error) {
+        noteFailure(name, error);
+      }
+    };
+  const backed = backup ? [noting('the backup', (from, to) => backup.read(from, to))] : [];
   const sources = peers.map((url): Source => {
-    const feed: ReadBlocks = (from, to) => peerPort.blocks(url, from, to, signal);
+    const feed = noting(url, (from, to) => peerPort.blocks(url, from, to, signal));
     const begins: Source['begins'] = async () => {
-      const { firstHeight, keysFrom } = await peerPort.lowestHeights(url, signal);
+      const { firstHeight, keysFrom } = await peerPort.lowestHeights(url, signal).catch((error: unknown) => noteFailure(url, error));
       return { stored: firstHeight, needed: keysFrom };
     };
     return { name: url, read: joined([feed, ...backed]), begins };
   });
   if (!backup) return sources;
   const begins: Source['begins'] = async () => {
-    const keysFrom = (await backup.keysFrom()) ?? 1;
+    const keysFrom = (await backup.keysFrom().catch((error: unknown) => noteFailure('the backup', error))) ?? 1;
     return { stored: keysFrom, needed: keysFrom };
   };
   return [...sources, { name: 'the backup', read: backed[0]!, begins }];
 }
 
-function nobodyHasThem(options: CatchUpOptions, failures: ReadonlyMap<Source, unknown>): SeqError {
-  const said = [...failures].map(([{ name }, error]) => `${name}: ${error instanceof Error ? error.message : error}`);
+function notSupplied(
+  { head, to, peers }: CatchUpOptions,
+  failures: ReadonlyMap<Source, unknown>,
+  unread: ReadonlyMap<string, unknown>,
+): SeqError {
   const trimmed = lowestTrimmed([...failures.values()]);
-  const stuck = trimmed ? `the oldest available block is ${trimmed.firstHeight}` : 'no peer has these blocks';
-  const missing = `blocks ${options.head().height + 1} to ${options.to.height}`;
+  const causes = [...failures].map(([{ name }, error]) => `${name}: ${describe(unread.get(name) ?? error)}`);
+  const stuck = (): string => {
+    const [name, error] = [...unread][0] ?? [];
+    const others = unread.size > 1 ? ` and ${unread.size - 1} more` : '';
+    if (name !== undefined) return `${name}${others} may have them, but could not be read: ${describe(error)}`;
+    if (trimmed) return `the oldest available block is ${trimmed.firstHeight}`;
+    return peers.length === 0 ? 'no peer is known that could supply them' : 'no peer has these blocks';
+  };
   return new SeqError({
     code: 'NO_PEER',
-    message: `${missing} have been trimmed from the nodes, and ${stuck}`,
-    why: said.join('; ') || 'no --peer was given, and no other sequencer advertises a URL',
+    message: `blocks ${head().height + 1} to ${to.height} are below the nodes' retained range, and ${stuck()}`,
+    why: causes.join('; ') || 'no --peer was given, and no other sequencer advertises a URL',
     changed: 'nothing',
-    next: [
-      advice('start another sequencer that holds these blocks, with --http'),
-      advice('or specify such a sequencer with --peer URL'),
-    ],
+    next:
+      unread.size > 0
+        ? [advice('check the token, the certificates and the address with which this sequencer reaches that source')]
+        : [
+            advice('start another sequencer that holds these blocks, with --http'),
+            advice('or specify such a sequencer with --peer URL'),
+          ],
     retryable: true,
     cause: trimmed,
   });
+}
+
+function describe(error: unknown): string {
+  const text = error instanceof Error ? error.message : String(error);
+  return (error instanceof SeqError ? `${text} (${error.why})` : text).slice(0, MAX_CAUSE_CHARACTERS);
 }
