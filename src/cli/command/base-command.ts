@@ -40,6 +40,7 @@ import { unknownVariables } from '../config/variables.js';
 import type { Meta, Result } from '../present/result.js';
 import { prose, whole } from '../present/text.js';
 import { StreamProgress } from '../stream/progress.js';
+import { resolveInChildProcesses } from '../support/child-lookup.js';
 import { toSeqError, type Progress } from '../support/failure.js';
 import { GLOBAL_FLAGS, type OutputFormat } from '../support/flags.js';
 import type { CallerAccess, CallerFiles } from '../compose/caller.js';
@@ -329,6 +330,7 @@ export abstract class SeqCommand extends Command {
       void this.colour;
       const timeoutMs = await this.timeoutMs();
       if (timeoutMs !== null) this.deadline.limit(timeoutMs);
+      if (timeoutMs !== null || this.own.ownTimeoutMs !== undefined) resolveInChildProcesses();
       if (this.given['follow'] || this.watches) this.deadline.endWithReader();
       if (this.watches) await this.watch();
       else await this.answer(await this.deadline.bound(this.performAndSync()));

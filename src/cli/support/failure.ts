@@ -1,10 +1,14 @@
 // Turns whatever was thrown into one SeqError with one exit code. Parse errors are usage errors (64). An unexpected
 // error is a bug (70) and says so.
-import { advice, seq, type NextStep } from '../../core/base/steps.js';
+import { advice, program, seq, type NextStep } from '../../core/base/steps.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
 import { EXIT, InvariantError, SeqError } from '../../core/base/errors.js';
 import { masked } from '../../core/base/redact.js';
+import { resolver } from '../../core/base/resolver.js';
 import { DeadlinePassed, Interrupted } from './interrupt.js';
+
+/** A lookup that has run this long when the timeout passes is named as a cause. */
+const MAX_DNS_WAIT_MS = 1000;
 
 /** How far the command had come when it ended: nothing was sent, or a change was under way. */
 export interface Progress {
@@ -86,14 +90,19 @@ export function toSeqError(thrown: unknown, progress: Progress): SeqError {
     });
   }
   if (thrown instanceof DeadlinePassed) {
+    const [host, ...others] = resolver.unanswered(Math.min(thrown.limitMs / 4, MAX_DNS_WAIT_MS));
+    const names = others.length === 0 ? host : `${host} and ${others.length} more`;
     return new SeqError({
       code: 'DEADLINE',
       exit: progress.changed === 'nothing' ? EXIT.tryAgain : EXIT.outcomeUnknown,
       message: `timed out after ${thrown.limitMs} ms while ${doing}`,
-      why: 'the command reached its --timeout',
+      why: `the command reached its --timeout${host === undefined ? '' : `, and DNS had not answered for ${names}`}`,
       changed: progress.changed,
       changedNodes: progress.changedNodes,
-      next: [...look, advice(`run the same command with a --timeout above ${thrown.limitMs}ms`)],
+      next:
+        host === undefined
+          ? [...look, advice(`run the same command with a --timeout above ${thrown.limitMs}ms`)]
+          : [program('getent', 'ahosts', host), advice('check the name servers in /etc/resolv.conf'), ...look],
       retryable: true,
     });
   }

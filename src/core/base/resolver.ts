@@ -13,6 +13,8 @@ const SLOW_MS = 1000;
 const FIRST_LOOKUP_TIMEOUT_MS = 6000;
 const MAX_NAMES = 1024;
 
+export type LookUp = (host: string) => Promise<LookupAddress[]>;
+
 interface Entry {
   /** The last answer. It is kept when later lookups fail. */
   addresses?: LookupAddress[];
@@ -29,7 +31,7 @@ export class Resolver {
   /** The least recently used name comes first. */
   readonly #entries = new Map<string, Entry>();
 
-  constructor(private readonly lookUp: (host: string) => Promise<LookupAddress[]>) {}
+  constructor(public lookUp: LookUp) {}
 
   /** For the `lookup` option of a socket. */
   readonly lookup: LookupFunction = (host, { all }, done) =>
@@ -106,6 +108,13 @@ export class Resolver {
     if (errorCode === undefined && !isWaiting) return undefined;
     const what = errorCode === undefined ? `no DNS answer for ${host} yet` : `${errorCode} for ${host}`;
     return addresses === undefined ? what : `${what}, so its last known address ${addresses[0]!.address} was tried`;
+  }
+
+  /** The names that have waited at least this long for their first answer. */
+  unanswered(minWaitMs: number): string[] {
+    const isWaiting = ({ addresses, running }: Entry): boolean =>
+      addresses === undefined && running !== undefined && performance.now() - running.startedAt >= minWaitMs;
+    return [...this.#entries].flatMap(([host, entry]) => (isWaiting(entry) ? host : []));
   }
 
   #entryOf(host: string): Entry {
