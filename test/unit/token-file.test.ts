@@ -83,6 +83,14 @@ test.each([
   [' submit,raed', false],
   ['${TENANT_TOKEN} read', false],
   ['{{tenant_token}}', false],
+  ['$READER_TOKEN', false],
+  ['$(READER_TOKEN) read', false],
+  ['%READER_TOKEN%', false],
+  ['READER_TOKEN=', false],
+  ['undefined read', false],
+  ['$ecretPassw0rd', true],
+  ['MFRGGZDFMZTWQ2I=', true],
+  ['q7_Zr8kPx2Lm9Aw=', true],
   ['reader-token read', true],
   ['submitter,1 submit', true],
   ['tenant:read:9f3a read:t-*', true],
@@ -98,4 +106,36 @@ test.each([
   const refusal = { code: 'HTTP_TOKEN_FILE', exit: 78, message: expect.stringContaining('line 2 ') };
   expect(running.problem()).toMatchObject(refusal);
   expect(() => new TokenFile(path)).toThrow(expect.objectContaining(refusal));
+});
+
+test.each([
+  ['token-of-all\n# a comment\n', []],
+  ['token-of-all\nq7_Zr8kPx2Lm9Aw= read\n', [/^info .*2 tokens/]],
+  ['token-of-new\n', [/^info .*1 token$/]],
+  ['token-of-all\n\n$ecretPassw0rd\n<your-token> read\nt1-${SUFFIX}\n', [/^info .*4 tokens/, /^warn .*line 3, 4, 5\./]],
+])('token file: changed to %j → logs %s', (text, expected) => {
+  const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const path = join(folder, 'token');
+  writeFileSync(path, 'token-of-all\n');
+  const lines: string[] = [];
+  onTestFinished(watchTokens(new TokenFile(path), { line: (level, message) => lines.push(`${level} ${message}`) }));
+  writeFileSync(path, text);
+  vi.advanceTimersByTime(10_000);
+  expect(lines).toEqual(expected.map((line) => expect.stringMatching(line)));
+});
+
+test("token file: the manual's steps, on files without a final newline → both tokens stay apart", () => {
+  const folder = mkdtempSync(join(tmpdir(), 'seq-tokens-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const files = { token: 'token-of-old', 'token.old': 'token-of-old', 'token.new': 'token-of-new' };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const section = readFileSync(new URL('../../docs/ROTATION.md', import.meta.url), 'utf8').split('## The token')[1]!;
+  const after = [...section.matchAll(/```sh\n([^`]*)```/g)].map(([, script]) => {
+    spawnSync('sh', ['-ec', script!.replaceAll('/etc/seq/', '')], { cwd: folder });
+    return new TokenFile(join(folder, 'token')).current().map(({ token }) => token.slice(-3));
+  });
+  expect(after).toEqual([['old', 'new'], ['new', 'old'], ['new']]);
 });

@@ -10,6 +10,7 @@ import { advice, program, shellLine, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { lanePattern } from '../../fleet/pattern.js';
 import { HELD_LANE } from '../../format/process-lane.js';
+import { isPlaceholder } from './token-placeholders.js';
 
 const SCOPES = ['submit', 'read', 'metrics'] as const;
 export type Scope = (typeof SCOPES)[number];
@@ -19,6 +20,8 @@ export interface HttpToken {
   /** For every lane. */
   scopes: readonly Scope[];
   laneScopes?: readonly LaneScope[];
+  /** Its line in the token file. */
+  line?: number;
 }
 
 interface LaneScope {
@@ -123,7 +126,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
       const scopes = named.filter(isScope);
       const laneScopes = named.flatMap((word) => laneScopeOf(word) ?? []);
       const isUnderstood = rest.length === 0 && scopes.length + laneScopes.length === named.length;
-      if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood) return { token, scopes, laneScopes };
+      if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood) return { token, scopes, laneScopes, line: number };
       throw refuse(
         `the token file ${path} does not hold a token in each line: see line ${number}`,
         'each line is a token of at least 8 printable ASCII characters, optionally followed by scopes from ' +
@@ -141,7 +144,7 @@ function whyNoToken(word: string): string | undefined {
       "the line begins with scopes instead of a token, which happens when a template's variable for " +
       'the token is empty'
     );
-  return /^(\$\{.*\}|\{\{.*\}\})$/.test(word)
+  return isPlaceholder(word)
     ? 'the line begins with a template variable that was not expanded'
     : undefined;
 }
