@@ -78,7 +78,8 @@ export default class Run extends SeqCommand {
       secrets: settings.secrets,
       colour: this.colour,
     });
-    for (const text of unknownVariables(process.env)) log.line('warn', text, { event: 'settings' });
+    for (const text of [...unknownVariables(process.env), ...settings.warnings])
+      log.line('warn', text, { event: 'settings' });
     hangup(() => log.line('info', 'SIGHUP ignored while the sequencer is starting', { event: 'hangup' }));
     const close = async (end: { code: StopCode; reason: string }): Promise<void> => {
       if (await log.close(end)) return;

@@ -486,7 +486,11 @@ test('the command: a dry run changes nothing, an age needs --yes, and the answer
   const words = ['prune', target.name, '--keep', '1h'];
   const planned = { lanes: [{ heightFrom: '56', expiredBlocks: 55 }] };
   expect(await ask(...words, '--dry-run')).toMatchObject({ code: 0, data: { dryRun: true, ...planned } });
-  expect(await ask(...words)).toMatchObject({ code: 81, error: { code: 'CONFIRMATION_NEEDED' } });
+  expect(await ask(...words)).toMatchObject({
+    code: 81,
+    error: { code: 'CONFIRMATION_NEEDED' },
+    warnings: [expect.stringContaining('--keep is 1 hour')],
+  });
   expect(await rangesIn(target, lanes)).toEqual(['1-60']);
   expect(await ask(...words, '--yes')).toMatchObject({ code: 0, data: planned });
   expect(await ask('verify', target.name)).toMatchObject({

@@ -12,6 +12,8 @@ test.each([
   ['75Gi', 'bytes', 75 * 2 ** 30],
   ['512Mi', 'bytes', 2 ** 29],
   ['10 GiB', 'bytes', 10 * 2 ** 30],
+  ['10gib', 'bytes', 10 * 2 ** 30],
+  ['2TIB', 'bytes', 2 ** 41],
   ['4w', 'ms', 28 * DAY_MS],
   ['1w2d', 'ms', 9 * DAY_MS],
   ['1y', 'ms', 365 * DAY_MS],
@@ -23,6 +25,15 @@ test.each([
 test.each(['10G', '10M', '10gb', '10Gb', '1.5B', '10 ', 'Gi', '9999TiB'])('size %j → refused', (text) =>
   expect(() => parseSize(text)).toThrow(expect.objectContaining({ code: 'BAD_VALUE' })),
 );
+
+test.each([
+  [parseBound, '500G', 'did you mean 500GB or 500GiB?'],
+  [parseBound, '10gb', 'did you mean 10GB or 10GiB?'],
+  [parseBound, '6M', 'did you mean 6MB or 6MiB or 180d?'],
+  [parseSize, '16mb', 'did you mean 16MB or 16MiB?'],
+  [asAge, '6mo', '90d, 26w or 1y, or all; did you mean 180d?'],
+  [asAge, '90', '90d, 26w or 1y, or all'],
+])('%o of %s → refused, with its readings', (parse, text, said) => expect(() => parse(text, '--keep')).toThrow(said));
 
 test.each([
   ['2026-03-01T12:00:00Z', 0],

@@ -34,7 +34,7 @@ test.each([
   ['100000', 'blocks', 100_000],
 ])('keep: %s → %s', (text, unit, amount) => expect(parseBound(text)).toEqual({ unit, amount, text }));
 
-test.each(['0', '', '-5', '1.5', '10G', '10M', '10gib', '5ms', '100B', '1e6', '30 d'])('keep: %j → refused', (text) =>
+test.each(['0', '', '-5', '1.5', '10G', '10M', '10gb', '5ms', '100B', '1e6', '30 d'])('keep: %j → refused', (text) =>
   expect(() => parseBound(text, '--keep')).toThrow(/--keep: .* is not an age like 30d .*a number of blocks/),
 );
 

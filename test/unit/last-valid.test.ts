@@ -92,7 +92,11 @@ test.each(FAULTS)('the client library: %s → the credentials are not taken', (_
   const read = (name: keyof Contents): string => readFileSync(paths[name], 'utf8');
   const { readCredentials } = settingsOf({
     urls: ['https://a.test'],
-    credentials: () => ({ token: read('secret'), ca: read('ca'), certificate: { cert: read('cert'), key: read('key') } }),
+    credentials: () => ({
+      token: read('secret'),
+      ca: read('ca'),
+      certificate: { cert: read('cert'), key: read('key') },
+    }),
   });
   write(fault);
   expect(readCredentials).toThrow(expect.objectContaining({ code: 'USAGE' }));

@@ -264,7 +264,10 @@ export const DATA = {
       'the store is empty, and the nodes no longer have the start of the chain',
       'a peer that may have the blocks refuses the token, or cannot be reached (TLS, DNS)',
     ],
-    todo: ['fix the cause that the message names', 'or add --peer URL with the address of a sequencer that has the blocks'],
+    todo: [
+      'fix the cause that the message names',
+      'or add --peer URL with the address of a sequencer that has the blocks',
+    ],
   },
   RECOVERY_BROKEN_OFF: {
     meaning: 'The recovery did not finish. The partly rebuilt nodes have no vote until a recovery completes.',

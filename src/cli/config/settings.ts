@@ -68,6 +68,25 @@ export function settingAs<T>(sources: Sources, name: SettingName, parse: Parser<
   return { value: fallback, origin: 'default', from: 'default' };
 }
 
+const HTTP_PROTECTION = ['http-token-file', 'http-cert', 'http-key', 'http-client-ca', 'http-ca'] as const;
+
+/**
+ * For a server, an empty flag among these counts as unset, as an empty variable does. `--http-token-file "$FILE"` with
+ * a blank variable must not switch off what the context sets.
+ */
+export function withoutEmptyProtection(given: Sources): { sources: Sources; warnings: string[] } {
+  const empty = HTTP_PROTECTION.filter((name) => given.flags[name] === '');
+  const sources = {
+    ...given,
+    flags: { ...given.flags, ...Object.fromEntries(empty.map((name) => [name, undefined])) },
+  };
+  const warnings = empty.flatMap((name) => {
+    const { value, from } = settingText(sources, name);
+    return value === '' ? [] : `--${name} is empty and is ignored; ${value} is used (from ${from})`;
+  });
+  return { sources, warnings };
+}
+
 /** A bad value in a file is bad configuration (78), not bad usage (64). */
 function fromFile<T>(parse: Parser<T>, value: unknown, what: string): T {
   try {

@@ -15,6 +15,7 @@ import type { BackedBlocks } from '../../core/base/trimmed.js';
 import type { BackupTarget } from '../../core/backup/target.js';
 import { PruneSchedule } from '../../core/backup/prune-schedule.js';
 import { formatSize } from '../../core/base/units.js';
+import { shortBackupAgeWarning } from '../support/short-age.js';
 import type { BackupSettings } from './settings.js';
 
 const NICENESS = 10;
@@ -24,7 +25,6 @@ const BEHIND = { rounds: 3, leastMs: 10_000 };
 const FIRST_ROUND_MS = 2000;
 /** A child that has ended is started again with the next round, or after this time. The child paces its own rounds. */
 const MOST_RESTART_MS = 3_600_000;
-const DAY_MS = 86_400_000;
 const LAG_EVERY_MS = 1000;
 const MOST_REASON_CHARACTERS = 200;
 
@@ -83,8 +83,8 @@ export class RunningBackup {
     private readonly host: BackupHost,
   ) {
     if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
-    if (settings.keepMs !== undefined && settings.keepMs < DAY_MS)
-      host.log.line('warn', shortAgeWarning(settings.keepMs), { event: 'backup', keepMs: settings.keepMs });
+    const shortAge = shortBackupAgeWarning('--backup-keep', settings.keepMs ?? Infinity);
+    if (shortAge !== undefined) host.log.line('warn', shortAge, { event: 'backup', keepMs: settings.keepMs });
     this.timers = [
       setInterval(() => this.noteLag(), LAG_EVERY_MS),
       setTimeout(() => this.start(), FIRST_ROUND_MS),
@@ -199,23 +199,6 @@ export class RunningBackup {
     } else if (this.lacks === undefined) delete facts.backupBehind;
     else facts.backupBehind = `that is complete: ${this.lacks}`;
   }
-}
-
-/** Many tools take 0 for "no limit", and 6m for six months. */
-function shortAgeWarning(keepMs: number): string {
-  const units = [
-    ['hour', 3_600_000],
-    ['minute', 60_000],
-    ['second', 1000],
-    ['millisecond', 1],
-  ] as const;
-  const [unit, unitMs] = units.find(([, ms]) => keepMs % ms === 0) ?? units[3];
-  const age = `${keepMs / unitMs} ${unit}${keepMs === unitMs ? '' : 's'}`;
-  const effect =
-    keepMs === 0
-      ? '--backup-keep 0 does not mean "no limit": only the newest state can be restored'
-      : `--backup-keep is ${age}: point-in-time restore reaches back only that far`;
-  return `${effect}, and older blocks are pruned from the backup. Use an age such as 180d, or all to keep every block`;
 }
 
 function startCommand<Data>(

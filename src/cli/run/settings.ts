@@ -20,8 +20,9 @@ import { checkAdvertised } from '../../core/adapters/serve/advertised-url.js';
 import { agreedGiven } from './agreed-given.js';
 import { checkTarget } from '../support/backup-target.js';
 import { usageError } from '../support/failure.js';
+import { shortStoreAgeWarning } from '../support/short-age.js';
 import { parseBound } from '../support/units.js';
-import { setting, type Sources } from '../config/settings.js';
+import { setting, withoutEmptyProtection, type Sources } from '../config/settings.js';
 import type { SettingName, SettingValue } from '../support/settings-table.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 
@@ -47,15 +48,18 @@ export interface RunSettings extends StartSettings {
   logLevel: LogLevel;
   /** Values that no line may show. */
   secrets: string[];
+  /** About settings that are probably not what was meant. */
+  warnings: string[];
 }
 
 export async function runSettings(
-  sources: Sources,
+  given: Sources,
   cluster: ClusterSettings,
   rest: string[],
   child: string[] | null,
   version: string,
 ): Promise<RunSettings> {
+  const { sources, warnings } = withoutEmptyProtection(given);
   const get = <Name extends SettingName>(name: Name): SettingValue<Name> => setting(sources, name).value;
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
@@ -110,7 +114,10 @@ export async function runSettings(
   const lanes = lanesOf(get('lanes'), cluster, { bootstrap, adoptNodes });
   const id = idOf(get('id') ?? hostname());
   const store = get('store');
-  const keep = get('keep');
+  const keepText = get('keep');
+  const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
+  const shortAge = keep?.unit === 'ms' ? shortStoreAgeWarning(keep.amount) : undefined;
+  if (shortAge !== undefined) warnings.push(shortAge);
   const peers = get('peer');
   for (const peer of peers) {
     const target = targetOf(peer, '/v1/blocks');
@@ -122,7 +129,7 @@ export async function runSettings(
     lanes,
     timing,
     retention,
-    keep: keep === undefined ? undefined : parseBound(keep, '--keep'),
+    keep,
     exec,
     backup: backupOf(get('backup'), get('backup-every'), get('backup-keep')),
     snapshotEvery: get('snapshot-every'),
@@ -153,6 +160,7 @@ export async function runSettings(
         ? store
         : join(stateHome(sources.env), 'seq', 'run', lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
     formerStores: () => (store !== '' ? [] : storesBelow(join(stateHome(sources.env), 'seq', 'run'), id)),
+    warnings,
     logLevel: get('log-level') as LogLevel,
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };

@@ -18,13 +18,13 @@ export function resolveInChildProcesses(): void {
 
 /** `inProcess` answers where there is no getent, and supplies the error code of a name that fails at once. */
 async function lookUpInChild(host: string): Promise<LookupAddress[]> {
-    if (host === 'localhost' || host.startsWith('-')) return inProcess(host);
-    const startedAt = performance.now();
-    const { exit, output } = await getent(host).catch(() => ({ exit: undefined, output: '' }));
-    const found = addressesIn(output);
-    if (found.length > 0) return found;
-    if (exit !== EXIT_NOT_FOUND || performance.now() - startedAt < TIMED_OUT_MS) return inProcess(host);
-    throw Object.assign(new Error(`getaddrinfo EAI_AGAIN ${host}`), { code: 'EAI_AGAIN', hostname: host });
+  if (host === 'localhost' || host.startsWith('-')) return inProcess(host);
+  const startedAt = performance.now();
+  const { exit, output } = await getent(host).catch(() => ({ exit: undefined, output: '' }));
+  const found = addressesIn(output);
+  if (found.length > 0) return found;
+  if (exit !== EXIT_NOT_FOUND || performance.now() - startedAt < TIMED_OUT_MS) return inProcess(host);
+  throw Object.assign(new Error(`getaddrinfo EAI_AGAIN ${host}`), { code: 'EAI_AGAIN', hostname: host });
 }
 
 async function getent(host: string): Promise<{ exit: unknown; output: string }> {

@@ -1,6 +1,16 @@
 // The value types of settings: how each is parsed from text, and how its flag and its value are displayed.
 import type { SnapshotEvery } from '../../core/base/snapshots.js';
-import { badValue, formatDuration, formatSize, parseBound, parseCount, parseDuration, parseSize } from './units.js';
+import { EXIT } from '../../core/base/errors.js';
+import {
+  badValue,
+  formatDuration,
+  formatSize,
+  monthsAsDays,
+  parseBound,
+  parseCount,
+  parseDuration,
+  parseSize,
+} from './units.js';
 
 /** `what` names the flag, variable or key in the error. Throws BAD_VALUE. */
 export type Parser<T> = (text: string, what: string) => T;
@@ -21,8 +31,12 @@ export interface SettingType<T> {
 
 /** A duration, or `all`. Older data is removed, so the error does not suggest seconds for a bare number. */
 export const asAge: Parser<number> = (text, what) => {
-  if (/^[1-9]\d*$/.test(text)) throw badValue(what, text, 'an age like 12h or 90d, or all');
-  return text === 'all' ? Infinity : parseDuration(text, what);
+  if (text === 'all') return Infinity;
+  try {
+    return parseDuration(text, what);
+  } catch {
+    throw badValue(what, text, 'an age like 12h, 90d, 26w or 1y, or all', EXIT.usage, monthsAsDays(text));
+  }
 };
 
 /** A number of blocks, a duration, or `never`. */

@@ -23,21 +23,26 @@ const DURATION_UNITS: Record<string, number> = {
 const TIME =
   /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d):?(\d\d)?(?: [A-Z]{3,5})?)$/;
 
-/** A value that cannot be parsed: 64 on the command line, 78 in a file. `meant`: the value that was probably meant. */
+/** A value that cannot be parsed: 64 on the command line, 78 in a file. `meant`: what it may stand for. */
 export function badValue(
   what: string,
   text: string,
   wanted: string,
   exit: 64 | 78 = EXIT.usage,
-  meant?: string,
+  meant: readonly string[] = [],
 ): SeqError {
   return new SeqError({
     code: 'BAD_VALUE',
     exit,
-    message: `${what}: '${masked(text)}' is not ${wanted}${meant === undefined ? '' : `; did you mean ${meant}?`}`,
+    message:
+      `${what}: '${masked(text)}' is not ` +
+      `${wanted}${meant.length === 0 ? '' : `; did you mean ${meant.join(' or ')}?`}`,
     why: 'the value is invalid',
     changed: 'nothing',
-    next: [meant === undefined ? advice(`give ${what} as ${wanted}`) : advice(`${what} ${meant}`)],
+    next:
+      meant.length === 0
+        ? [advice(`give ${what} as ${wanted}`)]
+        : meant.map((one, at) => advice(`${at === 0 ? '' : 'or '}${what} ${one}`)),
   });
 }
 
@@ -56,7 +61,7 @@ export function parseDuration(text: string, what = 'duration'): number {
   if (text === '0') return 0;
   const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w|y)/gy)];
   const read = parts.map((part) => part[0]).join('');
-  const meant = /^\d+(\.\d+)?$/.test(text) ? `${text}s` : undefined;
+  const meant = /^\d+(\.\d+)?$/.test(text) ? [`${text}s`] : [];
   if (parts.length === 0 || read !== text) throw badValue(what, text, wanted, EXIT.usage, meant);
   const units = parts.map((part) => part[2] as string);
   const descending = units.every(
@@ -74,10 +79,24 @@ export function parseDuration(text: string, what = 'duration'): number {
  * Docker and Kubernetes disagree on whether they are powers of 1000 or of 1024.
  */
 export function parseSize(text: string, what = 'size'): number {
-  const [, amount, unit = 'B'] = /^(\d+(?:\.\d+)?)(?: ?(B|kB|[KMGT](?:B|iB?)))?$/.exec(text) ?? [];
+  const spelled = text.replace(/[kmgt]ib?$/i, (unit) => `${unit[0]!.toUpperCase()}iB`);
+  const [, amount, unit = 'B'] = /^(\d+(?:\.\d+)?)(?: ?(B|kB|[KMGT]i?B))?$/.exec(spelled) ?? [];
   const bytes = unit === 'B' ? Number(amount) : Math.round(Number(amount) * SIZE_UNITS[unit]!);
-  if (!Number.isSafeInteger(bytes)) throw badValue(what, text, 'a size like 1000, 256KiB or 16MiB');
+  if (!Number.isSafeInteger(bytes))
+    throw badValue(what, text, 'a size like 1000, 256KiB or 16MiB', EXIT.usage, sizeReadings(text));
   return bytes;
+}
+
+/** `10G` → `10GB` and `10GiB`. */
+function sizeReadings(text: string): string[] {
+  const [, amount, prefix] = /^(\d+(?:\.\d+)?) ?([KMGT])B?$/.exec(text.toUpperCase()) ?? [];
+  return amount === undefined ? [] : [`${amount}${prefix}B`, `${amount}${prefix}iB`];
+}
+
+/** `6mo` → `180d`. Months are no unit, because their length varies. */
+export function monthsAsDays(text: string): string[] {
+  const months = /^(\d{1,4}) ?(?:M|mo|mon|months?)$/.exec(text)?.[1];
+  return months === undefined ? [] : [`${Number(months) * 30}d`];
 }
 
 /**
@@ -97,7 +116,7 @@ export function parseBound(
   what = 'bound',
 ): { unit: 'ms' | 'bytes' | 'blocks'; amount: number; text: string } {
   const wanted = 'an age like 30d (1s or more), a size like 10GiB (1MiB or more), or a number of blocks';
-  const unit = /^\d+$/.test(text) ? 'blocks' : /[Bi]$/.test(text) ? 'bytes' : 'ms';
+  const unit = /^\d+$/.test(text) ? 'blocks' : /[bi]$/i.test(text) ? 'bytes' : 'ms';
   const [parse, least] = (
     { blocks: [parseCount, 1], bytes: [parseSize, 1024 ** 2], ms: [parseDuration, 1000] } as const
   )[unit];
@@ -107,6 +126,7 @@ export function parseBound(
   } catch {
     // The error below names all three forms.
   }
-  if (amount < least) throw badValue(what, text, wanted);
+  const meant = amount === 0 ? [...sizeReadings(text), ...monthsAsDays(text)] : [];
+  if (amount < least) throw badValue(what, text, wanted, EXIT.usage, meant);
   return { unit, amount, text };
 }

@@ -5,6 +5,7 @@ import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js'
 import type { Result } from '../../cli/present/result.js';
 import { confirmChange, givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
+import { shortBackupAgeWarning } from '../../cli/support/short-age.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { requireCatalog } from '../../core/backup/catalog.js';
 import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune.js';
@@ -40,6 +41,11 @@ export default class BackupPrune extends BackupCommand {
     if (flags.lane !== undefined)
       throw usageError('seq backup prune does not accept --lane, because it always covers every lane', []);
     const keepMs = asAge(flags.keep ?? 'all', '--keep');
+    // A sequencer runs its prunes with -q, and has warned at its start.
+    const shortAge = flags.quiet ? undefined : shortBackupAgeWarning('--keep', keepMs);
+    const willAsk = this.mayAsk && !flags.yes && !flags['dry-run'];
+    if (shortAge !== undefined && willAsk) this.note(`warning: ${shortAge}`);
+    else if (shortAge !== undefined) this.warning(shortAge);
     const catalog = await requireCatalog(await this.openTarget(args.target));
     this.step('finding the blocks to keep');
     const plan = await planPrune(catalog, keepMs === Infinity ? undefined : systemClock.wall() - keepMs);

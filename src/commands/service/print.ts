@@ -4,7 +4,7 @@ import { Args, Flags, type Interfaces } from '@oclif/core';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { runFlagsOf } from '../../cli/run/flags.js';
-import { setting, settingText } from '../../cli/config/settings.js';
+import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
 import type { SettingName } from '../../cli/support/settings-table.js';
 import {
   backupWarnings,
@@ -98,7 +98,9 @@ export default class ServicePrint extends SeqCommand {
     if (flags.apply && child.length === 0)
       throw usageError('--apply needs a command after --', [seq('service print', { help: true })]);
     const around = await this.surroundings();
-    const get = (name: SettingName): string => settingText(around.sources, name).value;
+    const { sources, warnings: ignored } = withoutEmptyProtection(around.sources);
+    for (const text of ignored) this.warning(text);
+    const get = (name: SettingName): string => settingText(sources, name).value;
     const listen = parseListen(setting(around.sources, 'http', '127.0.0.1:7070').value);
     const files = {
       token: get('http-token-file'),

@@ -11,10 +11,6 @@ export const SIZE_UNITS: Record<string, number> = {
   kB: 1000,
   TB: 1000 ** 4,
   TiB: 1024 ** 4,
-  Ki: 1024,
-  Mi: 1024 ** 2,
-  Gi: 1024 ** 3,
-  Ti: 1024 ** 4,
 };
 
 /** 0 → `0ms`, 1500 → `1.5s`, 5400000 → `1h30m`. parseDuration reads this text back (rounded to 1 ms). */

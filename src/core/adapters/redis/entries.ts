@@ -42,8 +42,8 @@ interface Checked {
 
 /**
  * Nodes hold the same blocks. A copy that equals a checked block byte for byte needs no second SHA-256, and comparing
- * is ten times as fast. The cache is emptied when it is full or old: the copies arrive together, and each entry keeps the
- * buffer of its whole answer alive.
+ * is ten times as fast. The cache is emptied when it is full or old: the copies arrive together, and each entry keeps
+ * the buffer of its whole answer alive.
  */
 let checked = new Map<number, Checked>();
 let checkedBytes = 0;

@@ -1,5 +1,5 @@
-// Remembers the outcomes of this server's recent submissions, for `seq trace`. It is a ring with one slot for each item,
-// held in columns: an object for each request would cost several times as much when items come one at a time.
+// Remembers the outcomes of this server's recent submissions, for `seq trace`. It is a ring with one slot for each
+// item, held in columns: an object for each request would cost several times as much when items come one at a time.
 import type { Item, SubmitOutcome } from '../../base/ports.js';
 import { failureFrom, failureOf } from '../../routing/envelope.js';
 import type { SubmittedItem } from '../../format/trace.js';

@@ -144,9 +144,7 @@ function whyNoToken(word: string): string | undefined {
       "the line begins with scopes instead of a token, which happens when a template's variable for " +
       'the token is empty'
     );
-  return isPlaceholder(word)
-    ? 'the line begins with a template variable that was not expanded'
-    : undefined;
+  return isPlaceholder(word) ? 'the line begins with a template variable that was not expanded' : undefined;
 }
 
 function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {

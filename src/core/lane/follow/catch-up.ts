@@ -104,7 +104,8 @@ async function fetchFrom({ read }: Source, start: Height, options: CatchUpOption
  */
 function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions, unread: Map<string, unknown>): Source[] {
   const noteFailure = (name: string, error: unknown): never => {
-    const isLacking = error instanceof BlockTrimmed || (error instanceof SeqError && error.code === 'PEER_LACKS_BLOCKS');
+    const isLacking =
+      error instanceof BlockTrimmed || (error instanceof SeqError && error.code === 'PEER_LACKS_BLOCKS');
     if (isLacking) unread.delete(name);
     else unread.set(name, error);
     throw error;
@@ -121,7 +122,9 @@ function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions, unread: 
   const sources = peers.map((url): Source => {
     const feed = noting(url, (from, to) => peerPort.blocks(url, from, to, signal));
     const begins: Source['begins'] = async () => {
-      const { firstHeight, keysFrom } = await peerPort.lowestHeights(url, signal).catch((error: unknown) => noteFailure(url, error));
+      const { firstHeight, keysFrom } = await peerPort
+        .lowestHeights(url, signal)
+        .catch((error: unknown) => noteFailure(url, error));
       return { stored: firstHeight, needed: keysFrom };
     };
     return { name: url, read: joined([feed, ...backed]), begins };
