@@ -247,6 +247,8 @@ export class Operator {
       return this.starting(isBlank(id) ? services : named, repairs);
     }
     if (command.kind === 'seq' && command.command === 'lane add') {
+      // It has no wish for a lane with a name of its choice.
+      if (command.args.some(isBlank)) return undefined;
       const lanes = command.args as string[];
       const isKnown = services.some((service) => lanes.some((lane) => this.site.headOf(service, lane) !== undefined));
       if (!command.flags['anew']) return isKnown ? undefined : this.command(line);

@@ -232,7 +232,8 @@ export class Play {
     if (why === 'settings') words.push('--dedup-items', '77');
     site.note(lineOf(words));
     const running = site.launch(words);
-    const ended = await Promise.race([running.ended, site.stage.sleep(8000 * site.stage.slowness)]);
+    // A start waits up to 10 s for a store or a port that is in use.
+    const ended = await Promise.race([running.ended, site.stage.sleep(20_000 * site.stage.slowness)]);
     if (ended === undefined) {
       site.note('#   it is not refused, and gets SIGTERM');
       running.signal('SIGTERM');

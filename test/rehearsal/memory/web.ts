@@ -24,7 +24,9 @@ export class Web {
 
   /** From here on, the requests of this process go to the listeners of this web. */
   constructor(private readonly clock: Clock) {
-    Object.assign(http, { request: (target: URL) => this.request(target) });
+    Object.assign(http, {
+      request: ({ host, port, path }: http.RequestOptions) => this.request(new URL(`http://${host}:${port}${path}`)),
+    });
     syncBuiltinESMExports();
   }
 
