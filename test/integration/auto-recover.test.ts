@@ -126,6 +126,8 @@ test(
       const { stores } = (await seq(lab, 'store', 'forget', '--dry-run')).data;
       expect(stores.map(({ state }: { state: string }) => state).sort()).toEqual(['absent', 'running', 'running']);
       expect((await seq(lab, 'store', 'forget', 'seq-b', '--yes')).error.code).toBe('NO_QUORUM');
+      const { next } = await seq(lab, 'store', 'forget', 'seq-b', '--dry-run');
+      expect(next).toEqual([expect.stringMatching(/^seq cluster recover --dry-run/)]);
       expect(load.count).toBe(before);
 
       // Both the copy and the original are on the roster now, so a person decides.

@@ -81,7 +81,8 @@ test('runbook: the disk fills up', async () => {
   expect(await placeOf(await follow('The disk fills up', home, nodes, stop))).toMatchObject({ height: receipt.height });
 });
 
-test('runbook: a forked chain', async () => {
+/** A cluster with automatic recovery, whose sequencer seq-old has committed an item. */
+async function withOldStore() {
   const home = newHome();
   const servers = { r1: await startRedis(), r2: await startRedis(), r3: await startRedis() };
   for (const server of Object.values(servers)) afterTest(() => server.stop());
@@ -93,6 +94,39 @@ test('runbook: a forked chain', async () => {
   expect(await seq('cluster', 'init', '--auto-recover')).toMatchObject({ code: 0 });
   const old = await run('old');
   await until('a receipt', () => old.submit('first'));
+  const cutPower = () => Promise.all(Object.values(servers).map((server) => server.restart()));
+  /** Confirms the plan for one store, and returns its statement. */
+  const recoverFrom = async (name: string) => {
+    const words = ['cluster', 'recover', '--store', join(home, 'stores', name), '--old-server-is-gone', 'r1,r2,r3'];
+    const { digest, dataLoss } = JSON.parse((await seq(...words, '--dry-run', '--json')).stdout).data;
+    expect(await seq(...words, '--accept-possible-loss', '--confirm', digest)).toMatchObject({ code: 0 });
+    return dataLoss;
+  };
+  return { home, nodes, old, seq, run, kill, cutPower, recoverFrom };
+}
+
+test('a store that a restore has left out returns → it is refused, and does not join the roster', async () => {
+  const { home, old, seq, run, kill, cutPower, recoverFrom } = await withOldStore();
+  const backup = join(home, 'backup');
+  expect(await runSeq(home, ['backup', 'create', backup, '--store', join(home, 'stores/old')])).toMatchObject({
+    code: 0,
+  });
+  await until('a receipt after the backup', () => old.submit('second'));
+  await kill(old);
+  await cutPower();
+  await runSeq(home, ['backup', 'restore', backup, '--store', join(home, 'stores/new')]);
+  expect(await recoverFrom('new')).toMatchObject({ risk: 'unknown', statement: expect.stringContaining('backup') });
+  const restored = await run('new');
+  for (const item of ['third', 'fourth']) await until('a receipt', () => restored.submit(item));
+
+  const refused = await seq('run', '--id', 'seq-old', '--store', join(home, 'stores/old'));
+  expect([refused.code, refused.stderr]).toEqual([76, expect.stringContaining('CHAIN_MISMATCH')]);
+  const { stores } = JSON.parse((await seq('store', 'forget', '--dry-run', '--json')).stdout).data;
+  expect(stores).toMatchObject([{ sequencer: 'seq-new' }]);
+});
+
+test.each(['automatic', 'manual'])('runbook: a forked chain, after a recovery that is %s', async (recovery) => {
+  const { home, nodes, old, seq, run, kill, cutPower, recoverFrom } = await withOldStore();
   await kill(old);
 
   cpSync(join(home, 'stores/old'), join(home, 'stores/new'), { recursive: true });
@@ -105,7 +139,8 @@ test('runbook: a forked chain', async () => {
   const receipt = await until('a receipt', () => moved.submit('order-1'));
 
   await kill(moved);
-  await Promise.all(Object.values(servers).map((server) => server.restart()));
+  await cutPower();
+  if (recovery === 'manual') expect(await recoverFrom('old')).toMatchObject({ risk: 'none' });
   const returned = await run('old');
   await until('a receipt on the old chain', () => returned.submit('other'));
   const refused = await seq('run', '--id', 'seq-new', '--store', join(home, 'stores/new'));

@@ -218,7 +218,7 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
   const missedStores = (evidence: Omit<Evidence, 'oldGone'>, named = 'c.1') => {
     const decision = decideRecovery({ ...evidence, oldGone: ['r1', 'r2', 'r3'] }, named);
     if (decision.outcome !== 'plan') throw new Error(JSON.stringify(decision));
-    return dataLossOf([{ lane: '', ...decision.plan }], []).holders.map(({ source }) => source.split(' ').at(-1));
+    return dataLossOf([{ lane: '', ...decision.plan }]).holders.map(({ source }) => source.split(' ').at(-1));
   };
 
   test.each([
@@ -573,7 +573,6 @@ test.each([
 
 describe('recover: the risk of data loss', () => {
   const config = '5.0 dedup-ms=1 dedup-items=1 max-block=1024 auto-recover=on | r1=n0@redis://r1';
-  const URLS = ['redis://r1', 'redis://r2', 'redis://r3'];
   const ALL_READ = { isVouched: false, givenUp: undefined, least: undefined, home: '', others: [], isCurrent: true };
   const AWAY = [{ id: 'b', text: 'store b', seat: { name: 'b', host: 'h', dir: '/b' }, isRunning: false }];
   const MEMBER = { ...store('9', 0), config };
@@ -586,32 +585,23 @@ describe('recover: the risk of data loss', () => {
     return { lane: '', ...decision.plan };
   }
 
-  test.each<[string, Parameters<typeof planned>, string[], string, [string, number][]]>([
-    ['empty nodes, every store of the roster', ['w', {}], [], 'none', []],
-    ['a store of the roster is away', ['w', { others: AWAY }], [], 'possible', [['store b', 9]]],
-    ['only a copy of a store', ['w', { copies: ['store a'] }], [], 'possible', [['the original of store a', 9]]],
+  test.each<[string, Parameters<typeof planned>, string, [string, number][]]>([
+    ['empty nodes, every store of the roster', ['w', {}], 'none', []],
+    ['a store of the roster is away', ['w', { others: AWAY }], 'possible', [['store b', 9]]],
+    ['only a copy of a store', ['w', { copies: ['store a'] }], 'possible', [['the original of store a', 9]]],
     [
       'a forgotten store had more',
       ['w', { least: { generation: 1, height: 12 } }],
-      [],
       'possible',
       [['a store that was taken out of service by seq lane drain or seq store forget', 9]],
     ],
-    [
-      'a store has another chain',
-      ['w', {}, [MEMBER, store('7bfrom4', 1)]],
-      [],
-      'possible',
-      [['the store of seq-1', 3]],
-    ],
-    ['no member has shown the roster', ['w', { isCurrent: false }], [], 'unknown', []],
-    ['the roster does not cover the lane', ['w', {}, [store('9', 0)]], [], 'unknown', []],
-    ['no roster', ['r 9', undefined], [], 'unknown', []],
-    ['no roster, and every node syncs each write', ['r 9', undefined], URLS, 'none', []],
-    ['no roster, and one node may not', ['r 9', undefined], URLS.slice(1), 'unknown', []],
-    ['nodes that sync each write are empty', ['w', undefined], URLS, 'unknown', []],
-  ])('%s', (_, evidence, durableUrls, risk, holders) => {
-    const loss = dataLossOf([planned(...evidence)], durableUrls);
+    ['a store has another chain', ['w', {}, [MEMBER, store('7bfrom4', 1)]], 'possible', [['the store of seq-1', 3]]],
+    ['no member has shown the roster', ['w', { isCurrent: false }], 'unknown', []],
+    ['the roster does not cover the lane', ['w', {}, [store('9', 0)]], 'unknown', []],
+    ['no roster', ['r 9', undefined], 'unknown', []],
+    ['no roster, and empty nodes', ['w', undefined], 'unknown', []],
+  ])('%s', (_, evidence, risk, holders) => {
+    const loss = dataLossOf([planned(...evidence)]);
     expect([loss.risk, loss.holders.map(({ source, aboveHeight }) => [source, aboveHeight])]).toEqual([risk, holders]);
   });
 
@@ -619,8 +609,8 @@ describe('recover: the risk of data loss', () => {
     const none = planned('w', {});
     const possible = planned('w', { others: AWAY });
     const unknown = planned('w', undefined);
-    expect(dataLossOf([none, possible], []).risk).toBe('possible');
-    expect(dataLossOf([unknown, possible, none], [])).toMatchObject({ risk: 'unknown', storesRead: ['seq-0'] });
+    expect(dataLossOf([none, possible]).risk).toBe('possible');
+    expect(dataLossOf([unknown, possible, none])).toMatchObject({ risk: 'unknown', storesRead: ['seq-0'] });
   });
 
   test.each([
@@ -635,7 +625,35 @@ describe('recover: the risk of data loss', () => {
     const other = { store: { id: 'b', ...AWAY[0]!.seat }, head: { height: 9, hash: hash(9) } };
     const plan = planned('w', { fork: { generation: 2, timeUs: '2', height: 4, isExact: true, ...other } }, stores);
     expect(plan.top.height).toBe(head);
-    expect(dataLossOf([plan], []).holders).toContainEqual({ lane: '', source: holder, aboveHeight: 3 });
+    expect(dataLossOf([plan]).holders).toEqual([{ lane: '', source: holder, aboveHeight: 3 }]);
+  });
+
+  test('a fork, and a store of the other chain stops after the dry run → the same height, and another digest', () => {
+    const other = { store: { id: 'c', name: 'c', host: 'h', dir: '/c' }, head: { height: 9, hash: hash(9) } };
+    const fork = { generation: 2, timeUs: '2', height: 4, isExact: true, ...other };
+    const kept = { ...store('12bfrom4', 0), config, cluster: 'c.2', provenance: { generation: 2, timeUs: '2' } };
+    const posted = { ...store('9', 1), chain: { floor: 9, floorHash: hash(9), links: [] }, isHeadOnly: true };
+    const [before, after] = [[], AWAY].map((others) => planned('w', { fork, others }, [kept, posted]));
+    expect(dataLossOf([after!]).holders.map(({ aboveHeight }) => aboveHeight)).toEqual([3, 3]);
+    expect(after!.digest).not.toBe(before!.digest);
+  });
+
+  test.each([
+    ['none', {}, '1-2:0'],
+    ['possible', { others: AWAY }, undefined],
+    ['unknown', { isCurrent: false }, undefined],
+  ])('the risk %s → whether a member that returns can prove a fork; clients stop in each case', (_, roster, record) => {
+    const { lossless, losslessFrom } = planned('w', roster).configuration.settings;
+    expect([lossless, losslessFrom]).toEqual([undefined, record]);
+  });
+
+  test.each([
+    ['a store is away', planned('w', { others: AWAY }), [true, false]],
+    ['every store was read', planned('w', {}), [false, false]],
+    ['a restored backup', { ...planned('w', undefined), isFromBackup: true }, [false, true]],
+  ])('%s → whether the statement names unlisted lanes, and the end of the backup', (_, plan, named) => {
+    const { statement } = dataLossOf([plan]);
+    expect([/lanes/.test(statement), /backup, above height 9/.test(statement)]).toEqual(named);
   });
 });
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { forkWarnings } from '../../src/core/change/edit-roster.js';
 import { operatorPost, parsePost, postText } from '../../src/core/format/roster-text.js';
 import { parseSettings, settingsText } from '../../src/core/protocol/configuration.js';
-import { provesFork } from '../../src/core/protocol/fork.js';
+import { losslessStart, provesFork } from '../../src/core/protocol/fork.js';
 import {
   EMPTY_ROSTER,
   isGivenUp,
@@ -34,6 +34,16 @@ test.each([
   ['its generation is not proven', {}, { provenance: at(2) }, false],
 ])('%s → whether that proves a fork', (_, running, store, proves) => {
   expect(provesFork({ ...RUNNING, ...running }, { ...MEMBER, ...store })).toBe(proves);
+});
+
+test.each([
+  ['a manual recovery with the risk none', 4, '2-4:20', at(2, 20)],
+  ['the same, and then an automatic one of release 0.3.0', 3, '2-3:20', at(2, 20)],
+  ['the same, and then a manual one of release 0.3.0', 4, '2-3:20', at(4)],
+  ['only automatic recoveries of release 0.3.0', 2, '', at(2)],
+  ['a recovery that accepted a loss', 4, '', at(4)],
+])('generation 4 after %s → since when no loss was accepted', (_, automaticSince, losslessFrom, start) => {
+  expect(losslessStart(automaticSince, { losslessFrom })).toEqual(start);
 });
 
 const seat = (id: string) => ({ id, name: id, host: 'h', dir: `/${id}` });
@@ -79,7 +89,8 @@ test.each([
 
 // A node refuses two texts of one version, so every release must write the same text.
 test('a release that does not know lossless-from writes the same configuration text', () => {
-  const text = 'dedup-ms=1 dedup-items=1 max-block=1024 lossless=2-3 began=3@5:0123456789abcdef:30 lossless-from=2:20';
+  const text =
+    'dedup-ms=1 dedup-items=1 max-block=1024 lossless=2-3 began=3@5:0123456789abcdef:30 lossless-from=2-3:20';
   const { losslessFrom, ...known } = parseSettings(text)!;
   const older = { ...known, other: { 'lossless-from': losslessFrom! } };
   expect([settingsText({ ...known, losslessFrom }), settingsText(older)]).toEqual([text, text]);

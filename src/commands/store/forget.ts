@@ -7,7 +7,13 @@ import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { namesText } from '../../core/base/names-text.js';
 import { advice, seq } from '../../core/base/steps.js';
-import { forgetStores, forkWarnings, readRoster, requireAbsent } from '../../core/change/edit-roster.js';
+import {
+  forgetStores,
+  forkWarnings,
+  readRoster,
+  refusalWithoutQuorum,
+  requireAbsent,
+} from '../../core/change/edit-roster.js';
 import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/audit-record.js';
 import type { OpenCluster } from '../../core/nodes/found-cluster.js';
@@ -45,6 +51,8 @@ export default class StoreForget extends ChangeCommand {
     const at = await rosterAt(cluster);
     const seen = await readRoster(at);
     const gone = requireAbsent(seen, argv as string[]);
+    const refusal = gone.length > 0 ? await refusalWithoutQuorum(at) : undefined;
+    if (refusal !== undefined && !dryRun) throw refusal;
     const warnings = gone.length > 0 ? [...forkWarnings(gone, seen), ...(await this.unservedLanes(cluster))] : [];
     if (!dryRun && gone.length > 0) {
       const what = `forget ${gone.map(seatText).join(', ')}`;
@@ -73,8 +81,8 @@ export default class StoreForget extends ChangeCommand {
       data: { dryRun, forgets: ids, stores },
       facts: [[dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store']],
       tables: [{ columns, rows: stores }],
-      warnings,
-      next: dryRun && ids.length > 0 ? apply : [seq('status')],
+      warnings: [...(refusal ? [refusal.message] : []), ...warnings],
+      next: refusal?.steps ?? (dryRun && ids.length > 0 ? apply : [seq('status')]),
     };
   }
 

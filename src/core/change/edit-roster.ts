@@ -1,7 +1,7 @@
 // What operators do to the roster of stores (docs/PROTOCOL.md section 8). A command posts its change on the nodes, like
 // a store does, and waits until every store that runs has synced it.
 import { DEFAULT_LANE } from '../base/default-lane.js';
-import { EXIT, SeqError } from '../base/errors.js';
+import { amended, EXIT, SeqError } from '../base/errors.js';
 import { namesText } from '../base/names-text.js';
 import { advice, seq } from '../base/steps.js';
 import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/registry.js';
@@ -123,6 +123,21 @@ export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roste
   return new Map(heads);
 }
 
+/** A store is forgotten together with the heads of all lanes, which only a quorum knows. */
+export async function refusalWithoutQuorum(access: RosterAt & LaneAccess): Promise<SeqError | undefined> {
+  try {
+    await headsOnNodes(access);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof SeqError) || !['NO_QUORUM', 'LANES_FORGOTTEN'].includes(error.code)) throw error;
+    return amended(error, {
+      message: 'a store cannot be forgotten while the cluster has no quorum',
+      why: 'only seq cluster recover can state what is lost without the store; it then forgets the store itself',
+      next: [seq('cluster recover', { 'dry-run': true })],
+    });
+  }
+}
+
 /** No committed block is above it. Undefined: the lane has no quorum. */
 export function headOnNodes(found: FoundLane): Height | undefined {
   const views = memberViews(found).filter((view) => view.admission === 'admitted' && view.cluster === found.cluster);
@@ -142,12 +157,14 @@ export function forkWarnings(
     ({ id }) => !posts.some((post) => post.id === id && survivors.some((other) => post.roster.stores.has(other))),
   );
   if (isolated.length === 0) return [];
-  return [`forgetting ${namesText(isolated.map(seatText))} risks a fork. ${FORK_REMEDIES}`];
+  const isCertain = isolated.every(({ id }) => posts.some((post) => post.id === id));
+  const knows = !isCertain ? 'may know' : isolated.length === 1 ? 'knows' : 'know';
+  return [`${namesText(isolated.map(seatText))} ${knows} none of the stores that remain. ${FORK_REMEDIES}`];
 }
 
 export const FORK_REMEDIES =
-  'If a forgotten store knows none of the remaining stores and its sequencer starts first after a ' +
-  'power cut, that sequencer recovers its outdated chain, which forks the chain. To prevent that, ' +
+  'If the sequencer of such a forgotten store starts first after a power cut, it can recover its ' +
+  'outdated chain and cause a fork. To prevent that, ' +
   'delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
 
 /** For a recovery of every lane, which forgets each store that is neither passed nor running. */
@@ -163,7 +180,7 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
   const forgets =
     'after this recovery, automatic recovery no longer waits for ' + `${namesText(absent.map(({ text }) => text))}`;
-  return [risk === undefined ? forgets : `${forgets}. ${FORK_REMEDIES}`];
+  return [risk === undefined ? forgets : `${forgets}; ${risk}`];
 }
 
 /** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
@@ -259,9 +276,14 @@ export function rosterForRecovery(
 
 /**
  * A person has recovered every lane, and so has done without the stores that were neither given nor running. After the
- * loss of everything, the first store that starts forms a new roster.
+ * loss of everything, the first store that starts forms a new roster. `confirms` is false if no loss was accepted. A
+ * member that the plan did not know then stays a member, so that it can report a fork.
  */
-export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster | undefined): Promise<void> {
+export async function rosterAfterRecovery(
+  access: LaneAccess,
+  known: KnownRoster | undefined,
+  { confirms }: { confirms: boolean },
+): Promise<void> {
   const home = await findLane(access, DEFAULT_LANE);
   if (!home.configuration?.settings.autoRecover) return;
   // Stores of release 0.3.0 drop bounds and forks, so the command would wait in vain until they have synced those.
@@ -271,7 +293,7 @@ export async function rosterAfterRecovery(access: LaneAccess, known: KnownRoster
   await forgetStores(
     at,
     absent.map(({ id }) => id),
-    { known: roster, members },
+    { known: roster, ...(confirms && { members }) },
   ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
 }
 

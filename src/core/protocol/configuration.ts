@@ -43,7 +43,7 @@ export interface AgreedSettings {
   autoRecover?: boolean;
   /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
   lossless?: string;
-  /** `<a>:<time>`: when generation a of `lossless` began, in µs. */
+  /** `<a>-<b>:<time>`: each recovery from a to b has read every store on its roster (fork.ts). a began at `time`. */
   losslessFrom?: string;
   /** The block at which a generation began (provenance.ts). */
   began?: string;

@@ -1,12 +1,13 @@
-// Recognises the fork that forgotten stores cause when they recover a cluster by themselves (docs/PROTOCOL.md section
-// 8, "A fork by forgotten stores"). An automatic recovery waits for every member that its stores know (I16). So if it
-// has dropped blocks of a member, the stores that made it had been forgotten.
+// Recognises the fork that a recovery from forgotten stores causes (docs/PROTOCOL.md section 8, "A fork by forgotten
+// stores"). An automatic recovery, and a manual one with the risk `none`, reads every member that its stores know
+// (I16). So if it has dropped blocks of a member, the stores that it read had been forgotten.
+import type { AgreedSettings } from './configuration.js';
 import type { Provenance } from './provenance.js';
 import type { Height } from './types.js';
 
 /** The chain on the nodes. */
 export interface RunningChain extends Provenance {
-  /** Only automatic recoveries lie between this generation and the running one. Release 0.3.0 recorded no time. */
+  /** See `losslessStart`. */
   losslessSince: Provenance;
 }
 
@@ -18,6 +19,24 @@ export interface DifferingStore {
   height: Height;
   /** Its head when it took its present identity. */
   inheritedHeight: Height;
+}
+
+/** The agreed setting `lossless-from`. Time 0 stands for any time, as in the first generation. */
+export function losslessFromText({ generation, timeUs = '0' }: Provenance, last: number): string {
+  return `${generation}-${last}:${generation === 1 ? 0 : timeUs}`;
+}
+
+/**
+ * The oldest generation since which every recovery has read all stores on its roster. `automaticSince` is that of the
+ * setting `lossless`, which is all that release 0.3.0 records. That release carries `lossless-from` on unread.
+ */
+export function losslessStart(
+  automaticSince: number,
+  { losslessFrom = '' }: Pick<AgreedSettings, 'losslessFrom'>,
+): Provenance {
+  const [, from, to, timeUs] = /^(\d{1,10})-(\d{1,10}):(\d{1,19})$/.exec(losslessFrom) ?? [];
+  const isConnected = Number(from) <= automaticSince && automaticSince <= Number(to);
+  return isConnected ? { generation: Number(from), timeUs } : { generation: automaticSince };
 }
 
 /** False for a store that is merely stale or abandoned, which must never stop a lane. */

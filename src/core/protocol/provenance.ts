@@ -61,15 +61,6 @@ export function generationTime(generation: number, { began = '', fence }: Beginn
   return Number(of) === generation && us !== undefined ? BigInt(us) : baseOf(fence);
 }
 
-/** When `generation` began, if the agreed setting `lossless-from` is about it. Older releases carry it on unread. */
-export function losslessStartTime(
-  generation: number,
-  { losslessFrom = '' }: Pick<AgreedSettings, 'losslessFrom'>,
-): string | undefined {
-  const [, of, us] = /^(\d{1,10}):(\d{1,19})$/.exec(losslessFrom) ?? [];
-  return Number(of) === generation ? us : undefined;
-}
-
 /** The latest generation of which these settings know the beginning. */
 function generationBegun({ began = '' }: Pick<AgreedSettings, 'began'>): number {
   return Number(BEGAN.exec(began)?.[1] ?? 1);

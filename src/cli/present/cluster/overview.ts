@@ -111,7 +111,7 @@ export function besideLanes(
   // A warning keeps its reason and its steps.
   if (status.verdict?.verdict !== 'OK') return shown;
   const how = counts === null || survey?.whole.troubles.length === 0 ? reason : countsText(counts);
-  const but = `only the default lane is healthy; the other lanes are ${verdict} (${how})`;
+  const but = `this verdict covers only the default lane; the other lanes are ${verdict} (${how})`;
   const next = [seq('status', { lanes: '*' })];
   return { ...shown, data: { ...data, reason: but, next }, next, verdict: { ...status.verdict!, reason: but } };
 }

@@ -13,6 +13,8 @@ export interface Holder {
   owner?: string;
   /** Where its chain may differ from the plan. Absent: above the head of the plan. */
   aboveHeight?: Height | undefined;
+  /** It stands for the whole chain that loses in a reported fork. */
+  isSideOfFork?: boolean;
 }
 
 export interface Doubt {
@@ -38,6 +40,12 @@ export function doubt(kind: Doubt['kind'], text: string, more?: Omit<Doubt, 'kin
 export const READ_STORES: NextStep = manual(
   { type: 'read-stores' },
   'start the sequencers, or pass their stores with --store DIR',
+);
+
+/** Without automatic recovery, a sequencer refuses to start on empty nodes. */
+export const READ_STORES_BESIDE_EMPTY_NODES: NextStep = manual(
+  { type: 'read-stores' },
+  "pass each sequencer's store with --store DIR; if automatic recovery was on, start the sequencers instead",
 );
 
 /** For a running sequencer. The command can read a store from disk only on the host where it runs. */

@@ -18,8 +18,9 @@ import {
   nextBase,
   type FenceBase,
 } from '../../protocol/fence.js';
+import { losslessFromText, losslessStart } from '../../protocol/fork.js';
 import { settingsFrom } from '../../protocol/open-settings.js';
-import { beganText, generationTime, latestConfiguration, losslessStartTime } from '../../protocol/provenance.js';
+import { beganText, generationTime, latestConfiguration } from '../../protocol/provenance.js';
 import { reached, serverOf, type Epoch, type Hash, type Height } from '../../protocol/types.js';
 import { firstFreeGeneration, generationsSkipped, losslessRecord } from './roster-evidence.js';
 import type { Scene } from './scene.js';
@@ -68,20 +69,24 @@ export function nextConfiguration(
   const { lossless: before, losslessFrom: _replaced, ...kept } = withSettings(known, { level });
   const record = losslessRecord(roster, lastGeneration(scene), [before, ...losslessRecords(scene)]);
   const began = beganText(generationOf(next.cluster), next.top, nextTime(scene));
-  const from = record.lossless && losslessStart(scene, losslessSince(generationOf(next.cluster), record.lossless));
-  const settings = { ...kept, ...record, ...(from || {}), began, fence: nextFenceBase(scene) };
+  const settings = { ...kept, ...record, began, fence: nextFenceBase(scene) };
   return firstConfiguration(membersOf(members, nodes), settings, next.epoch);
 }
 
 /**
- * The time at which a run of automatic recoveries starts. It tells a fork from an abandoned store (protocol/fork.ts).
+ * For a recovery that has read every store on its roster, automatic or manual. A member whose blocks it drops all the
+ * same can then prove a fork (protocol/fork.ts).
  */
-function losslessStart(scene: Scene, generation: number): { losslessFrom?: string } {
-  const [timeUs] = [
-    ...configurationsIn(scene).map((text) => losslessStartTime(generation, parseConfiguration(text)?.settings ?? {})),
-    ...scene.stores.map(({ provenance }) => (provenance?.generation === generation ? provenance.timeUs : undefined)),
-  ].filter((one) => one !== undefined);
-  return timeUs === undefined || generation === 1 ? {} : { losslessFrom: `${generation}:${timeUs}` };
+export function withLosslessFrom(scene: Scene, next: Configuration, cluster: string): Configuration {
+  const last = Math.max(lastGeneration(scene), scene.roster?.least?.generation ?? 0);
+  const known = [lastSettings(scene), ...configurationsIn(scene).map((text) => parseConfiguration(text))];
+  const starts = known.map((one) => losslessStart(losslessSince(last, one?.settings.lossless), one?.settings ?? {}));
+  const since = Math.min(...starts.map(({ generation }) => generation));
+  const timed = [...starts, ...scene.stores.map(({ provenance }) => provenance)].find(
+    (one) => one?.generation === since && one.timeUs !== undefined,
+  );
+  const losslessFrom = losslessFromText({ generation: since, timeUs: timed?.timeUs }, generationOf(cluster));
+  return { ...next, settings: { ...next.settings, losslessFrom } };
 }
 
 export function losslessRecords(scene: Scene): (string | undefined)[] {

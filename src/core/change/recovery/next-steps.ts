@@ -18,7 +18,7 @@ import { clusterIdOf } from '../../format/generation.js';
 import type { NodeAt } from '../../nodes/find-lane.js';
 import type { LaneOutcome } from '../members/every-lane.js';
 import type { DataLoss } from './data-loss.js';
-import { READ_STORES } from './doubts.js';
+import { READ_STORES_BESIDE_EMPTY_NODES } from './doubts.js';
 import type { RecoveryDecision } from './plan.js';
 import type { ProbeOptions } from './probe.js';
 
@@ -58,7 +58,8 @@ export function stepsToApply(plan: Planned, command: GivenStep, idleHere: readon
       ? advice('only if you accept the risk of data loss', confirmed)
       : confirmed;
   // The stores that are passed choose the side of a fork, so no step may add one.
-  if (plans.some(({ isForked }) => isForked)) return [advice('to keep the other chain instead', seq('status')), apply];
+  if (plans.some(({ isForked }) => isForked))
+    return [advice('this plan keeps one of two chains; to see the command for each chain', seq('status')), apply];
   const doubts = dataLoss.risk === 'none' ? [] : plans.flatMap((one) => [...one.unproven, ...one.doubts]);
   // The configuration on the nodes outranks the list, so a line that already names these members can do no more.
   const isNamed = ({ id, url }: NodeAt): boolean => command.words.includes(`${id}=${url}`);
@@ -138,7 +139,7 @@ export function insteadOfRecovery(
     ...seq('cluster init'),
     lane,
   });
-  if (why === 'NOT_INITIALISED') return [READ_STORES, pass, initialise];
+  if (why === 'NOT_INITIALISED') return [READ_STORES_BESIDE_EMPTY_NODES, pass, initialise];
   return [pass, lane === DEFAULT_LANE ? seq('status') : seq('lane add', lane, { anew: true })];
 }
 

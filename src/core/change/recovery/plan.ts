@@ -29,6 +29,7 @@ import {
   type Candidate,
   type Chosen,
 } from './choose-chain.js';
+import { riskOf } from './data-loss.js';
 import { doubt, passStore, type Doubt } from './doubts.js';
 import {
   blockText,
@@ -47,6 +48,7 @@ import {
   nextConfiguration,
   nextEpoch,
   nextGeneration,
+  withLosslessFrom,
 } from './next-generation.js';
 import { unlistedMembers } from './remembered-members.js';
 import { rosterDoubts, unreadStores } from './roster-evidence.js';
@@ -89,6 +91,8 @@ export interface RecoveryPlan {
   /** A current roster names every store that can acknowledge items in this lane. */
   hasRoster: boolean;
   isForked: boolean;
+  /** A store that was passed comes straight from a backup. */
+  isFromBackup: boolean;
   /** The first configuration of the new generation, in which no incarnation is named yet. */
   configuration: Configuration;
   /** False: no node and no store knew the agreed settings. */
@@ -298,6 +302,7 @@ function forkDoubts({ roster }: Scene, chain: Chain): Doubt[] {
     name,
     ...(!keepsStore && { owner: fork.store.name }),
     aboveHeight: fork.isExact ? fork.height - 1 : 0,
+    isSideOfFork: true,
   };
   return [doubt('contradiction', `the lane has forked: ${forkText(fork)}`, { holder })];
 }
@@ -370,6 +375,8 @@ function planOf(
     ...(isVouched || scene.configuration ? [] : unlistedMembers(newest, configuration)),
     ...rosterDoubts(scene, { top: height, provenances: yardstick.provenances, configuration, newest }),
   ];
+  const unproven = hasRoster ? copiedStores(scene) : unreadSequencers(scene, height);
+  const hasProof = isVouched || riskOf({ doubts, unproven, hasRoster }) === 'none';
   const plan = {
     ...next,
     previous: `${familyOf(scene.cluster)}.${lastGeneration(scene)}`,
@@ -380,10 +387,11 @@ function planOf(
     storesRead: scene.stores.flatMap(({ id, chain: held }) => (held === null ? [] : id)),
     // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
-    unproven: hasRoster ? copiedStores(scene) : unreadSequencers(scene, height),
+    unproven,
     hasRoster,
     isForked: scene.roster?.fork !== undefined,
-    configuration,
+    isFromBackup: Boolean(scene.restoredAtMs) && scene.stores.some(({ isGiven, owner }) => isGiven && !owner),
+    configuration: hasProof ? withLosslessFrom(scene, configuration, next.cluster) : configuration,
     knowsSettings: newest !== null,
     mayMissStores:
       dumpedNodes(scene).length > 0 && (scene.roster?.isOff === true || (scene.roster?.isEveryMemberAway ?? true)),
@@ -392,7 +400,7 @@ function planOf(
     assumed: scene.emptyChain,
     share,
   };
-  return { ...plan, digest: digestOf(plan) };
+  return { ...plan, digest: digestOf(plan, plan.isForked ? unreadStores(scene).map(({ id }) => id) : []) };
 }
 
 function yardstickOf(scene: Scene, chain: Chain, candidates: readonly Candidate[]): Yardstick {
@@ -487,12 +495,11 @@ function findStores(
   });
 }
 
-function digestOf(plan: Omit<RecoveryPlan, 'digest'>): string {
-  const { cluster, epoch, top, nodes } = plan;
+/** `unread`: in a forked lane, the stores that are left out are part of the operator's choice. */
+function digestOf({ cluster, epoch, top, nodes }: Omit<RecoveryPlan, 'digest'>, unread: readonly string[]): string {
+  const actions = nodes.map(({ id, action, expect, facts }) => [id, action, expect, facts]);
   return createHash('sha256')
-    .update(
-      JSON.stringify([cluster, epoch, top, nodes.map(({ id, action, expect, facts }) => [id, action, expect, facts])]),
-    )
+    .update(JSON.stringify([cluster, epoch, top, actions, ...unread.toSorted()]))
     .digest('hex')
     .slice(0, 16);
 }

@@ -54,8 +54,6 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   isFleet?: boolean;
   /** In a cluster with automatic recovery. `others`: its stores that are not among `stores`. */
   roster?: KnownRoster | undefined;
-  /** The addresses of the nodes that run with `appendfsync always`. Called only where that can prove something. */
-  durableUrls?(): Promise<string[]>;
   random: Random;
   operator: Operator;
   reason: string;
@@ -114,11 +112,9 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     home === DEFAULT_LANE &&
     lanes.every(({ state }) => state !== 'left' && (state !== 'refused' || request.roster === undefined)) &&
     plans.some(({ lane, configuration }) => configuration.settings.autoRecover && (request.roster || lane === home));
-  const mayBeDurable = plans.some((plan) => plan.doubts.length === 0 && riskOf(plan, []) !== 'none');
-  const durableUrls = (mayBeDurable && (await request.durableUrls?.())) || [];
   return {
-    dataLoss: dataLossOf(plans, durableUrls),
-    needsAcceptance: plans.some((plan) => plan.doubts.length > 0 && riskOf(plan, []) !== 'none'),
+    dataLoss: dataLossOf(plans),
+    needsAcceptance: plans.some((plan) => plan.doubts.length > 0 && riskOf(plan) !== 'none'),
     lanes,
     recovers,
     relists,
@@ -162,7 +158,7 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
     plan.recovers.length > 0 &&
     !lanes.some(({ state }) => state === 'left')
   )
-    await rosterAfterRecovery(options.access, request.roster);
+    await rosterAfterRecovery(options.access, request.roster, { confirms: plan.dataLoss.risk !== 'none' });
   requireRecovered(lanes, request);
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
 }
@@ -333,7 +329,7 @@ async function recoverLane(
   const { digest, doubts = [] } = planOf(probe);
   const isRiskier =
     decision.outcome === 'plan' &&
-    plansOf([confirmed]).some((before) => riskOf(before, []) === 'none' && riskOf(decision.plan, []) !== 'none');
+    plansOf([confirmed]).some((before) => riskOf(before) === 'none' && riskOf(decision.plan) !== 'none');
   if (digest !== confirmed.digest || isRiskier || (doubts.length > 0 && !confirmed.doubts?.length))
     throw planStale(command);
   const kept = request.roster?.holds.get(confirmed.lane);

@@ -2,8 +2,8 @@
 import type { ChainStore } from '../../base/ports.js';
 import { generationOf, losslessSince } from '../../format/generation.js';
 import type { AskOptions } from '../../nodes/ask-all.js';
-import { provesFork, type DifferingStore } from '../../protocol/fork.js';
-import { generationTime, losslessStartTime, provenanceOf } from '../../protocol/provenance.js';
+import { losslessStart, provesFork, type DifferingStore } from '../../protocol/fork.js';
+import { generationTime, provenanceOf } from '../../protocol/provenance.js';
 import type { Fork } from '../../protocol/roster.js';
 import { firstDifference } from '../../read/divergence.js';
 import type { LaneSeat } from '../hosted-lane.js';
@@ -17,11 +17,7 @@ export async function provenFork(
   const generation = generationOf(identity.cluster);
   const timeUs = String(generationTime(generation, agreed));
   const since = losslessSince(generation, agreed.lossless);
-  const running = {
-    generation,
-    timeUs,
-    losslessSince: { generation: since, timeUs: losslessStartTime(since, agreed) },
-  };
+  const running = { generation, timeUs, losslessSince: losslessStart(since, agreed) };
   const { proof } = store;
   const { height, hash } = store.head();
   const provenance = proof && provenanceOf({ generation: proof.recorded, height, proof });

@@ -14,6 +14,7 @@ import { absentStores, forkText, LIVE_MS, RosterPosts, seatText, type Posts } fr
 import type { AgreedSettings } from '../../protocol/configuration.js';
 import {
   isGivenUp,
+  isMember,
   isOn,
   leaving,
   mayLead,
@@ -146,8 +147,12 @@ export class RosterKeeper {
     const { id, joined, roster } = this.own.now;
     const own = roster.stores.get(id);
     if (own === undefined || !isOn(roster)) return error;
-    const isMember = joined && !this.own.isOutside && this.unread === '';
-    const store = { isMember, inheritedHeight: this.own.inherited.get(lane) ?? 0, store: { id, ...own } };
+    const isStillMember = joined && !this.own.isOutside && this.unread === '';
+    const store = {
+      isMember: isStillMember,
+      inheritedHeight: this.own.inherited.get(lane) ?? 0,
+      store: { id, ...own },
+    };
     const fork = await provenFork(seat, chain, store, { limitMs: cluster.limitMs, clock });
     if (fork === undefined) return error;
     const text = `${lane || 'the default lane'} has forked and is stopped: ${forkText(fork)}`;
@@ -211,6 +216,7 @@ export class RosterKeeper {
     const { own, home, rounds } = this;
     if (own.isOutside && !(this.isAccepted && (await this.hasReasonToEnter()))) return false;
     if (own.isOutside) await own.enter();
+    if (!this.isAccepted && this.seen === null && (await this.wouldJoinByPosting())) return false;
     const before = own.now;
     const posted = rounds.post;
     const post = { ...before, ...posted, lacks: this.lacking.lanes(before.roster), runs: this.runs() };
@@ -244,6 +250,14 @@ export class RosterKeeper {
     await rounds.turn(seen, this.over.signal);
     const { call, answer, lost } = rounds.post;
     return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
+  }
+
+  /** A store that a later confirmation has left out is as new to the roster as one that has no identity yet. */
+  private async wouldJoinByPosting(): Promise<boolean> {
+    const { now } = this.own;
+    const { roster } = await this.home.withNodes((nodes) => this.posts.exchange(nodes));
+    const isKnown = roster.stores.has(now.id) || roster.gone.has(now.id);
+    return !isKnown && !isMember(now, merged(now.roster, roster));
   }
 
   /**

@@ -96,7 +96,11 @@ export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
 function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
   if (lanes === undefined)
     return [
-      manual({ type: 'replace-store', id }, `keep the store directory of ${id}; start ${id} with an empty store`),
+      manual(
+        { type: 'replace-store', id },
+        `keep the store of ${id} unchanged, because it may hold the only copy of acknowledged items; ` +
+          `start ${id} with a new --store directory`,
+      ),
     ];
   return [
     manual(
@@ -104,8 +108,8 @@ function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
       `start another process with the flags of ${id}, an id of its own and an empty store`,
     ),
     advice(
-      `once other processes run all lanes of ${id}, drain ${id}, keep its store directory, and give it ` +
-        'an empty store',
+      `once other processes run all lanes of ${id}, drain ${id}, keep its store unchanged, and give it ` +
+        'a new --store directory',
     ),
   ];
 }

@@ -168,8 +168,8 @@ const ONE_OF_MANY: NextStep = advice(
 /** Nodes that have all lost their data look exactly like new ones. */
 const HAD_A_CHAIN: NextStep = manual(
   { type: 'pass-stores' },
-  'if the cluster had a chain, do not initialise it: start its sequencers; if they refuse to ' +
-    'start, pass their --store to seq cluster recover',
+  'if the cluster had a chain, do not initialise it; pass the stores of its sequencers to seq ' +
+    'cluster recover with --store, or start the sequencers if automatic recovery was on',
 );
 
 function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
