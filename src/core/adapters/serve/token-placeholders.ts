@@ -4,8 +4,11 @@
 const VARIABLE = /^(?:\$([A-Za-z_]\w*)|%([A-Za-z_]\w*)%|([A-Z_][A-Z0-9_]*)=)$/;
 const VARIABLE_NAME = /^(?:[A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+|[A-Z]*TOKEN[A-Z0-9]*)$/;
 const EXPANSION = /^(?:\$\{.*\}|\{\{.*\}\}|\$\([\w.-]+\)|undefined)$/;
-const SUSPICIOUS =
-  /\$\{\w+\}|\$\(\w+\)|\{\{[\w.]+\}\}|^(?:\$[\w:]+|%\w+%|<[\w-]+>|\{\w+\}|@\w+@|__\w+__|[a-z]+(?:_[a-z]+)+=|change_?me|replace_?me)$/i;
+const SUSPICIOUS = [
+  /\$\{\w+\}|\$\(\w+\)|\{\{[\w.]+\}\}/,
+  /^(?:\$[\w:]+|%\w+%|<[\w-]+>|\{\w+\}|@\w+@|__\w+__)$/,
+  /^(?:[a-z]+(?:_[a-z]+)+=|change_?me|replace_?me)$/i,
+];
 
 export function isPlaceholder(token: string): boolean {
   const name = VARIABLE.exec(token)?.slice(1).find(Boolean);
@@ -14,5 +17,5 @@ export function isPlaceholder(token: string): boolean {
 
 /** It may also be a token that somebody chose. */
 export function resemblesPlaceholder(token: string): boolean {
-  return SUSPICIOUS.test(token);
+  return SUSPICIOUS.some((form) => form.test(token));
 }
