@@ -22,7 +22,7 @@ export const DATA = {
     meaning:
       "A block in a sequencer's store does not match its hash. The sequencer never serves that block, and " +
       'fetches a valid copy from the nodes or other sequencers.',
-    causes: ['the disk or memory corrupted the data', 'a store file was edited by hand'],
+    causes: ['the disk or memory corrupted the block', 'a store file was edited by hand'],
     todo: ['check the disk', 'if no valid copy is found, start a sequencer that has the block, with --http'],
   },
   STORE_FOREIGN: {
@@ -30,8 +30,8 @@ export const DATA = {
     causes: ['--store points to the wrong directory', 'the cluster was initialised again'],
     todo: [
       'use a separate store for each cluster and lane',
-      'if `seq cluster init` was run on nodes that had lost their data, empty those nodes and run `seq ' +
-        'cluster recover` with this store',
+      'if `seq cluster init` was run on nodes that had lost their data, empty those nodes again and ' +
+        'run `seq cluster recover` with this store',
     ],
   },
   STORE_LOCKED: {
@@ -50,7 +50,7 @@ export const DATA = {
       "the store's sequencer ran with --keep, which deletes old blocks",
       "the store's sequencer started from a snapshot, or copied the chain from sequencers with trimmed " + 'stores',
     ],
-    todo: ['restore a backup of the complete chain into a new directory, and downgrade that store'],
+    todo: ['restore a backup of the complete chain into a new directory, and downgrade the restored store'],
   },
   STORE_OF_FLEET: {
     meaning:
@@ -81,7 +81,7 @@ export const DATA = {
     causes: ['the sequencers run with --keep, and have no --backup that holds the block'],
     todo: [
       'read it from a backup with `seq stream tail --backup TARGET`',
-      'or skip the older blocks, and continue from the first available one',
+      'or skip the older blocks, and continue from the first available block',
     ],
   },
   BACKUP_BEHIND: {
@@ -101,8 +101,8 @@ export const DATA = {
     todo: [
       'run `seq backup verify TARGET` to list the affected ranges and files',
       'move the damaged files out of the target, then run `seq backup create` to write the missing blocks again',
-      'to restore without repairing the backup, use --to-height for the blocks below the damage, or ' +
-        '--lanes for the undamaged lanes',
+      'to restore without repairing the backup, use --to-height to stop below the damage, or --lanes ' +
+        'to restore only the undamaged lanes',
     ],
   },
   BACKUP_FOREIGN: {
@@ -118,8 +118,12 @@ export const DATA = {
   },
   BACKUP_NOT_FOUND: {
     meaning: 'The target contains no backup, or the backup lacks the requested lane or height.',
-    causes: ['the target or --lane is wrong', 'the backup disk is not mounted', 'the blocks were pruned'],
-    todo: ['run `seq backup ls TARGET` to see what it contains'],
+    causes: [
+      'the target or --lane is wrong',
+      'the backup disk is not mounted',
+      'the blocks were deleted by `seq backup prune`',
+    ],
+    todo: ['run `seq backup ls TARGET` to see what the backup contains'],
   },
   BACKUP_UNREACHABLE: {
     meaning: 'The backup directory or bucket could not be read or written.',
@@ -174,7 +178,7 @@ export const DATA = {
   HEIGHT_NOT_FOUND: {
     meaning: 'No block is known to be committed at this height yet.',
     causes: ['the height is above the newest committed block'],
-    todo: ['use `seq stream tail --follow` to wait for it'],
+    todo: ['use `seq stream tail --follow` to wait for the block'],
   },
   BELOW_FLOOR: {
     meaning: 'The nodes have trimmed the block at this height, and no sequencer or store supplied a copy.',
@@ -189,7 +193,7 @@ export const DATA = {
     causes: ['the nodes are slow or unreachable, or their copies are damaged', 'a newer release wrote the block'],
     todo: [
       'if no node returned the block, run the command again or raise --node-timeout',
-      'otherwise read blocks instead of items, or use the release that wrote the block',
+      'if the block cannot be split into items, read it without --items, or use the release that wrote ' + 'the block',
     ],
   },
   ARCHIVE_CHANGED: {
@@ -239,12 +243,12 @@ export const DATA = {
   },
   RANGE_TOO_LONG: {
     meaning: 'The range has too many blocks to verify in one pass.',
-    causes: ['the store is very far behind'],
+    causes: ["this sequencer's store is very far behind the committed chain"],
     todo: ['copy the store of a sequencer that has the missing blocks (stop that sequencer before you copy)'],
   },
   MALFORMED_BLOCK: {
     meaning: 'The block contains no items in a format that this release can read.',
-    causes: ['an exec producer (--producer exec) built the block', 'a newer release wrote the block'],
+    causes: ['a child process (--producer exec) built the block', 'a newer release wrote the block'],
     todo: ['read the block without --items'],
   },
   DOCUMENT_TOO_LARGE: {
@@ -260,7 +264,7 @@ export const DATA = {
   NO_PEER: {
     meaning: 'The nodes have trimmed blocks that are needed, and no other sequencer (peer) supplied them.',
     causes: [
-      'the store ends below the blocks that the nodes retain',
+      "the store's newest block is older than the oldest block that the nodes retain",
       'the store is empty, and the nodes no longer have the start of the chain',
       'a peer that may have the blocks refuses the token, or cannot be reached (TLS, DNS)',
     ],
@@ -321,7 +325,7 @@ export const DATA = {
     causes: [
       'there is no leader, or the leader runs with --no-readmit',
       'the leader cannot reach the node',
-      'the node still needs many blocks',
+      'the node still has many blocks to backfill',
     ],
     todo: ['wait longer with `seq node admit --on ID --timeout 2m`', "read the leader's log"],
   },

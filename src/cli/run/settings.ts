@@ -94,7 +94,11 @@ export async function runSettings(
     retainBytes: get('retain-bytes'),
   };
   if (retention.retainBlocks < 2)
-    throw bad('BAD_RETENTION', '--retain-blocks must be at least 2', 'the newest block and its parent are always kept');
+    throw bad(
+      'BAD_RETENTION',
+      '--retain-blocks must be at least 2',
+      'the newest block and its parent must always remain on the nodes',
+    );
   const http = get('http');
   const files = new HttpFiles({
     tokens: get('http-token-file'),

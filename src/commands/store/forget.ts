@@ -76,7 +76,9 @@ export default class StoreForget extends ChangeCommand {
     const ids = gone.map(({ id }) => id);
     const forget = seq('store forget', ...ids, { yes: true });
     const isForked = openForks(seen.roster).size > 0;
-    const apply = isForked ? [seq('status'), advice('only after you have resolved the fork', forget)] : [forget];
+    const apply = isForked
+      ? [seq('status'), advice('only after you have resolved the fork of the chain', forget)]
+      : [forget];
     return {
       data: { dryRun, forgets: ids, stores },
       facts: [[dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store']],
