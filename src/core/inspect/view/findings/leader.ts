@@ -4,7 +4,17 @@ import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.j
 import { generationOf } from '../../../format/generation.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
 import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
-import { beforeStart, canLead, helpUnready, holdsOtherChain, IF_IT_RUNS, lastSeen, whyUnable } from '../why-unable.js';
+import type { SequencerRow } from '../presence.js';
+import {
+  beforeStart,
+  canLead,
+  helpUnready,
+  holdsOtherChain,
+  IF_IT_RUNS,
+  isLockedOut,
+  lastSeen,
+  whyUnable,
+} from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import {
   firstHttpAddress,
@@ -208,8 +218,19 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
   return [
     ...beforeStart(absent),
     ...known(own, ...restartSteps(facts, ...gone.map(({ id }) => id)), ...(unexplained ? [IF_IT_RUNS] : [])),
-    ...(unready.length > 0 ? [helpUnready(unready, facts.lane)] : []),
+    ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane)] : []),
   ];
+}
+
+/** A sequencer whose child is still loading needs no help. */
+export function waitOrHelp(unready: readonly SequencerRow[], lane: string): NextStep {
+  const stuck = unready.filter((one) => {
+    const { loading, snapshots, rewrite } = one.child ?? {};
+    return loading !== true || (snapshots ?? rewrite) !== undefined || isLockedOut(one);
+  });
+  if (stuck.length > 0) return helpUnready(stuck, lane);
+  const ids = unready.map(({ id }) => id).join(', ');
+  return advice(`wait, because ${ids} ${unready.length === 1 ? 'is' : 'are'} still loading the application's state`);
 }
 
 /** Does the leader do what a leader does: renew its lease with every block, and announce itself? */
