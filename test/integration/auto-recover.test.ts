@@ -126,8 +126,9 @@ test(
       const { stores } = (await seq(lab, 'store', 'forget', '--dry-run')).data;
       expect(stores.map(({ state }: { state: string }) => state).sort()).toEqual(['absent', 'running', 'running']);
       expect((await seq(lab, 'store', 'forget', 'seq-b', '--yes')).error.code).toBe('NO_QUORUM');
-      const { next } = await seq(lab, 'store', 'forget', 'seq-b', '--dry-run');
-      expect(next).toEqual([expect.stringMatching(/^seq cluster recover --dry-run/)]);
+      const listed = lab.nodeFlags.flatMap((node) => ['--node', node]);
+      const dryRun = await runSeq(home, ['store', 'forget', 'seq-b', '--dry-run', '--node-timeout', '1s', ...listed]);
+      expect(dryRun.stdout + dryRun.stderr).toMatch(/^next\W+seq cluster recover --dry-run/m);
       expect(load.count).toBe(before);
 
       // Both the copy and the original are on the roster now, so a person decides.
