@@ -3,14 +3,12 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { namesText } from '../../base/names-text.js';
 import type { Height } from '../../protocol/types.js';
-import type { Doubt } from './doubts.js';
+import { riskOf, type Doubt, type Risk } from './doubts.js';
 import type { RecoveryPlan } from './plan.js';
 
-const RISKS = ['none', 'possible', 'unknown'] as const;
+const RISKS: readonly Risk[] = ['none', 'possible', 'unknown'];
 /** Groups of holders that the statement names. JSON lists all of them. */
 const MAX_SENTENCES = 5;
-
-type Risk = (typeof RISKS)[number];
 
 export interface DataLoss {
   risk: Risk;
@@ -24,14 +22,6 @@ type LanePlan = { lane: string } & Pick<
   RecoveryPlan,
   'doubts' | 'unproven' | 'hasRoster' | 'top' | 'storesRead' | 'isFromBackup'
 >;
-
-/** Only the stores prove anything. No Redis setting shows what a node had before it restarted. */
-export function riskOf({ doubts, unproven, hasRoster }: Pick<LanePlan, 'doubts' | 'unproven' | 'hasRoster'>): Risk {
-  const open = [...doubts, ...unproven].filter(({ kind }) => kind !== 'gap');
-  if (open.some(({ holder }) => holder !== undefined)) return 'possible';
-  // Each store of the roster that was not read is a doubt with a holder.
-  return hasRoster && open.length === 0 ? 'none' : 'unknown';
-}
 
 export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
   const risks = plans.map(riskOf);

@@ -37,6 +37,24 @@ export function doubt(kind: Doubt['kind'], text: string, more?: Omit<Doubt, 'kin
   return { kind, text, ...more };
 }
 
+export type Risk = 'none' | 'possible' | 'unknown';
+
+/** Only the stores prove anything. No Redis setting shows what a node had before it restarted. */
+export function riskOf({
+  doubts,
+  unproven,
+  hasRoster,
+}: {
+  doubts: readonly Doubt[];
+  unproven: readonly Doubt[];
+  hasRoster: boolean;
+}): Risk {
+  const open = [...doubts, ...unproven].filter(({ kind }) => kind !== 'gap');
+  if (open.some(({ holder }) => holder !== undefined)) return 'possible';
+  // Each store of the roster that was not read is a doubt with a holder.
+  return hasRoster && open.length === 0 ? 'none' : 'unknown';
+}
+
 export const READ_STORES: NextStep = manual(
   { type: 'read-stores' },
   'start the sequencers, or pass their stores with --store DIR',

@@ -29,8 +29,7 @@ import {
   type Candidate,
   type Chosen,
 } from './choose-chain.js';
-import { riskOf } from './data-loss.js';
-import { doubt, passStore, type Doubt } from './doubts.js';
+import { doubt, passStore, riskOf, type Doubt } from './doubts.js';
 import {
   blockText,
   hashAt,
