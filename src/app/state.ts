@@ -96,7 +96,7 @@ export function requireJson(value: unknown, name: string): void {
   const fault = faultIn(value);
   if (fault !== undefined)
     throw new TypeError(
-      `${name}${fault}, which JSON cannot represent; convert the value in the functions "save" and ` + '"load"',
+      `${name}${fault}, which JSON cannot represent; convert the value in the functions "save" and "load"`,
     );
 }
 

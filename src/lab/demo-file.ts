@@ -62,7 +62,7 @@ function readNamed(path: string): DemoFile {
   if (lines.length < FEWEST_LINES)
     throw unfit(
       path,
-      `the file has ${lines.length} ${lines.length === 1 ? 'line' : 'lines'}, and the demo needs at ` + 'least 2',
+      `the file has ${lines.length} ${lines.length === 1 ? 'line' : 'lines'}, and the demo needs at least 2`,
     );
   return { path, bytes, lines };
 }

@@ -12,7 +12,7 @@ export const DATA = {
     ],
     todo: [
       'check the --store directory, and do not delete it: it may hold acknowledged blocks that exist nowhere else',
-      'if a newer release wrote the store, run that release, or run `seq store downgrade` with that ' + 'release',
+      'if a newer release wrote the store, run that release, or run `seq store downgrade` with that release',
       'if the journal is damaged, `touch DIR/accept-journal-loss` keeps the blocks before the damage (docs/DISK.md)',
       'otherwise start with an empty store in another directory, which is filled from the nodes and other ' +
         'sequencers',
@@ -58,7 +58,7 @@ export const DATA = {
       'started with --lanes could not read that lane afterwards.',
     causes: ['the store was last used with --lanes, and --lane or the context selects one lane'],
     todo: [
-      'to keep running with --lanes, omit --lane; the command then checks that release 0.1.0 can read ' + 'every lane',
+      'to keep running with --lanes, omit --lane; the command then checks that release 0.1.0 can read every lane',
       'to run only this lane, start the current release once on the store with --lane, stop the ' +
         'sequencer, and then downgrade',
     ],
@@ -193,7 +193,7 @@ export const DATA = {
     causes: ['the nodes are slow or unreachable, or their copies are damaged', 'a newer release wrote the block'],
     todo: [
       'if no node returned the block, run the command again or raise --node-timeout',
-      'if the block cannot be split into items, read it without --items, or use the release that wrote ' + 'the block',
+      'if the block cannot be split into items, read it without --items, or use the release that wrote the block',
     ],
   },
   ARCHIVE_CHANGED: {

@@ -16,7 +16,7 @@ export const FUEL = {
   },
   DIALECT_NOT_READ: {
     meaning:
-      'This command is not available with --dialect fuel, because it reads data that fuel-core does ' + 'not store.',
+      'This command is not available with --dialect fuel, because it reads data that fuel-core does not store.',
     causes: ['the command is not one of status, stream inspect, stream verify, stream diff and check'],
     todo: [STATUS],
   },
@@ -125,7 +125,7 @@ export const FUEL = {
     causes: [
       'nodes are down or unreachable',
       'a node accepts connections but never responds',
-      'the quorum (a majority plus --quorum-budget extra nodes) is larger than the number of available ' + 'nodes',
+      'the quorum (a majority plus --quorum-budget extra nodes) is larger than the number of available nodes',
     ],
     todo: [STATUS, 'bring the unreachable nodes back'],
   },
@@ -202,7 +202,7 @@ export const FUEL = {
       'fuel-core logged "Lost lock during repair". Its lease expired, or another instance took it, while it was ' +
       'repairing a backlog.',
     causes: [
-      'the backlog of unresolved blocks is long, and the lease is renewed only when a node accepts a ' + 'write',
+      'the backlog of unresolved blocks is long, and the lease is renewed only when a node accepts a write',
       'the nodes are slow',
       'another sequencer took over',
     ],

@@ -57,9 +57,9 @@ export const OPERATOR = {
       'but the registry cannot be read or changed, because it is unknown which lanes were open and which names ' +
       'were used.',
     causes: [
-      'nodes lost their data one after another, before the lane registry was copied back to the ' + 'emptied nodes',
+      'nodes lost their data one after another, before the lane registry was copied back to the emptied nodes',
       'the cluster was recovered after it lost its quorum',
-      'the cluster never had named lanes, and its nodes lost their data while an older release was ' + 'running',
+      'the cluster never had named lanes, and its nodes lost their data while an older release was running',
     ],
     todo: [
       'bring back any unreachable nodes that still have their data',
@@ -101,7 +101,7 @@ export const OPERATOR = {
     ],
     todo: [
       'wait for the drain to finish with `seq lane drain ID --wait`',
-      'if the drain is stuck, start another process, or cancel the drain with `seq lane drain ID ' + '--undo`',
+      'if the drain is stuck, start another process, or cancel the drain with `seq lane drain ID --undo`',
     ],
   },
   LANE_IN_USE: {
@@ -128,7 +128,7 @@ export const OPERATOR = {
   },
   LANES_NOT_MOVED: {
     meaning:
-      'Some lanes did not move to their new process before the timeout. The sequencers keep trying to ' + 'move them.',
+      'Some lanes did not move to their new process before the timeout. The sequencers keep trying to move them.',
     causes: [
       'the process that should take over the lane is still catching up, or has stopped',
       "leader elections in the lane are paused (`seq hold`), or one of the lane's nodes is being " + 're-admitted',
@@ -192,7 +192,7 @@ export const OPERATOR = {
       'The recovery was refused because a leader is still running on a quorum of nodes. Recovering now would ' +
       'create a second chain.',
     causes: [
-      'the listed servers are restored copies of old nodes, and the cluster has since moved to other ' + 'servers',
+      'the listed servers are restored copies of old nodes, and the cluster has since moved to other servers',
       "the leader's nodes cannot be reached from this host",
     ],
     todo: ['use the node addresses that the leader uses, which are in its log'],
@@ -271,7 +271,7 @@ export const OPERATOR = {
     meaning: 'The leader stepped down, but a different sequencer took over than the one you named.',
     causes: [
       'the named sequencer failed while taking over',
-      'the named sequencer did not take over within one lease period, during which only it could be ' + 'elected',
+      'the named sequencer did not take over within one lease period, during which only it could be elected',
     ],
     todo: ['run `seq status` to check that the sequencer you chose is ready', 'then run `seq stepdown --to ID` again'],
   },
@@ -453,7 +453,7 @@ export const OPERATOR = {
   },
   UNDO_REFUSED: {
     meaning:
-      'The repair cannot be undone, because a client may already rely on the block that the repair ' + 'committed.',
+      'The repair cannot be undone, because a client may already rely on the block that the repair committed.',
     causes: [
       'there is a leader, or there has been one since the repair',
       'a node did not respond',
@@ -480,7 +480,7 @@ export const OPERATOR = {
       'No block was written.',
     causes: ['two operators, or two sequencers with different node lists, initialised the cluster at the same time'],
     todo: [
-      'run the commands printed with the error, which remove the Redis keys of one of the two ' + 'initialisations',
+      'run the commands printed with the error, which remove the Redis keys of one of the two initialisations',
       'then run `seq cluster init` again',
     ],
   },

@@ -5,7 +5,7 @@ import type { Code } from './code.js';
 export const REFUSALS: Record<RefusalReason, Code> = {
   LOCK_HELD: {
     meaning:
-      'Another leadership term holds the leader lock on this node, so no other sequencer can acquire ' + 'the lock.',
+      'Another leadership term holds the leader lock on this node, so no other sequencer can acquire the lock.',
     causes: ['a leader is running normally', 'a leader died, and its lease has not expired yet'],
     todo: [
       'no action is needed: the lock becomes free when its TTL expires, unless the leader renews it',
@@ -81,7 +81,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
       'rejection identifies the existing block, and does not count as a vote.',
     causes: ['an earlier leader wrote a block to this node, but did not reach a quorum'],
     todo: [
-      'if there is a leader, no action is needed: the leader resolves the conflict at that height ' + 'automatically',
+      'if there is a leader, no action is needed: the leader resolves the conflict at that height automatically',
       'run `seq stream inspect` to compare the nodes',
     ],
   },

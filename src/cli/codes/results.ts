@@ -32,7 +32,7 @@ export const RESULTS = {
       'the child process is not deterministic',
     ],
     todo: [
-      'go back to the earlier build of the application, or accept the new outcome with `seq run ' + '--trust-state`',
+      'go back to the earlier build of the application, or accept the new outcome with `seq run --trust-state`',
     ],
   },
   RESULT_NOT_KEPT: {

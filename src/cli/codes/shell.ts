@@ -125,7 +125,7 @@ export const SHELL = {
       'the clock of this host is wrong',
     ],
     todo: [
-      'replace the certificate mentioned in the finding, and do not restart anything before you have ' + 'replaced it',
+      'replace the certificate mentioned in the finding, and do not restart anything before you have replaced it',
       'make Redis load its new file with CONFIG SET tls-cert-file; a sequencer reloads its own files automatically',
     ],
   },
@@ -162,7 +162,7 @@ export const SHELL = {
   },
   DEADLINE: {
     meaning:
-      'The command did not finish within --timeout. The error message says which step the command had ' + 'reached.',
+      'The command did not finish within --timeout. The error message says which step the command had reached.',
     causes: ['some nodes did not respond', 'the timeout is too short'],
     todo: ['run `seq status` to check the cluster', 'run the command again with a longer --timeout'],
   },
@@ -286,7 +286,7 @@ export const SHELL = {
       'begins with a letter or digit.',
     causes: [
       '--id contains a character that is not allowed in an id',
-      '--id is not set, and the host name (the default id) contains a character that is not allowed in ' + 'an id',
+      '--id is not set, and the host name (the default id) contains a character that is not allowed in an id',
     ],
     todo: ['set a valid id with --id NAME'],
   },

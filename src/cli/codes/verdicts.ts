@@ -62,7 +62,7 @@ export const VERDICTS = {
     causes: [
       'the new build has new logic that also applies to old items',
       'the new build computes its state digest differently, for example over a new field of the state',
-      'the child process reads a clock, draws random numbers, or depends on the iteration order of a ' + 'map',
+      'the child process reads a clock, draws random numbers, or depends on the iteration order of a map',
     ],
     todo: [
       'run `seq replay` with the build that originally applied these blocks; if its results differ ' +
@@ -126,7 +126,7 @@ export const VERDICTS = {
     ],
     todo: [
       'fix the cause that the message reports, and run `seq snapshot`',
-      'if no snapshot loads and the chain is trimmed, start the application build that wrote the ' + 'snapshots',
+      'if no snapshot loads and the chain is trimmed, start the application build that wrote the snapshots',
     ],
   },
   NO_SNAPSHOTS: {
@@ -185,7 +185,7 @@ export const VERDICTS = {
     ],
   },
   LEASE_CLOSING: {
-    meaning: 'The leader is late in renewing its lease, and will lose the lease unless a renewal succeeds ' + 'soon.',
+    meaning: 'The leader is late in renewing its lease, and will lose the lease unless a renewal succeeds soon.',
     causes: [
       'the leader is paused or overloaded',
       'the leader cannot reach a quorum in time',
@@ -206,7 +206,7 @@ export const VERDICTS = {
       'copy the stores of both chains, and do not yet empty any of them or run `seq store forget`',
       'seq status prints one recovery command for each chain; run the command for the chain that you ' +
         'want to keep (docs/RECOVERY.md)',
-      'then give empty stores to the sequencers of the discarded chain, and have clients resubmit the ' + 'lost items',
+      'then give empty stores to the sequencers of the discarded chain, and have clients resubmit the lost items',
     ],
   },
   TWO_LEADERS: {
@@ -500,7 +500,7 @@ export const VERDICTS = {
         'them automatically',
       'if the sequencer that has the blocks sends no heartbeats to these nodes, give the follower that ' +
         "sequencer's address with --peer URL",
-      'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds ' + 'them',
+      'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds them',
       "if no backup has the missing blocks, save the follower's blocks with `seq backup create TARGET " +
         '--store DIR`, and restart the follower with --keep',
       'if you give the follower an empty store and automatic recovery is on, run `seq store forget`, ' +

@@ -44,7 +44,7 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'STRANGER',
-      'The server is listed in --node or the context, but it is not a member of the cluster. It has no ' + 'vote.',
+      'The server is listed in --node or the context, but it is not a member of the cluster. It has no vote.',
       'seq node list',
     ),
     term(
@@ -274,7 +274,7 @@ export const WORDS: Record<string, Term[]> = {
     ),
     term(
       'settle',
-      'To commit the newest block while it is still uncommitted, by writing it to a quorum under a new ' + 'epoch.',
+      'To commit the newest block while it is still uncommitted, by writing it to a quorum under a new epoch.',
       'seq repair plan',
     ),
     term(

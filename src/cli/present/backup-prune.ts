@@ -17,8 +17,8 @@ const KEPT_FOR: Record<KeptFor, string> = {
     'its child process, which needs them for replay because it has no valid snapshot from before the ' +
     'retention period',
   'unknown-child':
-    'a possible replay by a child process (the backup does not record whether the lane has a child ' + 'process)',
-  damage: 'a restore to a time before the damage (a block at the start of the retention period is ' + 'unreadable)',
+    'a possible replay by a child process (the backup does not record whether the lane has a child process)',
+  damage: 'a restore to a time before the damage (a block at the start of the retention period is unreadable)',
 };
 const MOST_LANES_ASKED = 20;
 

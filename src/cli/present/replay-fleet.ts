@@ -86,7 +86,7 @@ function warningsOf(lanes: FleetReplay, passed: readonly ReplayOutcome[], fromSn
     ...counted(
       missing,
       (n) =>
-        `this store or backup lacks ${n} that the pattern matches; the application build was not checked ` + 'there',
+        `this store or backup lacks ${n} that the pattern matches; the application build was not checked there`,
     ),
     ...counted(uncompared, (n) => `there were no recorded state digests or results to compare in ${n}`),
     ...counted(onlyLoaded, (n) => `in ${n}, ${NO_ITEM_AFTER_SNAPSHOT}`),

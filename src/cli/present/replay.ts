@@ -140,10 +140,10 @@ const OTHER_HISTORY =
   'later run with --trust-state may have replaced that history';
 const OTHER_LANES = 'only the default lane was replayed, and the application may run in the other lanes';
 export const NO_ITEM_AFTER_SNAPSHOT =
-  'the chain has no item after the snapshot, so the replay did not check how this build applies ' + 'items';
+  'the chain has no item after the snapshot, so the replay did not check how this build applies items';
 const NO_SNAPSHOT = {
   'no-feature':
-    'the child process was offered no snapshot, because its hello message does not list the feature ' + '"snapshot"',
+    'the child process was offered no snapshot, because its hello message does not list the feature "snapshot"',
   'none-fits': 'the child process got no snapshot, because the store or backup has no usable one',
   declined: 'the child process started without a snapshot, because it declined every one that was offered',
 };
@@ -167,6 +167,6 @@ function fieldsOf({ version, digest, results }: Applied): Record<'version' | 'di
 
 function textOf({ version, digest, results }: ReturnType<typeof fieldsOf>): string {
   return (
-    `version ${version ?? 'not named'}, state digest ${digest ?? 'none'}, hash of results ` + `${results ?? 'none'}`
+    `version ${version ?? 'not named'}, state digest ${digest ?? 'none'}, hash of results ${results ?? 'none'}`
   );
 }

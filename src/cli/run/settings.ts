@@ -64,7 +64,7 @@ export async function runSettings(
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
       advice(
-        'the command of the child process that builds blocks goes after --: seq run --producer exec -- ' + 'CMD …',
+        'the command of the child process that builds blocks goes after --: seq run --producer exec -- CMD …',
       ),
       advice('the command of a state machine also goes after --: seq run --apply -- CMD …'),
     ]);
@@ -231,7 +231,7 @@ function capacityOf(capacity: number): number {
   if (capacity >= 1) return capacity;
   throw usageError('--capacity must be at least 1', [
     advice(
-      'to keep this process as a standby that normally leads no lanes, give it a higher --priority ' + 'number instead',
+      'to keep this process as a standby that normally leads no lanes, give it a higher --priority number instead',
     ),
   ]);
 }

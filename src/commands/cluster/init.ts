@@ -36,13 +36,13 @@ export default class ClusterInit extends SeqCommand {
     'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1MiB; at most 16MiB)' }),
     'auto-recover': Flags.boolean({
       description:
-        'recommended: after a power cut, the sequencers rebuild the nodes by themselves if no data would ' + 'be lost',
+        'recommended: after a power cut, the sequencers rebuild the nodes by themselves if no data would be lost',
     }),
     producer: Flags.string({
       helpValue: 'batch|exec',
       options: ['batch', 'exec'],
       description:
-        'what builds the blocks: batch (built in) or exec (a child process); by default the first leader ' + 'decides',
+        'what builds the blocks: batch (built in) or exec (a child process); by default the first leader decides',
     }),
   };
   protected readonly kind = 'cluster.init';

@@ -52,7 +52,7 @@ export default class StreamTail extends SeqCommand {
     offline: Flags.boolean({
       exclusive: ['follow', 'peer', 'from-bundle'],
       description:
-        'read only --store or --backup, without contacting the nodes (the default if no cluster is ' + 'configured)',
+        'read only --store or --backup, without contacting the nodes (the default if no cluster is configured)',
     }),
     peer: Flags.string({
       multiple: true,

@@ -92,7 +92,7 @@ export function backupVanished(target: string): SeqError {
     retryable: true,
     next: [
       advice(
-        'remount the target, and the backup resumes by itself; or start a new backup there with the ' + 'command below',
+        'remount the target, and the backup resumes by itself; or start a new backup there with the command below',
       ),
       seq('backup create', target, { store: blank('DIR') }),
     ],

@@ -186,7 +186,7 @@ async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, dama
     : undefined;
   throw backupNotFound(
     catalog.target.name,
-    `the blocks of ${laneName(chain.lane)} at that time, because it begins at block ${firstOf(chain)}` + `${time}`,
+    `the blocks of ${laneName(chain.lane)} at that time, because it begins at block ${firstOf(chain)}${time}`,
     safe === undefined
       ? []
       : [advice(`--to-time ${safe} or later restores these lanes with all their de-duplication keys`)],

@@ -192,7 +192,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
       code: 'PARTIAL',
       exit: EXIT.partial,
       message:
-        `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not registered ` + 'its store',
+        `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not registered its store`,
       why: 'the lanes have the setting, but automatic recovery must know every store whose sequencer could lead',
       changed: 'some',
       next: [

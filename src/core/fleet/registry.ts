@@ -167,7 +167,7 @@ export function requireQuorum(registry: Registry): Registry {
         `only ${answers.size - forgot.length} of ${members} nodes still have the lane registry, but ${quorum} ` +
         `are needed; ${forgot.join(', ')} lost their data` +
         (silent.length === 0 ? '' : `, and ${saidBy(silent)}`),
-      why: 'some lanes, or names of removed lanes, may have been recorded only on the nodes that lost their ' + 'data',
+      why: 'some lanes, or names of removed lanes, may have been recorded only on the nodes that lost their data',
       changed: 'nothing',
       next: [
         ...(silent.length === 0 ? [] : [advice('bring back the unreachable nodes, which may still have the registry')]),

@@ -31,7 +31,7 @@ function main(v: FuelVerdict): string {
     );
   }
   if (v.class === 'repairable')
-    return `${at}: ${share} hold the block and ${v.quorum} are needed; it can still be copied to ` + `${list(v.empty)}`;
+    return `${at}: ${share} hold the block and ${v.quorum} are needed; it can still be copied to ${list(v.empty)}`;
   if (v.committed === true) {
     const orphans = v.blocks.slice(1);
     const shadow = orphans.filter((block) => block.epoch > (best?.epoch ?? 0n));
@@ -65,7 +65,7 @@ function extras(v: FuelVerdict): string[] {
     ),
     only.length === 0
       ? ''
-      : `on ${list(only)} this height is missing from the height index, so a second block could be ` + 'written there',
+      : `on ${list(only)} this height is missing from the height index, so a second block could be written there`,
     phantom.length === 0
       ? ''
       : `on ${list(phantom)} this height is in the height index but not in the stream, so writes are ` +

@@ -16,7 +16,7 @@ export function requireMade(found: FoundLane, cluster: string): void {
     removed: ['LANE_REMOVED', 'it was removed'] as const,
     'other-cluster': [
       'LANE_OTHER_CLUSTER',
-      'the lane belongs to cluster ' + `${[...new Set(memberViews(found).map((view) => view.cluster))].join(', ')}`,
+      `the lane belongs to cluster ${[...new Set(memberViews(found).map((view) => view.cluster))].join(', ')}`,
     ] as const,
     'too-few-answers': ['NO_QUORUM', 'fewer than a quorum of nodes respond'] as const,
   }[shows];

@@ -112,7 +112,7 @@ export function otherProducer(message: string): SeqError {
     code: 'SETTINGS_DIFFER',
     message,
     why:
-      'a lane has a single kind of block producer, because readers expect all its blocks to have the ' + 'same format',
+      'a lane has a single kind of block producer, because readers expect all its blocks to have the same format',
     changed: 'nothing',
     next: [
       advice(

@@ -25,7 +25,7 @@ export function upgradeUnfinished(): SeqError {
   return new SeqError({
     code: 'FORMAT_TOO_LOW',
     message: 'seq lock needs format level 2, and no leader has finished the upgrade to it yet',
-    why: 'until a leader records the new format level, a restarted node could lose a lock without anyone ' + 'noticing',
+    why: 'until a leader records the new format level, a restarted node could lose a lock without anyone noticing',
     changed: 'nothing',
     next: [advice('run a sequencer of the default lane (seq run …) until it has become leader once'), seq('status')],
   });

@@ -356,7 +356,7 @@ export class ChildHost {
     if (protocol === 1 && this.options.applies)
       return this.fail(
         run,
-        'the child process uses protocol 1, whose `committed` messages carry no items; --apply needs ' + 'protocol 2',
+        'the child process uses protocol 1, whose `committed` messages carry no items; --apply needs protocol 2',
       );
     run.cancelHello();
     run.protocol = protocol;

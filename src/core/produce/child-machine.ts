@@ -469,7 +469,7 @@ export class ChildMachine implements StateMachine {
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
     const why =
-      `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child ` + 'process';
+      `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child process`;
     this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => this.delayed(why));
   }
 

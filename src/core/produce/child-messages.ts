@@ -217,7 +217,7 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
 function parseHello({ protocol, height, features: list, version }: Record<string, unknown>): ChildMessage {
   if (!isCount(protocol) || protocol === 0)
     return garbage(
-      `a hello message with protocol ${excerpt(words(protocol))}; this release supports protocols 1 ` + 'and 2',
+      `a hello message with protocol ${excerpt(words(protocol))}; this release supports protocols 1 and 2`,
     );
   // Earlier releases ignored this field, so no value of it may end a child.
   const isNamed = (typeof version === 'string' && version !== '') || typeof version === 'number';

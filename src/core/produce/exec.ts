@@ -146,7 +146,7 @@ class ExecProducer implements Producer {
     const data = encodeExec(offered.filter((_, at) => at < taken && !refused?.has(at)).map(takenItem), own);
     if (data.length > maxBlockBytes)
       return machine.fail(
-        `the child process built block ${height} with ${data.length} bytes, but the maximum is ` + `${maxBlockBytes}`,
+        `the child process built block ${height} with ${data.length} bytes, but the maximum is ${maxBlockBytes}`,
       );
     build.cancelDeadline();
     this.build = null;

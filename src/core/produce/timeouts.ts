@@ -19,7 +19,7 @@ const LOAD_BYTES_PER_MS = 1000;
 const MIN_DELAYED_PRODUCE_MS = 1000;
 
 export const FLUSH_HINT =
-  'if the child process did write its reply, it must flush its output after each line (Python: ' + 'flush=True)';
+  'if the child process did write its reply, it must flush its output after each line (Python: flush=True)';
 
 /** Undefined for a message that needs no reply. `isDelayed`: the child has other work, or has just had some. */
 export function requestOf(

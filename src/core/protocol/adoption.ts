@@ -166,7 +166,7 @@ export function onCandidateRead(context: StepContext, event: Extract<TermEvent, 
     return end(
       context,
       'FENCED',
-      `${nodeName(state.settings, event.node)} received a different block at height ${height} during ` + 'the election',
+      `${nodeName(state.settings, event.node)} received a different block at height ${height} during the election`,
     );
   takeOver(context, read.blocks, local);
 }

@@ -259,7 +259,7 @@ function unreadable(height: Height, view: ClusterView): SeqError {
       `queried ${view.nodes
         .filter((n) => n.admitted)
         .map((n) => n.id)
-        .join(', ')}; their ` + 'copies are damaged, or reading the payload takes longer than --node-timeout',
+        .join(', ')}; their copies are damaged, or reading the payload takes longer than --node-timeout`,
     changed: 'nothing',
     next: [seq('stream inspect', { from: height, to: height })],
     retryable: true,

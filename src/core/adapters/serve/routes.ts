@@ -51,7 +51,7 @@ const health = (yes: string, no: string, name: string): Route['answers'] => ({
 
 const CHAIN = text('The expected CLUSTER/LANE. A sequencer of a different chain responds with 421 WRONG_CLUSTER.');
 const TO = height(
-  'The last height to return. Without it, the response stays open and delivers new blocks as they ' + 'are committed.',
+  'The last height to return. Without it, the response stays open and delivers new blocks as they are committed.',
 );
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
@@ -145,7 +145,7 @@ export const ROUTES: readonly Route[] = [
     summary: "Query the application's state machine",
     parameters: {
       '?after': text(
-        'A height or a cursor that the application state must have reached. Without it the read is ' + 'linearizable.',
+        'A height or a cursor that the application state must have reached. Without it the read is linearizable.',
       ),
       '?chain': CHAIN,
     },

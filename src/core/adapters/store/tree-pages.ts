@@ -110,7 +110,7 @@ function gapBetween(spans: { start: number; end: number }[], from: number, to: n
   for (const { start, end } of spans.sort((a, b) => a.start - b.start)) {
     if (start !== at)
       return (
-        `the page's entries are not contiguous (one begins at offset ${start}, and the previous one ends ` + `at ${at})`
+        `the page's entries are not contiguous (one begins at offset ${start}, and the previous one ends at ${at})`
       );
     at = end;
   }

@@ -250,7 +250,7 @@ async function untilMade(
       throw refused(
         'REQUEST_REFUSED',
         refusal,
-        'only the leader can make this change, and retrying will not help, because the leader has ' + 'refused it',
+        'only the leader can make this change, and retrying will not help, because the leader has refused it',
       );
     const said =
       asker.waits === undefined ? filled.text : `${filled.text}; the leader ${leader?.id} is waiting: ${asker.waits}`;

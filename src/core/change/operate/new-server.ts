@@ -86,7 +86,7 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
     throw new SeqError({
       code: 'NOT_ADMITTED_YET',
       message:
-        `${server.url} could not be updated to the cluster id that the last recovery assigned: ` + `${error.message}`,
+        `${server.url} could not be updated to the cluster id that the last recovery assigned: ${error.message}`,
       why: 'a recovery interrupted the backfill of this server; run the same command again to retry',
       changed: error.changed,
       next: [seq('status')],
@@ -140,7 +140,7 @@ export async function requireLeaderReaches(
   throw refused(
     'NODE_UNREACHABLE',
     `the leader ${leader} cannot reach ${server.url}, although this command can: ${what}`,
-    'the leader backfills the new server, so the old server is kept until the leader can reach the ' + 'new server',
+    'the leader backfills the new server, so the old server is kept until the leader can reach the new server',
     [
       advice(
         `give --to an address that every sequencer can reach, or allow connections from ${leader} to the new server`,

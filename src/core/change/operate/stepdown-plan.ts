@@ -124,7 +124,7 @@ function refuseHeld({ hold }: ClusterView): void {
   if (hold === null) return;
   throw refused(
     'HELD',
-    `no sequencer can take over, because ${hold.by} has paused failover with seq hold (${hold.reason}` + ')',
+    `no sequencer can take over, because ${hold.by} has paused failover with seq hold (${hold.reason})`,
     'while failover is paused, no sequencer can become the leader',
     [seq('resume')],
   );

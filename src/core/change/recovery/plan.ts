@@ -198,7 +198,7 @@ function stillLed({ cluster, stores }: Scene): Impossible | null {
   if (leader === undefined) return null;
   return impossible(
     'STILL_LED',
-    `${leader.id} (${leader.url}) is still the leader, with a quorum of nodes that this command ` + 'cannot reach',
+    `${leader.id} (${leader.url}) is still the leader, with a quorum of nodes that this command cannot reach`,
   );
 }
 
@@ -339,7 +339,7 @@ function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
         ? passStore({ name: id, host, dir })
         : advice(`run this command on the host of ${id}, and pass its store with --store`);
     const text =
-      `${id} is running and has ${own} blocks, but cannot be queried (` + `${store?.why ?? 'it has no --http'})`;
+      `${id} is running and has ${own} blocks, but cannot be queried (${store?.why ?? 'it has no --http'})`;
     return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
   });
 }

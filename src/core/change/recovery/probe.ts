@@ -149,7 +149,7 @@ function impossible(
       node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
     ),
     advice(
-      `if ${unsure.join(', ')} ran on other servers before, bring those servers back, or stop them ` + 'permanently',
+      `if ${unsure.join(', ')} ran on other servers before, bring those servers back, or stop them permanently`,
     ),
     asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];

@@ -65,7 +65,7 @@ export function firstCandidacy(plan: RepairPlan, evidence: RepairEvidence, optio
     throw new SeqError({
       code: 'BUG',
       message:
-        'this command was asked to take the lease for the repair, but the plan assigns the repair ' + 'differently',
+        'this command was asked to take the lease for the repair, but the plan assigns the repair differently',
       why: plan.hand.by,
       changed: 'nothing',
       next: [],

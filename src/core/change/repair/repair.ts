@@ -247,7 +247,7 @@ function refuseUndecided(plan: RepairPlan): void {
             `${hash.slice(0, 16)} of epoch ${epoch} by ${owner || 'an unknown writer'} on ${nodes.join(', ')}`,
         )
         .join('; '),
-    why: 'seq never chooses between conflicting blocks by itself; specify the block to keep with ' + '--choose-block',
+    why: 'seq never chooses between conflicting blocks by itself; specify the block to keep with --choose-block',
     changed: 'nothing',
     next: conflict.next.length > 0 ? conflict.next : [seq('repair plan')],
   });

@@ -121,7 +121,7 @@ function noSuccessor(message: string, { command }: SteerOptions): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
     message,
-    why: 'a drain needs another process to take over the lanes; to stop the process anyway, send it ' + 'SIGTERM',
+    why: 'a drain needs another process to take over the lanes; to stop the process anyway, send it SIGTERM',
     changed: 'nothing',
     next: [advice('start another process for these lanes with seq run --lanes'), command],
   });

@@ -132,7 +132,7 @@ export class RosterKeeper {
     if (unread !== '') return `it has not read the list of stores for automatic recovery: ${unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
     return this.own.now.joined
-      ? `it has stopped writing to this chain (generation ${generation}), because a recovery is in ` + 'progress'
+      ? `it has stopped writing to this chain (generation ${generation}), because a recovery is in progress`
       : this.own.whyNotJoined(this.seen!);
   }
 

@@ -35,7 +35,7 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
 
 export const NO_ROSTER =
-  'this store does not have the list of stores for automatic recovery yet; start a sequencer that ' + 'has run before';
+  'this store does not have the list of stores for automatic recovery yet; start a sequencer that has run before';
 export const NO_MEMBER = 'no store was registered for automatic recovery yet, so run seq cluster recover';
 
 /** This store's part in the last call that it has answered. */

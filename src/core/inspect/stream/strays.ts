@@ -87,7 +87,7 @@ async function straysOf(node: NodePort, view: NodeView, { limitMs, clock }: Stra
   return {
     found: [...low.slice(0, MOST), ...high.slice(0, MOST)],
     untold: more
-      ? [`${node.id} holds more stream entries outside its recorded range of heights; only ${MOST} are ` + 'listed']
+      ? [`${node.id} holds more stream entries outside its recorded range of heights; only ${MOST} are listed`]
       : [],
   };
 }

@@ -132,7 +132,7 @@ export class NodeProof {
         this.found(
           entry.height - 1,
           'HOLE',
-          `no block at ` + `${span('height', last.height + 1, entry.height - 1)}`,
+          `no block at ${span('height', last.height + 1, entry.height - 1)}`,
           last.height + 1,
         );
       return;

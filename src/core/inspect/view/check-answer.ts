@@ -82,7 +82,7 @@ export function nodesAnswer(view: View, { nodesWarn, nodesCrit }: Thresholds, al
   const verdict = atLeast(bad.length, nodesWarn, nodesCrit);
   const found = view.findings.find(({ nodes }) => nodes.includes(bad[0]!.id));
   const reason = bad
-    .map(({ id, state, note }) => (state === 'WARN' ? `${id}: ${note}` : `${id} is ` + `${state} (${note})`))
+    .map(({ id, state, note }) => (state === 'WARN' ? `${id}: ${note}` : `${id} is ${state} (${note})`))
     .join('; ');
   const reasonCode = verdict === 'OK' ? 'OK' : (found?.code ?? 'NODE_DOWN');
   return { verdict, reason, reasonCode, next: found?.next ?? [], metrics };

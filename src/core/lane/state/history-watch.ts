@@ -417,7 +417,7 @@ export class HistoryWatch {
     void this.history.flush();
     const reason =
       this.obstacle ??
-      'it returns no results for blocks whose state or results changed on replay: ' + `${describeRewrite(rewrite)}`;
+      `it returns no results for blocks whose state or results changed on replay: ${describeRewrite(rewrite)}`;
     this.options.emit({ type: 'alarm', code: 'STATE_DIVERGED', reason, height: rewrite.height });
     this.changed();
   }

@@ -129,7 +129,7 @@ export class SnapshotChoice {
     }
     if (this.unusable.first !== undefined && store.first() > 1)
       this.stranded =
-        `${this.unusable.first}, no other snapshot is usable, ` + `and the blocks below ${store.first()} are trimmed`;
+        `${this.unusable.first}, no other snapshot is usable, and the blocks below ${store.first()} are trimmed`;
     // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
     this.unusable.forget();
   }
@@ -151,7 +151,7 @@ export class SnapshotChoice {
       // A child without a version goes on with its state, so its changed logic gets as few old blocks as can be.
       this.detour = 'failed';
       child.reopen(
-        'the application state differs from the recorded state history even when that snapshot is not ' + 'used',
+        'the application state differs from the recorded state history even when that snapshot is not used',
       );
     }
   }
@@ -263,7 +263,7 @@ export class SnapshotChoice {
     this.fetch.reject(id);
     throw snapshotDamaged(
       id,
-      `the snapshot's block ${height} is not in this chain, because a recovery has discarded blocks ` + 'since',
+      `the snapshot's block ${height} is not in this chain, because a recovery has discarded blocks since`,
     );
   }
 

@@ -46,7 +46,7 @@ export abstract class ProcessMetrics {
     stepdowns: this.counter('stepdowns_total', 'Terms of this sequencer that ended', ['code']),
     renewals: this.counter(
       'term_renewals_total',
-      'Times that the leader started a new term with a higher epoch, so that a node accepts its writes ' + 'again',
+      'Times that the leader started a new term with a higher epoch, so that a node accepts its writes again',
     ),
     alarms: this.counter('alarms_total', 'Alarms raised', ['code']),
     producer: this.counter('producer_failures_total', 'Failures of the producer'),

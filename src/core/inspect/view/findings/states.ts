@@ -53,7 +53,7 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
       [],
       [
         advice(
-          'start one more sequencer with an empty store; the application state that it computes breaks the ' + 'tie',
+          'start one more sequencer with an empty store; the application state that it computes breaks the tie',
         ),
         ...ofDeploy,
         advice(
