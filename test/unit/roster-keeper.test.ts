@@ -6,7 +6,7 @@ import { LIVE_MS } from '../../src/core/nodes/roster-posts.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import { SimClock } from '../sim/sim-clock.js';
 
-const world = vi.hoisted(() => ({ registry: 'kept', trouble: '', asked: 0, posted: 0 }));
+const world = vi.hoisted(() => ({ registry: 'kept', trouble: '', asked: 0, posted: 0, roster: {} }));
 
 vi.mock('../../src/core/host/recovery/home-lane.js', () => ({
   HomeLane: class {
@@ -26,9 +26,10 @@ vi.mock('../../src/core/host/recovery/rounds.js', () => ({
 vi.mock('../../src/core/nodes/roster-posts.js', async (original) => ({
   ...(await original<object>()),
   RosterPosts: class {
-    async exchange(_: unknown, own: { roster: typeof EMPTY_ROSTER }) {
-      world.posted = own.roster.asked;
-      return { posts: [], roster: { ...own.roster, asked: world.asked }, trouble: world.trouble, founding: false };
+    async exchange(_: unknown, own?: { roster: typeof EMPTY_ROSTER }) {
+      if (own !== undefined) world.posted = own.roster.asked;
+      const roster = own?.roster ?? world.roster;
+      return { posts: [], roster: { ...roster, asked: world.asked }, trouble: world.trouble, founding: false };
     }
   },
 }));
@@ -42,6 +43,7 @@ async function member() {
     switched: 1,
     stores: new Map([['0123456789ab', { name: 'a', host: 'h', dir: '/a' }]]),
   };
+  world.roster = roster;
   const text = postText('c', { id: '0123456789ab', joined: true, round: 1, roster });
   const store = { read: () => ({ text }), write: async () => undefined, folder: () => ({ lanes: [] }) };
   const ports = { clock, random: { hex: () => 'new' }, cluster: { identity: { cluster: 'c.1' } }, log: { line() {} } };

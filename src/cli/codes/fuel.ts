@@ -15,8 +15,7 @@ export const FUEL = {
     todo: [STATUS, 'to change a `seq` cluster, omit --dialect'],
   },
   DIALECT_NOT_READ: {
-    meaning:
-      'This command is not available with --dialect fuel, because it reads data that fuel-core does not store.',
+    meaning: 'This command is not available with --dialect fuel, because it reads data that fuel-core does not store.',
     causes: ['the command is not one of status, stream inspect, stream verify, stream diff and check'],
     todo: [STATUS],
   },

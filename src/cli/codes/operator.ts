@@ -452,8 +452,7 @@ export const OPERATOR = {
     ],
   },
   UNDO_REFUSED: {
-    meaning:
-      'The repair cannot be undone, because a client may already rely on the block that the repair committed.',
+    meaning: 'The repair cannot be undone, because a client may already rely on the block that the repair committed.',
     causes: [
       'there is a leader, or there has been one since the repair',
       'a node did not respond',

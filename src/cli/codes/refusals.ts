@@ -4,8 +4,7 @@ import type { Code } from './code.js';
 
 export const REFUSALS: Record<RefusalReason, Code> = {
   LOCK_HELD: {
-    meaning:
-      'Another leadership term holds the leader lock on this node, so no other sequencer can acquire the lock.',
+    meaning: 'Another leadership term holds the leader lock on this node, so no other sequencer can acquire the lock.',
     causes: ['a leader is running normally', 'a leader died, and its lease has not expired yet'],
     todo: [
       'no action is needed: the lock becomes free when its TTL expires, unless the leader renews it',

@@ -31,9 +31,7 @@ export const RESULTS = {
       'a new build of the child process applies new logic to old items',
       'the child process is not deterministic',
     ],
-    todo: [
-      'go back to the earlier build of the application, or accept the new outcome with `seq run --trust-state`',
-    ],
+    todo: ['go back to the earlier build of the application, or accept the new outcome with `seq run --trust-state`'],
   },
   RESULT_NOT_KEPT: {
     meaning: 'The item is committed, but this sequencer does not have its result.',

@@ -161,8 +161,7 @@ export const SHELL = {
     todo: ['free some space, or write the output elsewhere'],
   },
   DEADLINE: {
-    meaning:
-      'The command did not finish within --timeout. The error message says which step the command had reached.',
+    meaning: 'The command did not finish within --timeout. The error message says which step the command had reached.',
     causes: ['some nodes did not respond', 'the timeout is too short'],
     todo: ['run `seq status` to check the cluster', 'run the command again with a longer --timeout'],
   },

@@ -6,8 +6,7 @@ import type { Code } from './code.js';
 
 export const TERMS = {
   PROMOTION_LOST: {
-    meaning:
-      'The sequencer lost an election, because it acquired the leader lock on fewer than a quorum of nodes.',
+    meaning: 'The sequencer lost an election, because it acquired the leader lock on fewer than a quorum of nodes.',
     causes: ['another sequencer acquired the locks first', 'some nodes did not respond'],
     todo: ['no action is needed: the sequencer retries'],
   },
@@ -79,8 +78,7 @@ export const TERMS = {
     ],
   },
   BAD_PROPOSAL: {
-    meaning:
-      'The term ended because the proposed block does not follow directly after the newest committed block.',
+    meaning: 'The term ended because the proposed block does not follow directly after the newest committed block.',
     causes: ['the block producer returned the block after the chain had already moved on', 'a bug in seq'],
     todo: ["read the sequencer's log", 'run `seq history` to see whether it repeats'],
   },
@@ -265,9 +263,7 @@ export const TERMS = {
   },
   STOPPED: {
     meaning: 'The sequencer was stopped, and released its lease.',
-    causes: [
-      'the `seq run` process stopped sequencing this lane, for example during a shutdown or before a recovery',
-    ],
+    causes: ['the `seq run` process stopped sequencing this lane, for example during a shutdown or before a recovery'],
     todo: ['no action is needed'],
   },
   REQUESTED: {

@@ -85,8 +85,7 @@ function warningsOf(lanes: FleetReplay, passed: readonly ReplayOutcome[], fromSn
     ...(isAllRemoved ? ['every matching lane was removed, so the application build was not checked'] : []),
     ...counted(
       missing,
-      (n) =>
-        `this store or backup lacks ${n} that the pattern matches; the application build was not checked there`,
+      (n) => `this store or backup lacks ${n} that the pattern matches; the application build was not checked there`,
     ),
     ...counted(uncompared, (n) => `there were no recorded state digests or results to compare in ${n}`),
     ...counted(onlyLoaded, (n) => `in ${n}, ${NO_ITEM_AFTER_SNAPSHOT}`),

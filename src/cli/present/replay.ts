@@ -166,7 +166,5 @@ function fieldsOf({ version, digest, results }: Applied): Record<'version' | 'di
 }
 
 function textOf({ version, digest, results }: ReturnType<typeof fieldsOf>): string {
-  return (
-    `version ${version ?? 'not named'}, state digest ${digest ?? 'none'}, hash of results ${results ?? 'none'}`
-  );
+  return `version ${version ?? 'not named'}, state digest ${digest ?? 'none'}, hash of results ${results ?? 'none'}`;
 }

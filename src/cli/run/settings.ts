@@ -63,9 +63,7 @@ export async function runSettings(
   const get = <Name extends SettingName>(name: Name): SettingValue<Name> => setting(sources, name).value;
   if (rest.length > 0)
     throw usageError(`unexpected argument ${rest[0]}`, [
-      advice(
-        'the command of the child process that builds blocks goes after --: seq run --producer exec -- CMD …',
-      ),
+      advice('the command of the child process that builds blocks goes after --: seq run --producer exec -- CMD …'),
       advice('the command of a state machine also goes after --: seq run --apply -- CMD …'),
     ]);
   const applies = get('apply');

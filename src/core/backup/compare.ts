@@ -154,8 +154,7 @@ function forked(target: string, { chain }: Pair, height: Height): SeqError {
 }
 
 function outOfOrder(target: string, { source, chain }: Pair, height: Height): SeqError {
-  const order =
-    `the backup's block ${height} of ${laneName(chain.lane)} is older than this sequencer's block ${source.head}`;
+  const order = `the backup's block ${height} of ${laneName(chain.lane)} is older than this sequencer's block ${source.head}`;
   return backupForeign(target, `${order}, so a recovery has discarded blocks since the backup`);
 }
 

@@ -191,8 +191,7 @@ async function untilAllJoined(at: RosterAt & LaneAccess, request: Switching, isF
     throw new SeqError({
       code: 'PARTIAL',
       exit: EXIT.partial,
-      message:
-        `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not registered its store`,
+      message: `automatic recovery is not on yet: ${awaited.join(', ') || 'no sequencer'} has not registered its store`,
       why: 'the lanes have the setting, but automatic recovery must know every store whose sequencer could lead',
       changed: 'some',
       next: [

@@ -155,7 +155,7 @@ function countingViews(found: FoundLane): NodeView[] {
     throw new SeqError({
       code: 'NO_QUORUM',
       message:
-        `only ${counting.length} of ${members.length} nodes are reachable and admitted, but ${quorum} are needed`,
+        `only ${counting.length} of ${members.length} nodes are reachable ` + `and admitted, but ${quorum} are needed`,
       why: 'older releases are locked out only when a quorum of the nodes has the new format level',
       changed: 'nothing',
       next: [seq('status')],
@@ -209,7 +209,7 @@ async function raiseRecords(nodes: NodePort[], { limitMs, clock, changing, again
   throw new SeqError({
     code: 'PARTIAL',
     message:
-      `only ${raised.length} of ${nodes.length} nodes accepted the new format level; ${missed.join(', ')} did not`,
+      `only ${raised.length} of ${nodes.length} nodes accepted the new ` + `format level; ${missed.join(', ')} did not`,
     why: 'older releases are locked out only when a quorum of the nodes has the new format level',
     changed: raised.length > 0 ? 'some' : 'unknown',
     changedNodes: raised,
@@ -266,7 +266,7 @@ function unfinished([first, ...more]: readonly LaneOutcome[], again: NextStep): 
   return new SeqError({
     code: 'PARTIAL',
     message:
-      `the upgrade of ${lane}${more.length > 0 ? ` and ${more.length} more` : ''} did not finish: ${first!.text}`,
+      'the upgrade of ' + `${lane}${more.length > 0 ? ` and ${more.length} more` : ''} did not finish: ${first!.text}`,
     why: 'a lane was added, or a node or a leader changed, while the upgrade ran',
     changed: 'some',
     next: [again],

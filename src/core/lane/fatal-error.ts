@@ -111,8 +111,7 @@ export function otherProducer(message: string): SeqError {
   return new SeqError({
     code: 'SETTINGS_DIFFER',
     message,
-    why:
-      'a lane has a single kind of block producer, because readers expect all its blocks to have the same format',
+    why: 'a lane has a single kind of block producer, because readers expect all its blocks to have the same format',
     changed: 'nothing',
     next: [
       advice(

@@ -468,8 +468,7 @@ export class ChildMachine implements StateMachine {
     const { owed } = this.feed;
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
-    const why =
-      `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child process`;
+    const why = `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child process`;
     this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => this.delayed(why));
   }
 

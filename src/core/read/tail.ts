@@ -255,11 +255,10 @@ function unreadable(height: Height, view: ClusterView): SeqError {
     code: 'BLOCK_UNREADABLE',
     exit: EXIT.noQuorum,
     message: `block ${height} is committed, but no node returned it before the timeout`,
-    why:
-      `queried ${view.nodes
-        .filter((n) => n.admitted)
-        .map((n) => n.id)
-        .join(', ')}; their copies are damaged, or reading the payload takes longer than --node-timeout`,
+    why: `queried ${view.nodes
+      .filter((n) => n.admitted)
+      .map((n) => n.id)
+      .join(', ')}; their copies are damaged, or reading the payload takes longer than --node-timeout`,
     changed: 'nothing',
     next: [seq('stream inspect', { from: height, to: height })],
     retryable: true,

@@ -85,8 +85,7 @@ export async function takeUpLeftOver(server: NodePort, options: OperatorChange<n
     if (!(error instanceof SeqError)) throw error;
     throw new SeqError({
       code: 'NOT_ADMITTED_YET',
-      message:
-        `${server.url} could not be updated to the cluster id that the last recovery assigned: ${error.message}`,
+      message: `${server.url} could not be updated to the cluster id that the last recovery assigned: ${error.message}`,
       why: 'a recovery interrupted the backfill of this server; run the same command again to retry',
       changed: error.changed,
       next: [seq('status')],

@@ -338,8 +338,7 @@ function unasked({ ours, stores }: Scene, height: Height): Doubt[] {
       host && dir
         ? passStore({ name: id, host, dir })
         : advice(`run this command on the host of ${id}, and pass its store with --store`);
-    const text =
-      `${id} is running and has ${own} blocks, but cannot be queried (${store?.why ?? 'it has no --http'})`;
+    const text = `${id} is running and has ${own} blocks, but cannot be queried (${store?.why ?? 'it has no --http'})`;
     return doubt('unread', text, { holder: { name: `the store of ${id}` }, remedy });
   });
 }

@@ -148,9 +148,7 @@ function impossible(
     ...evidence.nodes.flatMap((node) =>
       node.view === null && !sought.includes(node.id) ? [reachCommand(node.url, node.why)] : [],
     ),
-    advice(
-      `if ${unsure.join(', ')} ran on other servers before, bring those servers back, or stop them permanently`,
-    ),
+    advice(`if ${unsure.join(', ')} ran on other servers before, bring those servers back, or stop them permanently`),
     asDryRun(withFlags(command, { 'old-server-is-gone': unsure.join(',') })),
   ];
   const stores = (roster?.others ?? []).flatMap((one) => (one.isRunning || one.isReplaced ? [] : startStore(one.seat)));

@@ -64,8 +64,7 @@ export function firstCandidacy(plan: RepairPlan, evidence: RepairEvidence, optio
   if (plan.hand.by !== 'own-term')
     throw new SeqError({
       code: 'BUG',
-      message:
-        'this command was asked to take the lease for the repair, but the plan assigns the repair differently',
+      message: 'this command was asked to take the lease for the repair, but the plan assigns the repair differently',
       why: plan.hand.by,
       changed: 'nothing',
       next: [],

@@ -131,8 +131,7 @@ export function planRepair(evidence: RepairEvidence, wish: RepairWish): RepairPl
       node: '',
       height,
       class: 'missing',
-      why:
-        `height ${height} is committed, but no reachable node holds that block; a sequencer's store must have it`,
+      why: `height ${height} is committed, but no reachable node holds that block; a sequencer's store must have it`,
       copies: [],
       stores: [],
       next: [seq('stream tail', { from: height, to: height })],

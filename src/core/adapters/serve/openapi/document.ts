@@ -3,8 +3,7 @@ import { LANE_PREFIX, NDJSON, pathsOf, ROUTES, type Answer, type Content, type R
 import { named, SCHEMAS, text, whole, type Schema } from './schemas.js';
 
 const ERRORS: Record<number, string> = {
-  307:
-    'LANE_MOVED: this process is handing over its lanes before it exits. The Location header has the new address.',
+  307: 'LANE_MOVED: this process is handing over its lanes before it exits. The Location header has the new address.',
   400: 'The request is malformed.',
   401: 'TOKEN_NEEDED.',
   403: 'The token does not allow this route or lane, or the caller is refused for another reason.',

@@ -52,9 +52,7 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
       `${differ}; ${outcomes.join('; ')}`,
       [],
       [
-        advice(
-          'start one more sequencer with an empty store; the application state that it computes breaks the tie',
-        ),
+        advice('start one more sequencer with an empty store; the application state that it computes breaks the tie'),
         ...ofDeploy,
         advice(
           'or, if you know which application state is right, restart the sequencer that has this state ' +
