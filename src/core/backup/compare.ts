@@ -141,7 +141,7 @@ function doubtOf({ source, chain }: Pair): string | undefined {
 function unproven(target: string, doubt: string): SeqError {
   return backupForeign(
     target,
-    `${doubt}, and there is no evidence that the cluster still has the backup's chain after a later recovery`,
+    `${doubt}, and there is no evidence that the cluster still has the backup's chain after a later ` + 'recovery',
   );
 }
 
@@ -154,7 +154,8 @@ function forked(target: string, { chain }: Pair, height: Height): SeqError {
 }
 
 function outOfOrder(target: string, { source, chain }: Pair, height: Height): SeqError {
-  const order = `the backup's block ${height} of ${laneName(chain.lane)} is older than this sequencer's block ${source.head}`;
+  const order =
+    `the backup's block ${height} of ${laneName(chain.lane)} ` + `is older than this sequencer's block ${source.head}`;
   return backupForeign(target, `${order}, so a recovery has discarded blocks since the backup`);
 }
 

@@ -38,7 +38,8 @@ export function restoreRefused(
       return backupDamaged(name, damages, [
         advice('copy the backup again, because these files alone cannot be restored'),
       ]);
-    const text = `if you have no intact copy, move ${shared.file} out of the target; a restore then lacks the newest blocks`;
+    const text =
+      `if you have no intact copy, move ${shared.file} out of the target; ` + `a restore then lacks the newest blocks`;
     return backupDamaged(name, damages, [advice(text)]);
   }
   const next: NextStep[] = [];

@@ -178,7 +178,8 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   if (absent.length === 0) return [];
   const forgotten = absent.map(({ id, seat }) => ({ id, ...seat }));
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
-  const forgets = `after this recovery, automatic recovery no longer waits for ${namesText(absent.map(({ text }) => text))}`;
+  const forgets =
+    'after this recovery, automatic recovery no longer waits for ' + `${namesText(absent.map(({ text }) => text))}`;
   return [risk === undefined ? forgets : `${forgets}; ${risk}`];
 }
 
@@ -199,7 +200,8 @@ export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { 
     : runs
       ? (['STORE_LOCKED', EXIT.precondition, `the sequencer of ${wrong} is running; stop it first`] as const)
       : (['STORE_NOT_FOUND', EXIT.notFound, `automatic recovery knows no store or sequencer named ${wrong}`] as const);
-  const why = 'a store can be forgotten only if it is registered for automatic recovery and its sequencer is stopped';
+  const why =
+    'a store can be forgotten only if it is registered for automatic recovery and its sequencer is ' + 'stopped';
   throw new SeqError({
     code,
     exit,

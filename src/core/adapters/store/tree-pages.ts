@@ -109,7 +109,9 @@ function gapBetween(spans: { start: number; end: number }[], from: number, to: n
   let at = from;
   for (const { start, end } of spans.sort((a, b) => a.start - b.start)) {
     if (start !== at)
-      return `the page's entries are not contiguous (one begins at offset ${start}, and the previous one ends at ${at})`;
+      return (
+        `the page's entries are not contiguous (one begins at offset ${start}, and the previous one ends ` + `at ${at})`
+      );
     at = end;
   }
   return at === to ? undefined : `the page's entries end at offset ${at} instead of ${to}`;

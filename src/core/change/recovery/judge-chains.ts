@@ -68,7 +68,8 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     const rival =
       `holds block ${head.hash.slice(0, 8)} (epoch ${head.epoch}) at height ${head.height}, but the ` +
       `chain has block ${there.slice(0, 8)} there`;
-    const finding = `${says}, where the chain has ${there.slice(0, 8)}; the node's newest block is removed and kept as evidence`;
+    const finding =
+      `${says}, where the chain has ${there.slice(0, 8)}; the node's newest block is removed and kept ` + 'as evidence';
     return { action: 'refill', finding, doubt: isRival ? doubt('gap', rival) : state };
   }
   if (there === undefined && head.height < top.height) {
@@ -128,7 +129,8 @@ export function judgeStore(
   }
   if (isGivenUp(own, yardstick))
     return {
-      finding: `${says}, on an old chain (generation ${own.provenance.generation}) that an earlier recovery abandoned`,
+      finding:
+        `${says}, on an old chain (generation ${own.provenance.generation}) that an earlier recovery ` + 'abandoned',
     };
   if (store.isHeadOnly && own.chain.links.length === 0 && there === undefined)
     return {

@@ -128,7 +128,8 @@ export class SnapshotChoice {
       return;
     }
     if (this.unusable.first !== undefined && store.first() > 1)
-      this.stranded = `${this.unusable.first}, no other snapshot is usable, and the blocks below ${store.first()} are trimmed`;
+      this.stranded =
+        `${this.unusable.first}, no other snapshot is usable, ` + `and the blocks below ${store.first()} are trimmed`;
     // The fault may not have been in the snapshots, and may pass. So all of them are tried again.
     this.unusable.forget();
   }
@@ -149,7 +150,9 @@ export class SnapshotChoice {
     } else if (detour === 'trying' && !isBarred) {
       // A child without a version goes on with its state, so its changed logic gets as few old blocks as can be.
       this.detour = 'failed';
-      child.reopen('the application state differs from the recorded state history even when that snapshot is not used');
+      child.reopen(
+        'the application state differs from the recorded state history even when that snapshot is not ' + 'used',
+      );
     }
   }
 
@@ -260,7 +263,7 @@ export class SnapshotChoice {
     this.fetch.reject(id);
     throw snapshotDamaged(
       id,
-      `the snapshot's block ${height} is not in this chain, because a recovery has discarded blocks since`,
+      `the snapshot's block ${height} is not in this chain, because a recovery has discarded blocks ` + 'since',
     );
   }
 

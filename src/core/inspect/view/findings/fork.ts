@@ -20,7 +20,8 @@ function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Findi
   if (forks.length === 0) return undefined;
   const [name, fork] = forks.sort(([a], [b]) => a.localeCompare(b))[0]!;
   const more = forks.length > 1 ? ` (also forked: ${namesText(forks.slice(1).map(([other]) => other))})` : '';
-  const reason = `${name === DEFAULT_LANE ? 'the chain' : `lane ${name}`} has forked and is stopped: ${forkText(fork)}${more}`;
+  const reason =
+    `${name === DEFAULT_LANE ? 'the chain' : `lane ${name}`} has forked and is stopped: ` + `${forkText(fork)}${more}`;
   const stores = forks.map(([, { store }]) => store);
   const plan = (store: string[]) => ({ ...seq('cluster recover', { store, 'dry-run': true }), lane: DEFAULT_LANE });
   const hosts = [...new Set(stores.map(({ host }) => host))];

@@ -325,7 +325,8 @@ function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefine
   const facts = onlyServing(all);
   const reasons = [...facts.sequencers.map(whyUnable), ...facts.absent.map(lastSeen)];
   if (reasons.length === 0 || facts.sequencers.some(canLead)) return undefined;
-  const reason = `the default lane accepts no items, because only sequencers with --lanes are running; ${reasons.join('; ')}`;
+  const reason =
+    `the default lane accepts no items, because only sequencers with --lanes are ` + `running; ${reasons.join('; ')}`;
   const next = makeAble(facts, '', options);
   return { verdict: 'WARN', code: 'NO_STANDBY', reason, nodes: [], next, toldAbsent: facts.absent };
 }

@@ -78,7 +78,8 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[]
   if (s.margin === 'falling') {
     found.push(warning('RETENTION_CLOSING', `${behind}; the nodes will soon trim the blocks that it needs`, [], watch));
   } else if (s.stranded !== undefined) {
-    const stranded = `${behind}; the nodes and the other sequencers have trimmed the blocks that it needs; ${s.stranded}`;
+    const stranded =
+      `${behind}; the nodes and the other sequencers have trimmed the blocks that it ` + `needs; ${s.stranded}`;
     found.push(warning('RETENTION_LOST', stranded, [], seq('explain', 'RETENTION_LOST')));
   } else if (s.margin === 'outside') {
     const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
@@ -137,7 +138,7 @@ function addressFindings({ sequencers }: Facts): Finding[] {
   for (const { id, url, alive, role } of sequencers)
     if (url !== '' && alive && role !== 'stopping') at.set(url, [...(at.get(url) ?? []), id]);
   const fix = advice(
-    'start each sequencer with --advertise http://HOST:PORT, an address that every sequencer can reach',
+    'start each sequencer with --advertise http://HOST:PORT, an address that every sequencer can ' + 'reach',
   );
   return [...at]
     .filter(([, ids]) => ids.length > 1)
@@ -160,6 +161,7 @@ function reachFindings({ sequencers, leader }: Facts): Finding[] {
 function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly SequencerRow[]): Finding[] {
   const takers = sequencers.filter(({ alive, role, url }) => alive && role !== 'stopping' && url !== '');
   if (producer !== AGREED_PRODUCERS.batch || takers.length === 0) return [];
-  const reason = `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}, because it runs without --http`;
+  const reason =
+    `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}, because ` + `it runs without --http`;
   return [warning('LEADER_UNREACHED', reason, [], advice(`restart ${id} with --http`))];
 }
