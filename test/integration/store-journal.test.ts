@@ -316,7 +316,7 @@ test.each<[string, (at: string) => unknown, RegExp, number]>([
   [
     'both copies of a frame before the last',
     (at) => overwrite(at, 2 * PAIR_BYTES, Buffer.alloc(PAIR_BYTES)),
-    /frame 2 cannot be read/,
+    /record 2 cannot be read/,
     1,
   ],
   [
