@@ -114,7 +114,8 @@ export const CHANGES: Record<string, (site: Site) => Promise<void>> = {
   async 'the first name server is silent'(site) {
     site.dns.silent = 1;
     await site.cutConnections();
-    expect(await site.seq('check', 'quorum', '--timeout', '1m')).toMatchObject({ code: 0 });
+    const { code, stdout } = await site.seq('check', 'quorum', '--timeout', '1m');
+    expect(code, stdout).toBe(0);
     await site.expectWorking();
     site.dns.silent = 0;
   },
