@@ -142,7 +142,8 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
       else if (isNearEnd(view)) reasons.push(`${name} has an implausibly high epoch (${view.epoch})`);
       else if (view.lock && !mine && !(view.lock.pttlMs >= 0 && at - seen.at > view.lock.pttlMs))
         reasons.push(`${name} is locked by ${view.lock.owner}`);
-      else if (!mine && view.hold) reasons.push(`${name} has elections paused by ${view.hold.by}: ${view.hold.reason}`);
+      else if (!mine && view.hold)
+        reasons.push(`${name} has a hold (elections paused by ${view.hold.by}: ${view.hold.reason})`);
       else if (!mine && view.handover && view.handover.to !== id)
         reasons.push(`${name} is reserved for a handover to ${view.handover.to}`);
       else votes.push({ node, epoch: view.epoch });
