@@ -104,7 +104,7 @@ test('a lane that nobody runs → no command says OK or WARN, also without --lan
     expect(await ask('status --lanes *')).toMatchObject({ verdict: 'OK' });
     await ask('lane add t-1');
     const { told } = await verdicts('NO_LEADER');
-    expect(told).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met', "seq run --id seq-new --lanes '*'"]);
+    expect(told).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met', "seq run --id seq-new --http 127.0.0.1 --lanes '*'"]);
 
     execSync(`redis-cli -p ${stage.servers[0]!.port} config set maxmemory-policy allkeys-lru`);
     const warned = await verdicts('NO_LEADER');
