@@ -12,7 +12,10 @@ import type { FolderAtHand } from '../../core/change/recovery/read-store.js';
 import { recoveryLines } from '../present/cluster/recover.js';
 import { confirmChange, type Asking } from '../support/confirm.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
-import type { Cluster } from './open-cluster.js';
+import { checkNode, type Cluster } from './open-cluster.js';
+
+/** A checkup makes some dozens of round trips. */
+const CHECKUP_MS = 10_000;
 
 interface Reader {
   /** The name of this machine. */
@@ -28,7 +31,7 @@ export async function recoveryOf(
 ): Promise<
   Pick<
     RecoveryRequest,
-    'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'known' | 'readHere' | 'random' | 'roster'
+    'access' | 'home' | 'cluster' | 'listed' | 'stores' | 'known' | 'readHere' | 'random' | 'roster' | 'durableUrls'
   >
 > {
   const { lane } = cluster.identity;
@@ -63,6 +66,7 @@ export async function recoveryOf(
     listed: cluster.readdressed.map(({ id, from }) => ({ id, url: from })),
     stores,
     random: cluster.machine.random,
+    durableUrls: () => durableUrls(cluster),
   };
 }
 
@@ -99,6 +103,19 @@ export function atHand(
     return chain && { ...chain, id, owner, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };
   return { lanes, registry, roster, isCopy, owner, restoredAtMs, chainOf };
+}
+
+/** The nodes with `appendfsync always`. One that does not show its settings may not have it. */
+async function durableUrls({ nodes }: Cluster): Promise<string[]> {
+  const replies = await Promise.all(nodes.map((node) => checkNode(node, CHECKUP_MS)));
+  const settings = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.config : null));
+  return nodes.filter((_, at) => syncsEachWrite(settings[at] ?? {})).map(({ url }) => url);
+}
+
+/** With `no-appendfsync-on-rewrite`, Redis syncs nothing while it saves a dump or rewrites its append-only file. */
+function syncsEachWrite(config: Record<string, string>): boolean {
+  const skipsSyncs = config['no-appendfsync-on-rewrite'] === 'yes';
+  return config['appendonly'] === 'yes' && config['appendfsync'] === 'always' && !skipsSyncs;
 }
 
 /** Shows the plan and waits for its confirmation. `yes` confirms only a plan that needs no acceptance of a loss. */

@@ -41,6 +41,7 @@ interface Planned {
   digest: string;
   dataLoss: DataLoss;
   needsAcceptance: boolean;
+  areNodesDurable?: boolean;
 }
 
 /**
@@ -48,13 +49,14 @@ interface Planned {
  * `idleHere`: the directories of the roster's stores on this host that neither run nor were passed.
  */
 export function stepsToApply(plan: Planned, command: GivenStep, idleHere: readonly string[]): NextStep[] {
-  const { lanes, recovers, relists, digest, dataLoss, needsAcceptance } = plan;
+  const { lanes, recovers, relists, digest, dataLoss, needsAcceptance, areNodesDurable } = plan;
   if (!relists && !lanes.some(({ state }) => state === 'planned')) return [];
   const plans = recovers.flatMap(({ result }) => (result?.outcome === 'plan' ? result.plan : []));
   const confirm = recovers.length > 0 && digest.slice(0, 8);
   const confirmed = withFlags(command, { 'accept-possible-loss': needsAcceptance, confirm });
+  // Scripts written for 0.3.0 take the confirmation for durable nodes from `next`.
   const apply =
-    needsAcceptance || dataLoss.risk === 'possible'
+    needsAcceptance || (dataLoss.risk === 'possible' && !areNodesDurable)
       ? advice('only if you accept the risk of data loss', confirmed)
       : confirmed;
   // The stores that are passed choose the side of a fork, so no step may add one.

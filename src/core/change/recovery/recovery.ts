@@ -55,6 +55,8 @@ export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> 
   isFleet?: boolean;
   /** In a cluster with automatic recovery. `others`: its stores that are not among `stores`. */
   roster?: KnownRoster | undefined;
+  /** The addresses of the nodes that run with `appendfsync always`. */
+  durableUrls?(): Promise<string[]>;
   random: Random;
   operator: Operator;
   reason: string;
@@ -76,6 +78,8 @@ export interface Recovery extends EveryLaneDone<LaneDecision> {
   doubts: string[];
   /** Some lane has doubts, and no proof that they are harmless. */
   needsAcceptance: boolean;
+  /** The plan has no doubts, and every node syncs each write. That proves nothing about the time before the outage. */
+  areNodesDurable: boolean;
   /** The nodes have forgotten the lane registry, and get it back. */
   relists: boolean;
   knownLanes: KnownLanes;
@@ -113,8 +117,12 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     home === DEFAULT_LANE &&
     lanes.every(({ state }) => state !== 'left' && (state !== 'refused' || request.roster === undefined)) &&
     plans.some(({ lane, configuration }) => configuration.settings.autoRecover && (request.roster || lane === home));
+  const dataLoss = dataLossOf(plans);
+  const mayBeDurable = dataLoss.risk === 'possible' && plans.every(({ doubts }) => doubts.length === 0);
+  const durableUrls = (mayBeDurable && (await request.durableUrls?.())) || [];
   return {
-    dataLoss: dataLossOf(plans),
+    dataLoss,
+    areNodesDurable: mayBeDurable && plans.every(({ nodes }) => nodes.every(({ url }) => durableUrls.includes(url))),
     needsAcceptance: plans.some((plan) => plan.doubts.length > 0 && riskOf(plan) !== 'none'),
     lanes,
     recovers,
