@@ -147,7 +147,7 @@ test('divergence: an outvoted replica is named, refuses, stays out after a resta
   const { height } = await replicas.submit(a, 'bug:c');
   const { digest } = await replicas.state(a);
   const named = new RegExp(
-    `first differ at height ${height} \\(a, b: "${digest}"; c: "[0-9a-f]{16}"\\); c is outvoted`,
+    `first differ at height ${height} \\(a, b: "${digest}"; c: "[0-9a-f]{16}"\\); c is in the minority`,
   );
   await replicas.untilFinding(named);
   expect((await ask('check', 'all', ...nodes)).data).toMatchObject({ verdict: 'WARN', reasonCode: 'STATE_DIVERGED' });
@@ -181,7 +181,7 @@ test('divergence: no majority, and the leader dies → the other waits until an 
   await replicas.kill(waiting);
   await replicas.submit(await replicas.start('b', ['--trust-state']), 'b leads');
   await replicas.start('a');
-  await replicas.untilFinding(/a is outvoted/);
+  await replicas.untilFinding(/a is in the minority/);
 });
 
 test('many lanes: each has its snapshots and its own verdict', async () => {
@@ -195,7 +195,7 @@ test('many lanes: each has its snapshots and its own verdict', async () => {
   const c = await replicas.start('c');
   for (const lane of ['one', 'two']) expect((await replicas.state(c, lane)).openedAt).toBeGreaterThan(0);
   const { height } = await replicas.submit(a, 'bug:b', 'two');
-  await replicas.untilFinding(new RegExp(`at height ${height} .*b is outvoted`), '--lane', 'two');
+  await replicas.untilFinding(new RegExp(`at height ${height} .*b is in the minority`), '--lane', 'two');
   expect((await ask('check', 'all', '--lanes', '*', ...nodes)).data.reasonCode).toBe('STATE_DIVERGED');
   expect(await replicas.state(b, 'one')).toMatchObject({ items: 1 });
 });

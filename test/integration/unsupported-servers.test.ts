@@ -24,8 +24,8 @@ async function refusalOf(...args: string[]): Promise<string> {
 
 describe.skipIf(process.platform !== 'linux')('a server that cannot be a node', () => {
   test.each<[string, () => RedisOptions]>([
-    ['SERVER_UNSUPPORTED r1 .* shows no run_id', () => ({ program: serverWithout('run_id', home) })],
-    ['SERVER_UNSUPPORTED r1 .* shows no master_replid', () => ({ program: serverWithout('master_replid', home) })],
+    ['SERVER_UNSUPPORTED r1 .* lacks run_id', () => ({ program: serverWithout('run_id', home) })],
+    ['SERVER_UNSUPPORTED r1 .* lacks master_replid', () => ({ program: serverWithout('master_replid', home) })],
     ['SERVER_UNSUPPORTED r1 .* not allow INFO in a script', () => ({ args: ['--rename-command', 'INFO', ''] })],
     ['SERVER_UNSUPPORTED r1 .* no command EVALSHA', () => ({ args: ['--rename-command', 'EVALSHA', ''] })],
     ['REDIS_CLUSTER r1 .* part of a Redis Cluster', () => ({ args: ['--cluster-enabled', 'yes'] })],
@@ -67,7 +67,7 @@ describe.skipIf(process.platform !== 'linux')('a server that cannot be a node', 
 
     test('node replace and cluster resize → refused by name', async () => {
       const { url } = await start({ program: serverWithout('master_replid', home) });
-      const refused = /^78 SERVER_UNSUPPORTED .* shows no master_replid/;
+      const refused = /^78 SERVER_UNSUPPORTED .* lacks master_replid/;
       expect(await refusalOf('node', 'replace', '--on', 'r3', '--to', url, '--yes', ...nodes())).toMatch(refused);
       expect(await refusalOf('cluster', 'resize', '--add', `r4=${url}`, '--yes', ...nodes())).toMatch(refused);
     });
@@ -75,7 +75,7 @@ describe.skipIf(process.platform !== 'linux')('a server that cannot be a node', 
     test('it takes the address of a member → node admit is refused by name', async () => {
       await members[2]!.restart({ program: serverWithout('run_id', home) });
       expect(await refusalOf('node', 'admit', '--on', 'r3', ...nodes())).toMatch(
-        /^78 SERVER_UNSUPPORTED r3.* shows no run_id/,
+        /^78 SERVER_UNSUPPORTED r3.* lacks run_id/,
       );
     });
   });
