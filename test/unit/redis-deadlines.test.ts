@@ -13,8 +13,9 @@ beforeEach(() => {
   deadlines = new Deadlines();
 });
 afterEach(() => {
-  vi.useRealTimers();
+  // In the other order, restoring a spy on setTimeout would put the fake one back for later files.
   vi.restoreAllMocks();
+  vi.useRealTimers();
 });
 
 /** The fake clock runs an immediate that a timer has set one millisecond later. */
