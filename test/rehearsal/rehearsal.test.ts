@@ -81,6 +81,7 @@ const MENDED = [
   ['the default lane begins anew after the other lanes were recovered, and keeps their format level', 17924],
   ['all stores are replaced, and the forgotten ones return to a running cluster', 31],
   ['they start first after a power cut, and the operator chooses a side of the fork', 81],
+  ['a lane is recovered from dumps that are older than a resize, and its sequencer lists the new nodes', 824],
 ] as const;
 
 describe('rehearsal', () => {

@@ -5,7 +5,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { stepLine } from '../../base/step-lines.js';
 import { advice, blank, manual, seq } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import { familyOf, generationOf, isRetired } from '../../format/generation.js';
+import { familyOf, generationOf } from '../../format/generation.js';
 import { haveAllRestarted, sinceGeneration } from '../../nodes/membership.js';
 import { pause } from '../../nodes/pause.js';
 import { refuseUnfit } from '../../change/operate/unfit-nodes.js';
@@ -25,10 +25,11 @@ import {
   type Fault,
   type Seen,
 } from './node-faults.js';
+import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
 import { leaveTrace, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
-import type { FoundCluster } from '../../nodes/found-cluster.js';
+import type { FoundCluster, OpenCluster } from '../../nodes/found-cluster.js';
 import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
 
@@ -40,7 +41,7 @@ const BOOT_MS = 2000;
  * Opens the nodes and waits while fewer than a quorum answer. Returns the cluster and the settings from its
  * configuration. Null: the process was told to stop meanwhile.
  */
-export async function waitForCluster<Cluster extends FoundCluster>(
+export async function waitForCluster<Cluster extends OpenCluster>(
   settings: StartSettings,
   ports: StartPorts<Cluster>,
   signal: AbortSignal,
@@ -96,7 +97,7 @@ export async function waitForCluster<Cluster extends FoundCluster>(
 
 /** False: not yet; ask again. An object: the nodes are empty, and the sequencers will recover them. */
 async function usable(
-  cluster: FoundCluster,
+  cluster: OpenCluster,
   replies: readonly Answer[],
   settings: StartSettings,
   ports: StartPorts,
@@ -106,7 +107,7 @@ async function usable(
   let seen = replies.flatMap(({ node, reply }): Seen[] =>
     reply.outcome === 'accepted' ? [{ port: node, view: reply.value }] : [],
   );
-  refuseStrangers(cluster, log, hasLostQuorum(cluster, replies));
+  await checkNodeList(cluster, log, hasLostQuorum(cluster, replies));
   const faults = [...(await deniedNodes(cluster, replies)), ...unsupportedNodes(replies), ...unfitNodes(cluster, seen)];
   tolerate(cluster, replies, faults, log);
   seen = seen.filter(({ port }) => !faults.some(({ node }) => node === port));
@@ -177,67 +178,6 @@ async function awaitsRecovery(
 async function isRecoveredSoon(cluster: FoundCluster, ports: StartPorts, signal: AbortSignal): Promise<boolean> {
   await pause(ports.clock, BOOT_MS, signal);
   return signal.aborted || awaitsRecovery(cluster, ports);
-}
-
-/**
- * Throws when the list names a server that answers and that is no member: the operator counts on more nodes than there
- * are.
- */
-function refuseStrangers(cluster: FoundCluster, log: HostLog, isLost: boolean): void {
-  const { configuration } = cluster;
-  if (configuration === null) return;
-  const members = configuration.members.map(({ id }) => id).join(', ');
-  const named = cluster.strangers.filter(({ port }) => {
-    const reply = cluster.views.get(port.id);
-    return reply?.outcome === 'accepted' && !isRetired(reply.value);
-  });
-  if (named.length > 0 && !isLost) {
-    const ids = named.map(({ port }) => `${port.id} (${port.url})`);
-    throw new SeqError({
-      code: 'NOT_MEMBER',
-      message:
-        `${ids.join(', ')} ${named.length === 1 ? 'is not a member' : 'are not members'} of cluster ` +
-        cluster.identity.cluster,
-      why:
-        `the members are ${members}; the membership is stored on the nodes, and listing other addresses does not ` +
-        'change it',
-      changed: 'nothing',
-      next: [
-        advice(`list only ${members}, or some of these members; the other members are discovered automatically`),
-        seq('status'),
-      ],
-    });
-  }
-  // A removed node stays in a list until somebody edits it, and a sequencer that is started meanwhile must not stand
-  // still for that. All members are known without it.
-  for (const { port, listed } of cluster.strangers) {
-    const reply = cluster.views.get(port.id);
-    const what = listed.id === null ? port.url : `${port.id} (${port.url})`;
-    const why = reply?.outcome === 'accepted' ? reply.value.admissionWhy : 'it does not respond';
-    log.line(
-      'warn',
-      `${what} is not a member of the cluster, and is ignored: ${why}`,
-      { code: 'NOT_MEMBER' },
-      port.url,
-    );
-  }
-  for (const { id, from, to } of cluster.readdressed)
-    log.line(
-      'warn',
-      `using ${to} for ${id}, because the server at ${from} is not the current ${id}`,
-      { node: id, code: 'NODE_ADDRESS' },
-      `${id} ${to}`,
-    );
-  const found = cluster.nodes.filter((_, at) => cluster.listed[at] === null);
-  if (found.length > 0) {
-    const list = found.map(({ id, url }) => `${id} (${url})`).join(', ');
-    log.line(
-      'info',
-      `discovered cluster members that are not in the node list: ${list}`,
-      { quorum: cluster.quorum },
-      list,
-    );
-  }
 }
 
 /**
