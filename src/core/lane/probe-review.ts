@@ -61,9 +61,11 @@ export class ProbeReview {
   /** True when another probe would change nothing that this follower says or does. */
   get settled(): boolean {
     const { producer, store } = this.options;
-    const { eligibility, contradictions, damage } = this.parts;
-    if (!this.calm || !eligibility.ready || contradictions.suspected) return false;
-    return producer.ready().ready && store.keysInDoubt !== true && damage.known.every((one) => !one);
+    const { eligibility, contradictions, damage, child } = this.parts;
+    if (!this.calm || contradictions.suspected) return false;
+    // A child that becomes ready causes a probe. The polls of a thousand waiting lanes would only slow their loading.
+    const isSteady = eligibility.ready ? producer.ready().ready : eligibility.lacksOnlyProducer && child.awaitsOpen;
+    return isSteady && store.keysInDoubt !== true && damage.known.every((one) => !one);
   }
 
   /** `at`: the time at which the locks are judged. They have run on since the probe. */

@@ -80,17 +80,7 @@ class Folder implements SnapshotFolder {
   }
 
   async *content(id: string): AsyncGenerator<Uint8Array> {
-    const { files } = decodeManifest(id, await this.manifest(id));
-    try {
-      for (const { path, bytes } of files) {
-        const file = join(this.pathOf(id), path);
-        const { size } = await stat(file);
-        if (size !== bytes) throw snapshotDamaged(id, `the file ${quoted(path)} has ${size} bytes, not ${bytes}`);
-        yield* chunksOf(file);
-      }
-    } catch (error) {
-      throw asDamage(id, error);
-    }
+    yield* this.readFiles(id, decodeManifest(id, await this.manifest(id)));
   }
 
   async prove(id: string): Promise<SnapshotManifest> {
@@ -99,7 +89,7 @@ class Folder implements SnapshotFolder {
     const named = new Set(manifest.files.map(({ path }) => path));
     const added = found.files.find((path) => !named.has(path));
     if (added !== undefined) throw snapshotDamaged(id, `the file ${quoted(added)} was added to the snapshot`);
-    await proveContent(id, manifest, this.content(id));
+    await proveContent(id, manifest, this.readFiles(id, manifest));
     return manifest;
   }
 
@@ -180,6 +170,19 @@ class Folder implements SnapshotFolder {
       await rename(`${path}.new`, path);
     }
     await sync(this.name);
+  }
+
+  private async *readFiles(id: string, { files }: SnapshotManifest): AsyncGenerator<Uint8Array> {
+    try {
+      for (const { path, bytes } of files) {
+        const file = join(this.pathOf(id), path);
+        const { size } = await stat(file);
+        if (size !== bytes) throw snapshotDamaged(id, `the file ${quoted(path)} has ${size} bytes, not ${bytes}`);
+        yield* chunksOf(file);
+      }
+    } catch (error) {
+      throw asDamage(id, error);
+    }
   }
 
   private ofThisChain(id: string, bytes: Buffer): SnapshotManifest {

@@ -39,6 +39,7 @@ export interface EligibilityOptions {
 export class Eligibility {
   private could = false;
   private isLastResort = false;
+  private isProducerUnready = false;
   private reason = 'it has not contacted the nodes yet';
   private retained: RetentionMargin = 'inside';
   private slow = false;
@@ -53,6 +54,11 @@ export class Eligibility {
   /** It is ready, or only its child is behind: then it leads when nobody else does. */
   get mayTry(): boolean {
     return this.could || this.isLastResort;
+  }
+
+  /** The last probe found nothing in the way but the producer. */
+  get lacksOnlyProducer(): boolean {
+    return this.isProducerUnready;
   }
 
   /** Why it could not lead, or does not; '' while nothing stands in the way. */
@@ -83,6 +89,7 @@ export class Eligibility {
     const producing = producer.ready();
     this.could = false;
     this.isLastResort = false;
+    this.isProducerUnready = false;
     const answering = admittedViews(seen).length;
     const missing = answering < quorum ? '' : this.judgeSetBack(seen, head, quorum);
     if (answering < quorum) {
@@ -106,6 +113,7 @@ export class Eligibility {
       this.reason = trouble();
     } else if (!producing.ready) {
       this.reason = `its block producer is not ready: ${producing.why}`;
+      this.isProducerUnready = true;
     } else {
       const pause = backoff(seen);
       const behind = producer.machine?.replica?.behind;
@@ -134,6 +142,7 @@ export class Eligibility {
   prevented(reason: string): void {
     this.could = false;
     this.isLastResort = false;
+    this.isProducerUnready = false;
     this.reason = reason;
   }
 

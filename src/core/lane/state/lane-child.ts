@@ -72,6 +72,11 @@ export class LaneChild {
     return this.states?.obstacle ?? '';
   }
 
+  /** The child is starting without a failure, and has not opened this lane yet. */
+  get awaitsOpen(): boolean {
+    return this.replica?.toldHeight === null && this.replica.report().loading === true;
+  }
+
   /** For the presence record and `/readyz`. Undefined without a child. */
   report(): ChildReport | undefined {
     const own = this.replica?.report();
