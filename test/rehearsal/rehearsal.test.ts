@@ -82,6 +82,7 @@ const MENDED = [
   ['all stores are replaced, and the forgotten ones return to a running cluster', 31],
   ['they start first after a power cut, and the operator chooses a side of the fork', 81],
   ['a lane is recovered from dumps that are older than a resize, and its sequencer lists the new nodes', 824],
+  ['the only store of a lane that was made anew is lost and forgotten', 2239],
 ] as const;
 
 describe('rehearsal', () => {

@@ -113,10 +113,13 @@ export async function headsOnNodes(access: RosterAt & LaneAccess): Promise<Roste
     Promise.all(nodes.map((one) => one.close())),
   );
   const open = [...requireQuorum(registry).possible.values()].filter(({ state }) => state !== 'removed');
-  const newest = Math.max(0, ...(await readRoster(access)).posts.map(({ round }) => round));
+  const { roster, posts } = await readRoster(access);
+  const newestRound = Math.max(0, ...posts.map(({ round }) => round));
   const heads = await inTurns([DEFAULT_LANE, ...open.map(({ name }) => name)], LANES_AT_ONCE, async (lane) => {
     const found = await findLane(access, lane);
     const height = headOnNodes(found);
+    // An unknown height must not lose against an earlier entry, such as that of a lane that was made anew.
+    const newest = Math.max(newestRound, roster.least.get(lane)?.generation ?? 0);
     const generation = Math.max(generationOf(found.cluster), height === undefined ? newest : 0);
     return [lane, { generation, height: height ?? MAX_NUMBER }] as const;
   });
