@@ -161,6 +161,17 @@ describe.each([
     expect(chain.receipt('b')).toMatchObject({ height: 2, index: 0 });
   });
 
+  test('store: a key that a submission found to be new comes twice, and again later → the first receipt stands', async () => {
+    const chain = await make({});
+    const maker = new ChainMaker();
+    for (const key of ['a', 'b']) expect(chain.receiptSoon?.(key)).toBeUndefined();
+    await chain.append(maker.block(keyed('a', 'a')));
+    await chain.append(maker.block(keyed('b', 'a')));
+    await chain.append(maker.block(keyed('b')));
+    expect(chain.receipt('a')).toMatchObject({ height: 1, index: 0 });
+    expect(chain.receipt('b')).toMatchObject({ height: 2, index: 0 });
+  });
+
   test(
     'store: window by items → whole blocks leave as soon as the rest covers it, and a key may come ' + 'back',
     async () => {

@@ -58,6 +58,8 @@ const PRUNE_BLOCKS = 10_000;
 const KEYLESS_AT_ONCE = 1000;
 /** Keys that one transaction puts back when the table of keys is made anew. */
 const REBUILT_AT_ONCE = 4096;
+/** More than a block has items. A key that is forgotten only costs a second lookup. */
+const MAX_ABSENT_KEYS = 32_768;
 
 export class KeyIndex {
   readonly proven: ProvenKeys;
@@ -67,6 +69,8 @@ export class KeyIndex {
   isRebuilding = false;
   private window: AddedKeys['window'];
   private readonly unstored = new Map<string, AddedKeys>();
+  /** Keys that a submission has found to be new. Their block is added next, and need not look them up again. */
+  private absent = new Set<string>();
   private readonly queue = new KeyQueue((key) => (this.chain.closed() ? 'unproven' : this.receipt(key)));
   /** The header at which the window began at its last check. */
   private oldest: StoredHeader | undefined;
@@ -94,8 +98,12 @@ export class KeyIndex {
   /** As `receipt`. A key of the window whose block would have to be read is answered later. */
   receiptSoon(key: string): Remembered | Promise<Remembered> {
     if (this.unstored.has(key)) return this.receipt(key);
-    const bytes = this.chain.file.keys.get(Buffer.from(key));
-    if (bytes === undefined) return this.isRebuilding ? 'unproven' : undefined;
+    const bytes = this.chain.file.keys.get(key);
+    if (bytes === undefined) {
+      if (this.isRebuilding) return 'unproven';
+      if (this.absent.size < MAX_ABSENT_KEYS) this.absent.add(key);
+      return undefined;
+    }
     const height = decodeReceipt(bytes)?.height ?? 0;
     return height < this.from || this.proven.knows(height) ? this.receipt(key) : this.queue.add(key, height);
   }
@@ -105,9 +113,12 @@ export class KeyIndex {
     const { height, epoch } = head;
     const records = Buffer.allocUnsafe(keyed.length * RECEIPT_BYTES);
     const added: AddedKeys = { block, names: [], records, window: this.window };
+    const { absent } = this;
+    // Keys of refused items must not stay. A new set is cheaper than deleting them.
+    if (absent.size > 0) this.absent = new Set();
     for (const { key, digest, index } of keyed) {
       // The first receipt is valid as long as it is in the window, even when a later block has the same key.
-      if (this.remembered(key) !== undefined) continue;
+      if (!absent.delete(key) && this.remembered(key) !== undefined) continue;
       writeReceipt(records, added.names.length * RECEIPT_BYTES, { height, index, epoch, digest });
       added.names.push(key);
       this.unstored.set(key, added);
@@ -167,6 +178,7 @@ export class KeyIndex {
     const { chain } = this;
     const { meta, keys, root } = chain.file;
     this.isRebuilding = true;
+    this.absent = new Set();
     await meta.put(META.rebuild, Buffer.from('1'));
     await keys.clearAsync();
     this.proven.allSettled();
