@@ -230,6 +230,10 @@ function laneUnknown(lane: string): string {
   return `have no data for lane ${lane}; the name is wrong, the lane was never added, or the nodes have lost it`;
 }
 
+const IF_GONE = advice(
+  'only if these servers are permanently lost, recover onto new ones; see docs/RECOVERY.md, "A quorum is gone for good"',
+);
+
 function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
   const { quorum } = facts;
   const nodes = members(facts);
@@ -275,7 +279,7 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
     `${noQuorumText(facts)}; ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
     enoughWithSilent
-      ? [...bringBack, ...byLaterMembers(facts)]
+      ? [...bringBack, ...byLaterMembers(facts), ...(silent.every(({ state }) => state === 'DOWN') ? [IF_GONE] : [])]
       : [...sources, seq('cluster recover', { 'dry-run': true })],
   );
 }
