@@ -144,6 +144,15 @@ describe('metrics', () => {
     expect(text.match(/(?<=^seq_lane_items_per_second.*lane="tile-)\d+/gm)?.join(' ')).toBe('12 11 10 9 8 7 6 5 4 3');
   });
 
+  test('alerts: docs/MONITORING.md lists each one that is not a finding', () => {
+    const page = readFileSync(join(root, 'docs/MONITORING.md'), 'utf8');
+    const listed = [...page.matchAll(/^\| (Seq.+?) \| (\w+) \|/gm)].flatMap(([, names, severity]) =>
+      names!.split(', ').map((name) => `${name} ${severity}`),
+    );
+    const others = rules.filter(({ expr }) => !expr.includes('seq_finding'));
+    expect(listed.sort()).toEqual(others.map(({ alert, labels }) => `${alert} ${labels['severity']}`).sort());
+  });
+
   test('metrics: docs/MONITORING.md explains each, and no other', async () => {
     const exported = [...(await exportedNames())];
     const page = readFileSync(join(root, 'docs/MONITORING.md'), 'utf8').split('\n## Metrics')[1] ?? '';

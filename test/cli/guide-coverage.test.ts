@@ -16,7 +16,13 @@ const transcript = (page: string) => (block: Block) => block.page === page && bl
 const runbook = (runbooks: typeof pages) => (block: Block) =>
   block.language === 'sh' && runbooks.some(({ title, text }) => title === block.heading && text.includes(block.body));
 
-const DISK_RUNBOOKS = ['Back up and restore', 'The loss of everything', 'The disk fills up', 'A forked chain'];
+const DISK_RUNBOOKS = [
+  'Back up and restore',
+  'The loss of everything',
+  'The disk fills up',
+  'A forked chain',
+  'A quorum is gone for good',
+];
 
 /** The tests that read whole blocks from a page and run them. */
 const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [

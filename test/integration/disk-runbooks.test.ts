@@ -1,5 +1,6 @@
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
 import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -27,12 +28,19 @@ async function running() {
 }
 
 /** Runs the lines of a page. `seq run` stays in the background, and `beforeRun` comes before it. Returns its address. */
-async function follow(title: string, home: string, nodes: Nodes, beforeRun = async (): Promise<unknown> => 0) {
+async function follow(
+  title: string,
+  home: string,
+  nodes: Nodes,
+  beforeRun = async (): Promise<unknown> => 0,
+  more = {},
+) {
   const address = `127.0.0.1:${await freePort()}`;
   const places = {
     '/mnt/backup/seq': join(home, 'backup'),
     '/var/lib/seq': join(home, 'stores'),
     'HOST:PORT': address,
+    ...more,
   };
   for (const line of [
     ['set', 'prod', ...flagsOf(nodes)],
@@ -41,7 +49,10 @@ async function follow(title: string, home: string, nodes: Nodes, beforeRun = asy
     expect(await runSeq(home, ['context', ...line])).toMatchObject({ code: 0 });
   let digest = '';
   for (const { line, exits, shows } of diskPages.find((page) => page.title === title)!.blocks.flat()) {
-    const located = Object.entries({ ...places, DIGEST: digest }).reduce((text, [a, b]) => text.replaceAll(a, b), line);
+    const located = Object.entries<string>({ ...places, DIGEST: digest }).reduce(
+      (text, [a, b]) => text.replaceAll(a, b),
+      line,
+    );
     const words = shellWords(located).slice(1);
     if (words[0] === 'run') {
       await beforeRun();
@@ -49,7 +60,7 @@ async function follow(title: string, home: string, nodes: Nodes, beforeRun = asy
       afterTest(() => child.kill('SIGKILL'));
       continue;
     }
-    const slow = ['backup', 'explain'].includes(words[0]!) ? [] : ['--node-timeout', '1s'];
+    const slow = ['backup', 'explain', 'context'].includes(words[0]!) ? [] : ['--node-timeout', '1s'];
     const { code, stdout, stderr } = await runSeq(home, [...words, ...slow]);
     expect([code, stdout + stderr], line).toEqual([exits, expect.stringContaining(shows ?? '')]);
     digest = /--confirm (\w+)/.exec(stdout + stderr)?.[1] ?? digest;
@@ -73,6 +84,21 @@ test('runbook: the loss of everything', async () => {
   await runSeq(home, ['backup', 'create', join(home, 'backup'), '--store', join(home, 'stores/a')]);
   await stop();
   const url = await follow('The loss of everything', home, await threeServers());
+  expect(await placeOf(url)).toMatchObject({ height: receipt.height });
+});
+
+test('runbook: a quorum is gone for good', async () => {
+  const home = newHome();
+  const nodes = { r1: await redis(), r2: await startRedis(), r3: await startRedis() };
+  for (const server of [nodes.r2, nodes.r3]) afterTest(() => server.stop());
+  const init = await runSeq(home, ['cluster', 'init', '--auto-recover', ...flagsOf(nodes), '--node-timeout', '1s']);
+  expect(init).toMatchObject({ code: 0 });
+  const a = await start('seq-a', nodes, [], join(home, 'stores/a'));
+  const ended = once(a.child, 'exit');
+  const receipt = await until('a receipt', () => a.submit('order-1'));
+  await Promise.all([nodes.r2.stop(), nodes.r3.stop()]);
+  const addresses = { 'R1:PORT': nodes.r1.url, 'NEW2:PORT': (await redis()).url, 'NEW3:PORT': (await redis()).url };
+  const url = await follow('A quorum is gone for good', home, nodes, () => ended, addresses);
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 });
 

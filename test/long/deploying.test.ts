@@ -195,6 +195,8 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and ROTATION.md', () => {
   test('the token → no request fails, and the old one is refused', async () => {
     const [add, prefer, remove] = blocksOf('The token');
     await newSecret('token');
+    const scoped = 'c'.repeat(48);
+    for (const name of SEQUENCERS) await hosts.run(name, `(echo; echo '${scoped} read') >> /etc/seq/token`);
     await on(SEQUENCERS, add);
     await expect.poll(() => answers(secret('token.new'))).toBe('200 200 ');
     await on(SEQUENCERS, prefer);
@@ -202,6 +204,7 @@ describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and ROTATION.md', () => {
     await more();
     await on(SEQUENCERS, remove);
     await expect.poll(() => answers(secret('token.old'))).toBe('401 401 ');
+    expect(await answers(scoped)).toBe('200 200 ');
     await expectUndisturbed();
   });
 

@@ -31,32 +31,36 @@ const sectionsOf = (file: string) =>
 const titleOf = (section: string) => section.split('\n', 1)[0];
 const ofRecovery = new Map(sectionsOf('RECOVERY.md').map((section) => [titleOf(section), section]));
 
+function pageOf(section: string): Page {
+  const [title = '', ...rest] = section.split('\n');
+  const text = rest.join('\n');
+  const blocks = [...text.matchAll(/```sh\n([\s\S]*?)```/g)].map((match) =>
+    (match[1] as string)
+      .trim()
+      .split('\n')
+      .map((written): Step => {
+        const [line = '', comment = ''] = written.split(/\s+# /);
+        return {
+          line,
+          exits: Number(/exits (\d+)/.exec(comment)?.[1] ?? 0),
+          shows: /shows (.+)$/.exec(comment)?.[1] ?? null,
+        };
+      }),
+  );
+  return { title, text, blocks };
+}
+
 // RUNBOOKS.md keeps the headings that alerts link to, and RECOVERY.md has the text of some.
-const allPages: Page[] = ['RUNBOOKS.md', 'MAINTENANCE.md']
+const allPages = ['RUNBOOKS.md', 'MAINTENANCE.md']
   .flatMap(sectionsOf)
-  .map((section) => ofRecovery.get(titleOf(section)) ?? section)
-  .map((section) => {
-    const [title = '', ...rest] = section.split('\n');
-    const text = rest.join('\n');
-    const blocks = [...text.matchAll(/```sh\n([\s\S]*?)```/g)].map((match) =>
-      (match[1] as string)
-        .trim()
-        .split('\n')
-        .map((written): Step => {
-          const [line = '', comment = ''] = written.split(/\s+# /);
-          return {
-            line,
-            exits: Number(/exits (\d+)/.exec(comment)?.[1] ?? 0),
-            shows: /shows (.+)$/.exec(comment)?.[1] ?? null,
-          };
-        }),
-    );
-    return { title, text, blocks };
-  });
+  .map((section) => pageOf(ofRecovery.get(titleOf(section)) ?? section));
 /** It needs a lab of lanes. All other pages share one lab with one lane. */
 export const fleetPage = allPages.find(({ title }) => title === 'Add and remove machines')!;
 /** They start sequencers of their own (test/integration/disk-runbooks.test.ts). */
-export const diskPages = allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n'));
+export const diskPages = [
+  ...allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n')),
+  pageOf(ofRecovery.get('A quorum is gone for good')!),
+];
 
 const home = newHome();
 // A slow test machine must not make nodes appear dead. (This is only for the commands here: sequencers have their own
