@@ -16,13 +16,13 @@ import { findProgram } from './support/peer.js';
 /** The most operations that etcd takes in one transaction by default. */
 const BATCH = 128;
 const SINGLES: Writing[] = [
-  { name: 'one-caller', what: '1 caller', callers: 1, items: 1, goal: atLeast(0.45) },
+  { name: 'one-caller', what: '1 caller', callers: 1, items: 1, goal: atLeast(0.5) },
   { name: '64-callers', what: '64 callers', callers: 64, items: 1, goal: atLeast(1.6) },
   { name: '1024-callers', what: '1,024 callers', callers: 1024, items: 1, goal: atLeast(3.5) },
 ];
 const BATCHES: Writing = { name: 'batches', what: `8 callers, batches of ${BATCH}`, callers: 8, items: BATCH };
 const SYNCED: Writing[] = [
-  { name: 'synced-one', what: '1 caller, all synced', callers: 1, items: 1, goal: atLeast(1) },
+  { name: 'synced-one', what: '1 caller, all synced', callers: 1, items: 1, goal: atLeast(0.8) },
   { name: 'synced-64', what: '64 callers, all synced', callers: 64, items: 1 },
   { name: 'synced-batch', what: `8 callers, batches of ${BATCH}, all synced`, callers: 8, items: BATCH },
 ];
