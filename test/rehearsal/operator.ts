@@ -274,8 +274,9 @@ export class Operator {
     if (command.kind === 'seq') return value('--store') === undefined ? undefined : this.command(line);
     if (value('--lanes') === undefined)
       return value('--lane') && this.isOwnChoice(value('--lane')!) ? this.command(line) : undefined;
-    const lanes =
-      value('--lanes') === '*' ? this.site.lanes.filter((lane) => holding([lane]).length > 0) : [value('--lanes')!];
+    // The advice is about the lanes of the stores that the command has read.
+    const isRead = (lane: string) => holding([lane]).some(({ running, dir }) => running || words.includes(dir));
+    const lanes = value('--lanes') === '*' ? this.site.lanes.filter(isRead) : [value('--lanes')!];
     const isAdded = lanes.some((lane) => !deployment.ownLanes.includes(lane));
     return isAdded && holding(['']).length === 0 ? this.command(line) : undefined;
   }

@@ -83,6 +83,7 @@ const MENDED = [
   ['they start first after a power cut, and the operator chooses a side of the fork', 81],
   ['a lane is recovered from dumps that are older than a resize, and its sequencer lists the new nodes', 824],
   ['the only store of a lane that was made anew is lost and forgotten', 2239],
+  ['only the stores of a lane of cluster init --lane are at hand, and the fleet is away', 3358],
 ] as const;
 
 describe('rehearsal', () => {
