@@ -98,6 +98,10 @@ test('runbook: a quorum is gone for good', async () => {
   const receipt = await until('a receipt', () => a.submit('order-1'));
   await Promise.all([nodes.r2.stop(), nodes.r3.stop()]);
   const addresses = { 'R1:PORT': nodes.r1.url, 'NEW2:PORT': (await redis()).url, 'NEW3:PORT': (await redis()).url };
+  const listed = Object.values(addresses).flatMap((address, at) => ['--node', `r${at + 1}=${address}`]);
+  const status = await runSeq(home, ['status', ...listed, '--node-timeout', '1s']);
+  expect(status.stdout).toContain('seq cluster recover --dry-run');
+  expect(status.stdout).not.toContain('will recover');
   const url = await follow('A quorum is gone for good', home, nodes, () => ended, addresses);
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 });

@@ -231,7 +231,7 @@ function laneUnknown(lane: string): string {
 }
 
 const IF_GONE = advice(
-  'only if these servers are permanently lost, recover onto new ones; see docs/RECOVERY.md, "A quorum is gone for good"',
+  'only if these servers are permanently lost, recover onto new ones (docs/RECOVERY.md, "A quorum is gone for good")',
 );
 
 function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {

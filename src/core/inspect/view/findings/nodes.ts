@@ -1,4 +1,5 @@
 // Findings about single nodes, each with the command that helps. Pure.
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf, replaces } from '../../../format/generation.js';
 import { USE_NEWER_RELEASE } from '../../../format/newer.js';
@@ -46,7 +47,7 @@ function nodeFinding(
     case 'FOREIGN':
       return foreignFinding(facts, n);
     case 'STRANGER':
-      return warning('NOT_MEMBER', `${id} is ${note}`, [id], seq('config show'), unlist(n));
+      return warning('NOT_MEMBER', `${id} is ${note}`, [id], seq('config show'), unlist(n, facts.lane));
     case 'EMPTY':
     case 'OUT':
       return withCause(facts, n, admissionFinding(facts, n, blocker));
@@ -157,8 +158,11 @@ export function epochDriftFindings(facts: Facts, blocker: Finding | undefined): 
   return [warning('EPOCH_BEHIND', `the nodes have different epochs (${groups.join(', ')})`, behind, seq('epoch heal'))];
 }
 
-function unlist({ id }: NodeRow): NextStep {
-  return manual({ type: 'unlist-node', id }, `remove ${id} from the context, --node or SEQ_NODE`);
+/** One list of nodes serves all lanes, and a resize may have left this lane out. */
+function unlist({ id }: NodeRow, lane: string): NextStep {
+  const remove = `remove ${id} from the context, --node or SEQ_NODE`;
+  const add = `if other lanes use ${id}, add it to this lane with seq cluster resize; otherwise ${remove}`;
+  return manual({ type: 'unlist-node', id }, lane === DEFAULT_LANE ? remove : add);
 }
 
 const REFILL = 'the leader re-admits the node once its admission record is deleted';

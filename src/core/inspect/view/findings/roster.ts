@@ -17,6 +17,10 @@ const WITHOUT_SILENT = advice(
     'recover the cluster on the nodes that respond',
 );
 
+const IF_REPLACED = advice('if the listed servers replace lost ones, do not wait, and recover manually', {
+  ...seq('cluster recover', { 'dry-run': true }),
+  lane: DEFAULT_LANE,
+});
 const IF_IT_LASTS = advice('if there is still no leader, the following command shows what the recovery is missing', {
   ...seq('cluster recover', { 'dry-run': true }),
   lane: DEFAULT_LANE,
@@ -91,6 +95,14 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     const reason = `${lost}; the recovery needs ${list(late.map(seatText))}, which may have stopped`;
     return crit('NO_QUORUM', reason, finding.nodes, [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
   }
+  const elsewhere = isToldLost ? [] : atOtherAddresses(forgetful, seen);
+  if (elsewhere.length > 0)
+    return crit(
+      'NO_QUORUM',
+      `${lost}; the sequencers have ${placesOf(elsewhere)} on record, and recover only the servers that they reach`,
+      finding.nodes,
+      [seq('wait', { for: 'leader', timeout: '1m' }), IF_REPLACED],
+    );
   const [failure] = seen.posts.flatMap((post) => (post.isLive ? (post.failure ?? []) : []));
   const subject = isGivenUp ? 'the chain' : 'them';
   const doing = isToldLost ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
@@ -129,6 +141,12 @@ function membersMissed({ roster }: Posts, { nodes }: Facts): { later: Member[]; 
   // Another address may lead to the same server, so it is named only when the quorum depends on it.
   if (kept.length - unseen.length - silent.length < quorumOf(kept.length)) return { later: unseen, silent };
   return { later: unseen.filter((member) => !rowOf(member)), silent: [] };
+}
+
+/** The members that this command reaches at another address than the stores have kept. It may be the same server. */
+function atOtherAddresses(nodes: readonly NodeRow[], { roster }: Posts): Member[] {
+  const kept = parseConfiguration(roster.home.config)?.members ?? [];
+  return kept.filter(({ id, url }) => nodes.some((node) => node.id === id && node.url !== url));
 }
 
 function placesOf(some: readonly Member[]): string {
