@@ -15,15 +15,17 @@ const TIMEOUT_MS = (MINUTES + 20) * 60_000;
 const ITEMS_PER_SECOND = 20;
 
 /** The lowest of several readings, because requests and handshakes come and go. */
-async function measure(site: Site): Promise<{ heapBytes: number; descriptors: number }[]> {
+async function measure(site: Site): Promise<{ heapBytes: number; codeBytes: number; descriptors: number }[]> {
   return Promise.all(
     site.sequencers.map(async ({ child, pid }) => {
-      const lowest = { heapBytes: Infinity, descriptors: Infinity };
+      const lowest = { heapBytes: Infinity, codeBytes: Infinity, descriptors: Infinity };
       for (let reading = 0; reading < 5; reading++) {
         rmSync(site.file(`heap-${pid}`), { force: true });
         child.kill('SIGUSR2');
         await eventually(() => expect(existsSync(site.file(`heap-${pid}`)) && site.read(`heap-${pid}`)).toMatch(/\d/));
-        lowest.heapBytes = Math.min(lowest.heapBytes, Number(site.read(`heap-${pid}`)));
+        const [heapBytes, codeBytes] = site.read(`heap-${pid}`).split(' ').map(Number);
+        lowest.heapBytes = Math.min(lowest.heapBytes, heapBytes!);
+        lowest.codeBytes = Math.min(lowest.codeBytes, codeBytes!);
         lowest.descriptors = Math.min(lowest.descriptors, readdirSync(`/proc/${pid}/fd`).length);
       }
       return lowest;
