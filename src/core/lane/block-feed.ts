@@ -16,7 +16,8 @@ export interface BlockFeedOptions {
 }
 
 export class BlockFeed {
-  private readonly watchers = new Set<() => void>();
+  /** Replaced at each block. A set that is emptied and filled again keeps its old tables until a full collection. */
+  private watchers = new Set<() => void>();
 
   constructor(private readonly options: BlockFeedOptions) {}
 
@@ -27,7 +28,10 @@ export class BlockFeed {
 
   /** Call it when there is a new block, or when no more blocks will come. */
   wake(): void {
-    for (const wake of [...this.watchers]) wake();
+    const { watchers } = this;
+    if (watchers.size === 0) return;
+    this.watchers = new Set();
+    for (const wake of watchers) wake();
   }
 
   block(height: Height): CommittedBlock | undefined {
