@@ -98,6 +98,8 @@ export function feedHeaders({ type }: Pick<FeedForm, 'type'>): Record<string, st
   return { 'content-type': type, 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
 }
 
+type Outcome = 'copied' | 'ended' | BlockRequest;
+
 export class Feed {
   readonly #over = new AbortController();
   readonly #response: ServerResponse;
@@ -153,13 +155,17 @@ export class Feed {
     const { from, to, memory, firstStored, onStoreReached } = this.options;
     const { signal } = this.#over;
     const { height } = this.api.status();
+    const copyNext = (next: IteratorResult<CommittedBlock>): Outcome | Promise<Outcome> =>
+      next.done ? 'ended' : this.#copyNext(next.value, to > height);
     try {
       // The first block may be refused (below the store), and that must become a status. So the headers wait for it,
       // unless it does not exist yet.
       if (from > height) this.#start();
       while (this.#next <= to && !signal.aborted) {
         if (this.#next === firstStored) onStoreReached();
-        const outcome = await this.#copyNext(to > height);
+        this.#source ??= this.api.follow(this.#next, signal)[Symbol.asyncIterator]();
+        // A live feed spends its time here. What it holds meanwhile reaches the old generation of the heap.
+        const outcome = await this.#source.next().then(copyNext);
         if (outcome === 'ended') return;
         if (outcome === 'copied') continue;
         this.#start();
@@ -172,18 +178,31 @@ export class Feed {
   }
 
   /** Returns a request for memory if the block does not fit now. The block is read again when it does. */
-  async #copyNext(isLive: boolean): Promise<'copied' | 'ended' | BlockRequest> {
-    const { signal } = this.#over;
-    const block = await this.#read();
-    if (block === undefined || signal.aborted) return 'ended';
+  #copyNext(read: CommittedBlock, isLive: boolean): Outcome | Promise<Outcome> {
+    if (this.#over.signal.aborted) return 'ended';
+    const block = this.#held(read);
     if ('maxBytes' in block) return block;
     if (isLive) this.#start();
     // Neither a stored block nor one without items lets the event loop turn by itself.
-    await this.#takeTurn();
+    return this.#turn()?.then(() => this.#writeBlock(block)) ?? this.#writeBlock(block);
+  }
+
+  /** A piece is written whole also when the feed ends meanwhile, so that the last line begins on a line of its own. */
+  async #writeBlock(block: CommittedBlock): Promise<Outcome> {
     for (const piece of this.form.piecesOf(block)) {
       this.options.authorize();
-      if (signal.aborted) return 'ended';
-      await this.#write(piece);
+      if (this.#over.signal.aborted) return 'ended';
+      this.#start();
+      this.#isWriting = true;
+      for (const part of piece) {
+        if (this.#response.destroyed) break;
+        const bytes = Buffer.from(part);
+        for (let at = 0; at < bytes.length; at += PIECE_BYTES)
+          if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
+        const turn = this.#turn();
+        if (turn !== undefined) await turn;
+      }
+      this.#isWriting = false;
     }
     this.#next = block.height + 1;
     this.#lease?.release();
@@ -191,12 +210,9 @@ export class Feed {
     return 'copied';
   }
 
-  async #read(): Promise<CommittedBlock | BlockRequest | undefined> {
+  /** The copy of a large block that all consumers share, or the request for its memory. */
+  #held(block: CommittedBlock): CommittedBlock | BlockRequest {
     const { memory, firstStored } = this.options;
-    this.#source ??= this.api.follow(this.#next, this.#over.signal)[Symbol.asyncIterator]();
-    const next = await this.#source.next();
-    if (next.done) return undefined;
-    const block = next.value;
     if (memory === undefined || block.data.length <= PIECE_BYTES || block.height < firstStored) return block;
     // The suspended source would keep its own copy of the block alive.
     this.#closeSource();
@@ -211,11 +227,13 @@ export class Feed {
     this.#source = undefined;
   }
 
-  async #takeTurn(): Promise<void> {
-    if (performance.now() < this.#burstEndsAt) return;
-    await this.options.pace.turn();
-    this.#burstEndsAt = performance.now() + BURST_MS;
+  /** Undefined: the feed may go on now. */
+  #turn(): Promise<void> | undefined {
+    if (performance.now() < this.#burstEndsAt) return undefined;
+    return this.options.pace.turn()?.then(this.#beginBurst) ?? this.#beginBurst();
   }
+
+  readonly #beginBurst = (): undefined => void (this.#burstEndsAt = performance.now() + BURST_MS);
 
   #start(status = 200): void {
     if (this.#response.headersSent) return;
@@ -223,20 +241,6 @@ export class Feed {
     this.#response.writeHead(status, this.reply.getHeaders() as Record<string, string>).flushHeaders();
     this.#response.socket?.setKeepAlive(true, 30_000);
     if (this.form.opening !== undefined) this.#response.write(this.form.opening);
-  }
-
-  /** A piece is written whole also when the feed ends meanwhile, so that the last line begins on a line of its own. */
-  async #write(piece: Piece): Promise<void> {
-    this.#start();
-    this.#isWriting = true;
-    for (const part of piece) {
-      if (this.#response.destroyed) break;
-      const bytes = Buffer.from(part);
-      for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-        if (!this.#response.write(bytes.subarray(at, at + PIECE_BYTES))) await this.#drained();
-      await this.#takeTurn();
-    }
-    this.#isWriting = false;
   }
 
   async #drained(): Promise<void> {
