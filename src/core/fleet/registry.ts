@@ -165,9 +165,9 @@ export function requireQuorum(registry: Registry): Registry {
       code: 'LANES_FORGOTTEN',
       message:
         `only ${answers.size - forgot.length} of ${members} nodes still have the lane registry, but ${quorum} ` +
-        `are needed; ${forgot.join(', ')} lost their data` +
+        `are needed; ${forgot.join(', ')} restarted or lost their data` +
         (silent.length === 0 ? '' : `, and ${saidBy(silent)}`),
-      why: 'some lanes, or names of removed lanes, may have been recorded only on the nodes that lost their data',
+      why: 'some lanes, or names of removed lanes, may have been recorded only on those nodes',
       changed: 'nothing',
       next: [
         ...(silent.length === 0 ? [] : [advice('bring back the unreachable nodes, which may still have the registry')]),

@@ -116,7 +116,7 @@ export class LaneReader {
     if (cluster === '' && named.length === 0 && unlisted.length > 0 && (await this.hasNoDefaultLane()))
       return { entries, silent: [], doubt: null };
     const forgot = [...registry.answers].flatMap(([node, { remembers }]) =>
-      remembers ? [] : [{ node, why: 'it lost its data and has not received the list of lanes yet' }],
+      remembers ? [] : [{ node, why: 'it restarted or lost its data, and has no list of lanes yet' }],
     );
     const listed = { entries, silent: [...registry.silent, ...forgot] };
     try {
