@@ -225,8 +225,8 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   },
   OOM: {
     meaning:
-      'The Redis server has reached maxmemory. It still accepts new blocks from the leader, but rejects other ' +
-      'writes, such as a backfill.',
+      'The Redis server is out of memory (it has reached maxmemory). It still accepts new blocks from the leader, ' +
+      'but rejects other writes, such as a backfill.',
     causes: ['maxmemory is smaller than the total size of the retained blocks', 'the server also holds other data'],
     todo: ['raise maxmemory on the server, or lower --retain-bytes on the sequencers'],
   },
