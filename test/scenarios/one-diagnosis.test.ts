@@ -307,6 +307,20 @@ test('a terminal reports stopped sequencers once, and the document keeps a findi
   expect(data).toMatchObject({ findings: view.findings });
 });
 
+test('without a quorum, a terminal names a block that may be committed once, beside the committed height', async () => {
+  const staged = await stage('partial write', 'none');
+  for (const server of staged.cluster.servers.slice(0, 2)) server.restart('all');
+  const { status } = await everyCommand(staged);
+  const text = (result: ReturnType<typeof statusResult>) =>
+    [...result.warnings!, renderText(result, { width: 200, colour: false, quiet: false, fields: [], format: 'table' })]
+      .join('\n')
+      .match(new RegExp(`.*block ${status.pending!.height}\\b.*`, 'g'));
+  const { height } = status.committed!;
+  const line = `committed: at least ${height} (block ${height + 1} may be committed too)`;
+  expect(text(briefStatus(statusResult(status), status))).toEqual([line]);
+  expect(text(statusResult(status))).toHaveLength(2);
+});
+
 test('the line about automatic recovery keeps its released key outside a terminal', async () => {
   const result = statusResult((await everyCommand(await stage('healthy', 'leads'))).status);
   const style = { width: 200, colour: false, quiet: false, fields: [] };

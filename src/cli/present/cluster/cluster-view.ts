@@ -67,7 +67,10 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
     ],
     terminalFacts: {
       ...recoveryFact(view.powerCut),
-      ...(committed && pending?.mayBeCommitted && { committed: ['committed', `at least ${committed.height}`] }),
+      ...(committed &&
+        pending?.mayBeCommitted && {
+          committed: ['committed', `at least ${committed.height} (block ${pending.height} may be committed too)`],
+        }),
     },
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
@@ -117,7 +120,10 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   // Stopped sequencers already have a finding and a row, so their stores do not get a warning each.
   const isStopped = view.findings.some(({ code }) => code === 'NO_LEADER' || code === 'NO_STANDBY');
   const emptied = view.nodes.filter(({ state }) => state === 'EMPTY').map(({ id }) => id);
+  // Nobody can settle a block without a quorum, and the line `committed` already names it.
+  const isBlockNamed = view.reasonCode === 'NO_QUORUM' && result.terminalFacts?.['committed'] !== undefined;
   const isRepeated = ({ code, nodes }: Finding): boolean =>
+    (code === 'PENDING_BLOCK' && isBlockNamed) ||
     (code === 'STORE_ABSENT' && (isStopped || !isQuiet['power cut'])) ||
     (code === 'NODE_NOT_ADMITTED' && view.reasonCode === 'NO_QUORUM' && emptied.includes(nodes[0]!));
   const repeated = view.findings.filter(isRepeated).map(({ reason }) => reason);
