@@ -60,6 +60,7 @@ const MENDED = [
   ['a lane of its own is recovered beside a default lane that runs', 16501],
   ['two processes of one id wait for a recovery, one on an empty store', 16687],
   ['a doubt arises between the dry run and its confirmation', 8304],
+  ['dumps undo a resize for a lane of cluster init --lane alone', 6332],
   ['a process of a fleet is away, and the dumps of the default lane do not know it', 2859],
   ['a fleet without a roster has one host down', 19752],
   ['a store could write its blocks back, and a hold keeps it from leading', 5253],

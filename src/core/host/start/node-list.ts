@@ -80,10 +80,17 @@ async function excuseOf(cluster: OpenCluster, port: NodePort): Promise<string | 
   return undefined;
 }
 
-async function servesDefaultLane(cluster: OpenCluster, { id, url }: NodePort): Promise<boolean> {
+/** A lane of `cluster init --lane` has an id of its own, so the members are asked which default lane they serve. */
+async function servesDefaultLane(cluster: OpenCluster, port: NodePort): Promise<boolean> {
   if (cluster.identity.lane === DEFAULT_LANE) return false;
+  const [served, ...ofMembers] = await Promise.all([port, ...cluster.nodes].map((one) => defaultLaneOn(cluster, one)));
+  return served !== undefined && [clusterIdOf(cluster.identity.cluster), ...ofMembers].includes(served);
+}
+
+/** The cluster id of the default lane on a server; undefined if it has none, or does not respond. */
+async function defaultLaneOn(cluster: OpenCluster, { id, url }: NodePort): Promise<string | undefined> {
   const node = await cluster.openOwnNode({ cluster: '', lane: DEFAULT_LANE }, { id, url });
   const reply = await node.call({ script: 'inspect', brief: true }, cluster.nodeTimeoutMs);
   await node.close();
-  return reply.outcome === 'accepted' && clusterIdOf(reply.value.cluster) === clusterIdOf(cluster.identity.cluster);
+  return reply.outcome === 'accepted' && reply.value.cluster !== '' ? clusterIdOf(reply.value.cluster) : undefined;
 }
