@@ -286,7 +286,7 @@ export class ChildMachine implements StateMachine {
     this.maker?.failed(why);
     this.endSession(told);
     void this.options.host.close(this.session);
-    for (const listener of this.failureListeners) listener(told);
+    for (const listener of this.failureListeners) listener(this.failure.why);
   }
 
   /** Ends the session of a child that has done nothing wrong. So it is no finding, and the next one begins at once. */
