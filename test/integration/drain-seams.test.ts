@@ -63,7 +63,8 @@ test('the other process runs and is not ready → the ready one cannot be draine
     await until('lane drain seq-a --dry-run', last);
     expect(await ask('lane drain seq-a --yes')).toMatchObject(last);
     for (const { child } of running) child.kill('SIGKILL');
-    await until('status --lane t-1', { reasonCode: 'NO_LEADER', sequencers: [] });
+    // Heartbeats expire in each lane at a time of its own.
+    for (const line of ['status', 'status --lane t-1']) await until(line, { reasonCode: 'NO_LEADER', sequencers: [] });
     for (const scope of [[], ['--lane', 't-1'], ['--lanes', '*']]) {
       const printed = await stage.succeed(TODAY, ['status', ...scope, ...PATIENT, ...stage.nodeFlags]);
       expect(printed).toMatch(/^advice\tseq run .*--producer exec .* -- CMD$/m);

@@ -48,8 +48,8 @@ async function submit(to: LiveSequencer, prefix: string, count: number) {
   }
 }
 
-async function kill({ child }: LiveSequencer): Promise<void> {
-  await new Promise((ended) => child.once('exit', ended).kill('SIGKILL'));
+async function kill({ child }: LiveSequencer, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+  await new Promise((ended) => child.once('exit', ended).kill(signal));
 }
 
 test('keep: an empty store joins a trimmed peer → it leads with the same keys; readers are told', async () => {
@@ -155,9 +155,11 @@ test('keep: all is lost, and the restore ends just above the first block → eve
   const a = await start('a', nodes, KEEP, store);
   await submit(a, 'k', 20);
   await trimmed(a);
-  await kill(a);
+  // The status shows a trim before it is on disk, so a crash could undo it.
+  await kill(a, 'SIGTERM');
   await ask('backup', 'create', backup, '--store', store);
   const { heightFrom } = (await ask('backup', 'ls', backup)).data.lanes[0];
+  expect(Number(heightFrom)).toBeGreaterThan(1);
   const restore = ['backup', 'restore', backup, '--to-height', String(Number(heightFrom) + 1), '--store'];
   expect((await ask(...restore, join(home, 'refused'))).error).toMatchObject({ code: 'KEYS_MISSING' });
   expect(await ask(...restore, restored, '--accept-missing-keys')).toMatchObject({
