@@ -41,7 +41,7 @@ class Breaking {
     goOn?: (same: Breaking) => Promise<void>,
   ): Promise<void> {
     const struck = await strike(home, args, this.nodes, this.row.at, this.signal, {
-      nth: this.row.nth,
+      except: this.row.except,
       before: this.row.before,
       dryRun,
       afterwards: goOn && ((proxies) => goOn(new Breaking(this.row, this.signal, proxies))),
@@ -112,7 +112,7 @@ class Breaking {
   }
 }
 
-type Row = { at: ScriptName; nth?: number; before?: boolean };
+type Row = { at: ScriptName; except?: RegExp; before?: boolean };
 
 async function onServers(
   row: Row,
@@ -363,8 +363,11 @@ const admitDamaged: Scene = (row, signal) =>
     await untilIdentical(lab);
   });
 
+/** The request by which the leader checks that it reaches the new server. It changes nothing. */
+const REACH_CHECK = /"node\\?":/;
+
 const replace: Scene = (row, signal) =>
-  onLab(row, signal, 1, async (b, lab, leader) => {
+  onLab({ ...row, except: REACH_CHECK }, signal, 1, async (b, lab, leader) => {
     const spare = await startRedis();
     try {
       const args = ['node', 'replace', '--on', 'r3', '--to', spare.url];
@@ -518,7 +521,7 @@ export const BROKEN_OFF: readonly BrokenRow[] = CALLS.flatMap(([verb, scene, cal
       return {
         name: `${verb} ${before ? '' : 'at '}${moment}, ${signal}`,
         short: moment === short && signal === 'SIGKILL',
-        run: () => scene({ at, before, ...(verb === 'bench' && at === 'write_block' ? { nth: 10 } : {}) }, signal),
+        run: () => scene({ at, before }, signal),
       };
     }),
   ),

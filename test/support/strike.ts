@@ -15,7 +15,8 @@ export interface Struck extends Ran {
 }
 
 interface StrikeOptions {
-  nth?: number;
+  /** Calls that match are passed on like those of any other script. */
+  except?: RegExp;
   before?: boolean;
   dryRun?: readonly string[] | null;
   /** Runs when the command has ended. The proxies are still there, and pass everything on. */
@@ -23,7 +24,7 @@ interface StrikeOptions {
 }
 
 /**
- * Runs `seq ARGS --node …`, with the digest of a dry run if there is one. Ends it with the signal when the `nth` call
+ * Runs `seq ARGS --node …`, with the digest of a dry run if there is one. Ends it with the signal when the first call
  * of that script has run on one node only. `before`: ends it when the call is about to be sent, so that it runs on no
  * node.
  */
@@ -33,7 +34,7 @@ export async function strike(
   nodes: readonly { id: string; port: number }[],
   script: ScriptName,
   signal: NodeJS.Signals,
-  { nth = 1, before = false, dryRun = null, afterwards }: StrikeOptions = {},
+  { except, before = false, dryRun = null, afterwards }: StrikeOptions = {},
 ): Promise<Struck> {
   const { sha } = scriptText(script);
   let struck: (id: string) => void = () => undefined;
@@ -41,7 +42,6 @@ export async function strike(
     struck = resolve;
   });
   let first = '';
-  let calls = 0;
   let over = false;
   const sockets = new Set<Socket>();
   const servers = await Promise.all(
@@ -59,9 +59,9 @@ export async function strike(
           from.on('close', () => to.destroy());
         }
         client.on('data', (chunk) => {
-          if (!over && chunk.includes(sha)) {
-            if (first === '' && (calls += 1) >= nth) first = id;
-            if (first !== '') asked = true;
+          if (!over && chunk.includes(sha) && !except?.test(chunk.toString('latin1'))) {
+            first ||= id;
+            asked = true;
           }
           if (asked && (before || first !== id)) held = true;
           if (held && before) struck(id);
