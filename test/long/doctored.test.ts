@@ -16,7 +16,14 @@ const ROWS: [file: string, only: string, kind: string, from: string, to: string,
   ['data', 'fleet.*as it was left', 'format', 'seq/block/1', 'seq/block/2', /block 1 in the store .* is damaged/],
   ['mixed', 'one lane', 'rename', 'block:stream', 'block:chain', /readyz.*not admitted/],
   ['mixed', 'one lane', 'field', 'dedup-ms', 'dedup-time', /new ended.*FORMAT_NEWER/],
-  ['mixed', 'one lane', 'format', 'seq/block/1', 'seq/block/2', /readyz.*blocks behind/],
+  [
+    'mixed',
+    'one lane',
+    'format',
+    'seq/block/1',
+    'seq/block/2',
+    /readyz.*its store (ends at height 0|is \d+ blocks behind)/,
+  ],
 ];
 
 const COPIED = ['bin', 'dist', 'lua', 'schemas', 'scripts', 'src', 'test'];

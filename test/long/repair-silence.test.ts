@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { startTcpProxy, type TcpProxy } from '../support/tcp-proxy.js';
 import { withLab } from '../support/lab.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
-import { meddle } from '../support/node-hands.js';
+import { damageThirdBlock, meddle } from '../support/node-hands.js';
 
 const home = newHome();
 interface Answer {
@@ -17,13 +17,10 @@ describe('repair while the nodes are silent', () => {
     'repair: the leader works on it, two of three nodes do not answer for 4 s → waited for, and done ' +
       'when they are back',
     async () => {
-      await withLab({ sequencers: 1, ttlMs: 10_000, blockTimeMs: 200, proxies: true }, async (lab) => {
+      await withLab({ sequencers: 1, ttlMs: 30_000, blockTimeMs: 200, proxies: true }, async (lab) => {
         const leader = await lab.waitForLeader();
-        const height = await lab.waitForHeight(leader, 3);
-        const cut = lab.proxy(leader, 'r3');
-        cut.onConnect('refuse');
-        cut.cut();
-        await lab.waitForHeight(leader, height + 10);
+        await lab.waitForHeight(leader, 10);
+        await meddle(lab, 'r3', damageThirdBlock);
         const mine: TcpProxy[] = await Promise.all(lab.nodes.map(({ port }) => startTcpProxy(port)));
         try {
           const flags = [
@@ -37,6 +34,9 @@ describe('repair while the nodes are silent', () => {
             (await runSeq(home, ['repair', 'plan', ...flags], { limitMs: 120_000 })).stdout,
           ) as Answer;
           expect(plan.data?.by).toBe('leader');
+          // The leader keeps its lease, but reads the request only after the silence.
+          const ofLeader = lab.nodes.map(({ name }) => lab.proxy(leader, name));
+          for (const proxy of ofLeader) proxy.blackHole();
           const ran = await runSeq(
             home,
             ['repair', 'apply', '--confirm', plan.data!.digest, '--timeout', '60s', ...flags],
@@ -55,11 +55,10 @@ describe('repair while the nodes are silent', () => {
                   50,
                 );
                 // Connections that lost something on the way are of no use any more: cut, so that new ones are made.
-                for (const proxy of mine.slice(0, 2)) {
+                for (const proxy of [...mine.slice(0, 2), ...ofLeader]) {
                   proxy.heal();
                   proxy.cut();
                 }
-                cut.heal();
               },
             },
           );

@@ -8,7 +8,7 @@ import type { ScriptName } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { ChainWriter } from './chain-writer.js';
 import { withLab, type Lab } from './lab.js';
-import { clusterOf, probe, untilIdentical } from './node-hands.js';
+import { clusterOf, damageThirdBlock, probe, untilIdentical } from './node-hands.js';
 import { startRedis, type RedisServer } from './redis-server.js';
 import { schemaProblems } from './schemas.js';
 import { newHome, runSeq } from './spawn-seq.js';
@@ -448,19 +448,7 @@ const removeAnother: Scene = (row, signal) =>
 /** An entry is changed by hand. The active leader never reads this entry again. */
 const repairByLeader: Scene = (row, signal) =>
   onLab(row, signal, 1, async (b, lab, leader) => {
-    await b.raw(1, (redis) =>
-      redis.eval(
-        `
-    local all = redis.call('XRANGE', KEYS[1], '-', '+')
-    redis.call('DEL', KEYS[1])
-    for at, entry in ipairs(all) do
-      if at == 3 then for i = 1, #entry[2], 2 do if entry[2][i] == 'timestamp' then entry[2][i + 1] = string.format('%d', tonumber(entry[2][i + 1]) + 1) end end end
-      redis.call('XADD', KEYS[1], entry[1], unpack(entry[2]))
-    end`,
-        1,
-        'seq:block:stream',
-      ),
-    );
+    await b.raw(1, damageThirdBlock);
     const plan = await b.seq(['repair', 'plan']);
     expect(plan.data).toMatchObject({ by: 'leader', steps: [{ node: 'r2', kind: 'replace' }] });
     await b.breakOff(['repair', 'apply', '--confirm', plan.data['digest'] as unknown as string, '--timeout', '20s']);

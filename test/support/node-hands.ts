@@ -71,3 +71,18 @@ export function copyData(from: string, to: string): void {
   rmSync(to, { recursive: true, force: true });
   cpSync(from, to, { recursive: true });
 }
+
+/** Changes a timestamp below the head. A leader does not notice that, and `seq repair plan` does. */
+export function damageThirdBlock(redis: Redis): Promise<unknown> {
+  return redis.eval(
+    `
+    local all = redis.call('XRANGE', KEYS[1], '-', '+')
+    redis.call('DEL', KEYS[1])
+    for at, entry in ipairs(all) do
+      if at == 3 then for i = 1, #entry[2], 2 do if entry[2][i] == 'timestamp' then entry[2][i + 1] = string.format('%d', tonumber(entry[2][i + 1]) + 1) end end end
+      redis.call('XADD', KEYS[1], entry[1], unpack(entry[2]))
+    end`,
+    1,
+    'seq:block:stream',
+  );
+}
