@@ -16,6 +16,7 @@ import type { NodePort } from '../core/base/ports.js';
 import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
+import { withServiceFindings } from '../core/inspect/view/service.js';
 
 export default class Doctor extends SeqCommand {
   static override summary = 'Check the Redis servers and the sequencers for risky settings, and print the fixes';
@@ -60,7 +61,8 @@ export default class Doctor extends SeqCommand {
     // for its connection, and the second try), which leaves time for the other lanes and for the report.
     const limitMs = Math.min(Math.max(2000, 10 * cluster.nodeTimeoutMs), 0.2 * (await this.setting('timeout')).value);
     const reading = { limitMs, known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
-    const { view: judged, probes } = await readLane(scope.options(reading));
+    const { view, probes } = await readLane(scope.options(reading));
+    const judged = withServiceFindings(view);
     // A bundle describes another time and perhaps another machine.
     const here = flags['from-bundle'] === undefined;
     const checked = await Promise.all(cluster.asked.map((node) => withCheckup(node, probes, { limitMs, here })));

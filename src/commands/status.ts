@@ -12,6 +12,7 @@ import { powerCutOfAll } from '../core/inspect/view/power-cut.js';
 import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { isWorse } from '../core/base/verdicts.js';
 import { readLocks } from '../core/nodes/keep-locks.js';
+import { withServiceFindings } from '../core/inspect/view/service.js';
 
 export default class Status extends SeqCommand {
   static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';
@@ -53,17 +54,19 @@ export default class Status extends SeqCommand {
       : null;
     if (listed !== null) return withLocks(await this.performLanes(listed, scope), await locks);
     const reading = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
-    const { view } = await readLane(scope.options(reading));
+    const { view: availability } = await readLane(scope.options(reading));
+    const view = withServiceFindings(availability);
+    const commits = !isWorse(availability, { verdict: 'WARN' });
     const shown = cluster.settings.on === null ? undefined : new Set(cluster.settings.on);
     // The other lanes are read only beside a default lane that commits.
-    const isAlone = cluster.identity.lane === DEFAULT_LANE && isWorse(view, { verdict: 'WARN' });
+    const isAlone = cluster.identity.lane === DEFAULT_LANE && !commits;
     const powerCut = isAlone ? powerCutOfAll(view.powerCut, undefined) : view.powerCut;
     const result = withLocks(statusResult({ ...view, powerCut }, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.
     const isBrief = await this.isBrief();
     const display = (full: Result): Result => (isBrief ? briefStatus(full, view) : full);
     if (view.answered === 0) await this.presentBeforeFailure(display(result)).then(() => refuseNoAnswer(view));
-    const others = await scope.judgeOthers(view.verdict);
+    const others = commits ? await scope.judgeOthers(view.verdict === 'OK' ? 'OK' : 'WARN') : null;
     if (others === null) return display(result);
     return display((await import('../cli/present/cluster/overview.js')).besideLanes(result, others));
   }

@@ -7,7 +7,7 @@ import type { AlarmCode } from '../../core/base/events.js';
 import { OLD_CODES } from '../../core/format/old-names.js';
 import type { FindingCode } from '../../core/fuel/view.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
-import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
+import { FINDINGS } from '../../core/inspect/view/findings/registry.js';
 import { CALLERS } from './callers.js';
 import type { Code, Term } from './code.js';
 import { DATA } from './data.js';
@@ -31,9 +31,17 @@ export type CodeKind = 'refusal' | 'verdict' | 'term' | 'command line' | 'data' 
 export const GLOSSARY: Record<string, Term[]> = { ...CONCEPTS, ...WORDS };
 const GLOSSARY_TERMS: Term[] = Object.values(GLOSSARY).flat();
 
+/** A shared code has its entry in another group, which test/unit/finding-registry.test.ts checks. */
+const OF_FINDINGS = Object.fromEntries(
+  Object.entries(FINDINGS).flatMap(([code, { explanation }]) =>
+    explanation === 'shared' ? [] : [[code, explanation]],
+  ),
+) as Record<keyof typeof FINDINGS, Code>;
+
 export const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['refusal', REFUSALS],
   ['verdict', VERDICTS],
+  ['verdict', OF_FINDINGS],
   ['verdict', VIOLATIONS],
   ['term', TERMS],
   ['command line', SHELL],
@@ -49,6 +57,7 @@ export const GROUPS: [CodeKind, Record<string, Code>][] = [
 
 /** Does not compile while one of these codes has no entry. */
 void ({
+  ...OF_FINDINGS,
   ...REFUSALS,
   ...VERDICTS,
   ...TERMS,
@@ -59,7 +68,7 @@ void ({
   ...OPERATOR,
   ...LOCKS,
   ...FUEL,
-} satisfies Record<ErrorCode | AlarmCode | TermEndCode | ReasonCode | FindingCode | ViolationCode, Code>);
+} satisfies Record<ErrorCode | AlarmCode | TermEndCode | FindingCode | ViolationCode, Code>);
 
 export interface Explained extends Code {
   code: string;

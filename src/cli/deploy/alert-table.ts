@@ -1,11 +1,11 @@
 // Which alert does each code raise: how bad it is, which page of docs/RUNBOOKS.md is about it, and which command comes
-// first. The compiler holds the findings against the codes of `seq status`, so that no code is without its alert.
+// first. The alerts of findings come from their declarations.
 import { blank, seq, type SeqStep } from '../../core/base/steps.js';
-import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
+import { FINDINGS } from '../../core/inspect/view/findings/registry.js';
 
 export type Severity = 'critical' | 'warning';
 
-export interface FindingAlert {
+interface FindingAlert {
   /** 'either': a finding of this code is CRIT in one situation and WARN in another. */
   severity: Severity | 'either';
   /** Title of the page in docs/RUNBOOKS.md. null: `seq explain` says all there is. */
@@ -14,68 +14,18 @@ export interface FindingAlert {
   next: SeqStep;
 }
 
-const see = (page: string | null, severity: FindingAlert['severity'], next = seq('status')): FindingAlert => ({
-  severity,
-  page,
-  next,
-});
-
 /** Prometheus fills in the code. */
 const EXPLAIN = seq('explain', blank('{{ $labels.code }}'));
 
-const DATA_LOST = 'A node was wiped, or restored from an old dump';
-
-/** The findings of `seq status`: the metric `seq_finding` has their codes. */
-export const FINDING_ALERTS = {
-  WRONG_CLUSTER: see(null, 'critical'),
-  LANE_REMOVED: see(null, 'critical', seq('lane ls')),
-  CLUSTER_MIXED: see(null, 'critical', seq('config show')),
-  SAME_SERVER: see(null, 'critical', seq('config show')),
-  TWO_LEADERS: see(null, 'critical', seq('node list')),
-  CONFLICT: see('A conflict', 'critical', seq('repair plan')),
-  FORKED: see('A forked chain', 'critical'),
-  NODES_SET_BACK: see(null, 'critical', seq('status', { o: 'wide' })),
-  NOT_INITIALISED: see('A quorum lost its data', 'critical'),
-  NO_QUORUM: see('No quorum', 'critical'),
-  LEADER_UNKNOWN: see('No quorum', 'critical'),
-  NO_LEADER: see('No leader', 'critical'),
-  LEADER_STALLED: see('No leader', 'critical', seq('stepdown')),
-  LEADER_SILENT: see('No leader', 'either'),
-  LEASE_CLOSING: see('Flapping', 'warning'),
-  LOCK_STUCK: see('No leader', 'either', seq('stepdown', { revoke: true })),
-  NO_STANDBY: see('No standby', 'warning', seq('status', { o: 'wide' })),
-  NODE_DOWN: see('A slow or hanging node', 'warning'),
-  NODE_REFUSED: see('A slow or hanging node', 'warning'),
-  NODE_DENIED: see(null, 'critical', seq('doctor')),
-  NODE_NOT_ADMITTED: see(DATA_LOST, 'warning'),
-  NODE_FOREIGN: see(null, 'warning', seq('config show')),
-  NOT_MEMBER: see(null, 'warning', seq('config show')),
-  NODE_LAGGING: see('A slow or hanging node', 'warning'),
-  NODE_FENCED: see('A wrong epoch', 'warning', seq('epoch show')),
-  EPOCH_BEHIND: see('A wrong epoch', 'warning', seq('epoch show')),
-  NODE_UNLEASED: see('A slow or hanging node', 'warning'),
-  NODE_ORPHAN: see('A divergent node', 'warning', seq('stream diff')),
-  DIVERGED: see('A divergent node', 'warning', seq('repair plan')),
-  PENDING_BLOCK: see('A pending block', 'warning', seq('stream inspect', { limit: 3 })),
-  HELD: see('No leader', 'warning', seq('resume')),
-  CONFIG_DRIFT: see(null, 'warning', seq('status', { o: 'wide' })),
-  SAME_ADDRESS: see(null, 'warning', seq('status', { o: 'wide' })),
-  LEADER_UNREACHED: see(null, 'warning', seq('status', { o: 'wide' })),
-  EVICTION: see(null, 'warning', seq('doctor')),
-  CLOCK_OFF: see('A clock was wrong', 'warning', seq('doctor')),
-  RETENTION_NARROWED: see('A node is out of memory', 'warning', seq('doctor')),
-  RETENTION_CLOSING: see(null, 'warning', seq('status', { o: 'wide' })),
-  RETENTION_LOST: see(null, 'warning', seq('status', { o: 'wide' })),
-  STATE_DIVERGED: see(null, 'either'),
-  PRODUCER_FAILED: see(null, 'warning'),
-  PRODUCER_BEHIND: see(null, 'warning'),
-  SNAPSHOT_FAILED: see(null, 'warning'),
-  CERTIFICATE_EXPIRED: see(null, 'warning', seq('explain', 'CERTIFICATE_EXPIRED')),
-  BACKUP_BEHIND: see(null, 'warning'),
-  STORE_OVER_BOUND: see('The disk fills up', 'warning'),
-  STORE_ABSENT: see('A power cut', 'warning'),
-  STORE_DAMAGED: see(null, 'warning', seq('doctor')),
-} satisfies Record<Exclude<ReasonCode, 'OK'>, FindingAlert>;
+/** The findings that change a verdict. The metric `seq_finding` has their codes. */
+export const FINDING_ALERTS: Record<string, FindingAlert> = Object.fromEntries(
+  Object.entries(FINDINGS).flatMap(([code, declared]): [string, FindingAlert][] => {
+    if (!('severity' in declared)) return [];
+    const { runbook = null, next = seq('status'), perSeverity } = declared.alert ?? {};
+    const severity = perSeverity ? 'either' : declared.severity === 'WARN' ? 'warning' : 'critical';
+    return [[code, { severity, page: runbook, next }]];
+  }),
+);
 
 /** What has no finding, because one process tells it, or because no process is left to tell anything. */
 export interface OtherAlert {

@@ -4,7 +4,7 @@
 import { asksCluster, namesLanes, stepLine } from '../../core/base/step-lines.js';
 import type { SeqStep } from '../../core/base/steps.js';
 import type { Explained } from '../codes/codes.js';
-import { FINDING_ALERTS, OTHER_ALERTS, type FindingAlert, type Severity } from './alert-table.js';
+import { FINDING_ALERTS, OTHER_ALERTS, type Severity } from './alert-table.js';
 
 export interface AlertOptions {
   /** The name of the job that scrapes the sequencers. */
@@ -39,7 +39,7 @@ export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Exp
     runbook_url: `${options.runbooks}#${anchorOf(page ?? 'Runbooks')}`,
     next: withTarget(next, options.target),
   });
-  const findings = Object.entries(FINDING_ALERTS as Record<string, FindingAlert>).flatMap(([code, alert]) => {
+  const findings = Object.entries(FINDING_ALERTS).flatMap(([code, alert]) => {
     const ways = alert.severity === 'either' ? EITHER : ([[alert.severity, '']] as const);
     return ways.map(([severity, verdict]): AlertRule => {
       const labels = [job, `code="${code}"`, ...(verdict === '' ? [] : [verdict])].join(',');

@@ -15,6 +15,7 @@ import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Result {
   const nodes = view.nodes.filter((n) => only === undefined || only.has(n.id));
   const { leader, committed, pending, hold, margin, format } = view;
+  const causes = view.findings.map(({ cause }) => cause?.reason);
   return {
     data: {
       cluster: view.cluster,
@@ -28,6 +29,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       hold,
       handover: view.handover,
       findings: view.findings,
+      notices: view.notices,
       next: view.next,
       nodes: nodes.map(nodeData),
       sequencers: view.sequencers,
@@ -64,6 +66,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       ...(hold === null
         ? []
         : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
+      ...view.notices.map(({ reason }): [string, string] => ['notice', reason]),
     ],
     terminalFacts: {
       ...recoveryFact(view.powerCut),
@@ -75,7 +78,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
     next: view.next,
     warnings: [
-      ...view.findings.slice(1).map((f) => f.reason),
+      ...view.findings.slice(1).flatMap(({ reason }) => (causes.includes(reason) ? [] : reason)),
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.
       ...view.untoldFailures.map(lastSeen),
       ...aboutChildren(view),

@@ -1,7 +1,7 @@
 // A fleet → the Result of `seq lane ls` and `seq status --lanes`. Pure. The names in `data` are a contract
 // (schemas/lane.ls.json).
 import { blank, seq } from '../../../core/base/steps.js';
-import type { Judgement } from '../../../core/base/verdicts.js';
+import { isWorse, type Judgement } from '../../../core/base/verdicts.js';
 import {
   LANE_ORDERS,
   statesText,
@@ -56,7 +56,7 @@ export function fleetStatusResult(
   const untold = findings.filter((one) => !whole.troubles.some(({ reasonCode }) => reasonCode === one.reasonCode));
   return {
     ...result,
-    data: { ...(result.data as object), findings, powerCut },
+    data: { ...(result.data as object), findings, notices: survey.notices, powerCut },
     warnings: [
       ...(result.warnings ?? []),
       ...untold.map((one) => `${one.reasonCode} in ${whichLanes(one)}: ${one.reason}`),
@@ -65,6 +65,7 @@ export function fleetStatusResult(
       ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
       ['margin', margin === null ? null : marginText(margin)],
       ...(brief && (powerCut.recovers === true || !home.autoRecover) ? [] : [powerCutFact]),
+      ...noticeFacts(survey),
     ],
     terminalFacts: recoveryFact(powerCut),
     tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
@@ -94,10 +95,10 @@ export function besideLanes(
     name,
     (name === 'restart' && unsafe && restart.why) || (name === 'power cut' && powerCutText(powerCut)) || value,
   ]);
-  facts.push(['lanes', reason]);
+  facts.push(['lanes', reason], ...(survey === null ? [] : noticeFacts(survey)));
   const shown = { ...status, data, facts, terminalFacts: { ...status.terminalFacts, ...recoveryFact(powerCut) } };
   if (verdict === 'OK') return shown;
-  if (finding !== null) {
+  if (finding !== null && !isWorse(status.verdict!, finding)) {
     const { next, ...judged } = finding;
     const worst = { verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next };
     const findings = [worst, ...(status.data as { findings: unknown[] }).findings];
@@ -114,6 +115,10 @@ export function besideLanes(
   const but = `this verdict covers only the default lane; the other lanes are ${verdict} (${how})`;
   const next = [seq('status', { lanes: '*' })];
   return { ...shown, data: { ...data, reason: but, next }, next, verdict: { ...status.verdict!, reason: but } };
+}
+
+function noticeFacts({ notices }: Overview): [string, string][] {
+  return notices.map((one) => ['notice', `${whichLanes(one)}: ${one.reason}`]);
 }
 
 function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, lanes: LaneRow[]): Result {

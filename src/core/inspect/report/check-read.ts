@@ -7,7 +7,8 @@ import type { LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
 import { judgeWhole, laneVerdict, withDrains, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
 import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';
 import { saidByAll } from '../view/standstill.js';
-import { judgeCheck, worstOf } from './check.js';
+import { judgeCheck, withServiceAnswer, worstOf } from './check.js';
+import { withServiceFindings } from '../view/service.js';
 
 export interface CheckRequest {
   checks: readonly CheckName[];
@@ -33,7 +34,7 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   const { checks } = request;
   const { lanes, only, silent, doubt } = await set.survey(async (lane) => {
     const answers = await checkLane(set, lane, request);
-    return { answers, worst: laneVerdict(lane.name, worstOf(answers, lane.view.reasonCode)) };
+    return { answers, worst: laneVerdict(lane.name, worstOf(answers, withServiceFindings(lane.view).reasonCode)) };
   }, AT_ONCE);
   const verdicts = lanes.map(({ worst }) => worst).sort(worstFirst);
   const troubled = verdicts.filter(({ verdict }) => verdict !== 'OK');
@@ -52,7 +53,8 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   const standing = only && saidByAll(only.view);
   const isReported = answers.some(({ reasonCode }) => reasonCode === standing?.code);
   const unreported = standing === null || isReported ? [] : [standing.reason];
-  return { only, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside, unreported };
+  const reported = only && checks.length > 1 ? { ...only, view: withServiceFindings(only.view) } : only;
+  return { only: reported, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside, unreported };
 }
 
 async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): Promise<CheckAnswer[]> {
@@ -68,5 +70,6 @@ async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): P
     reading.signal?.throwIfAborted();
   }
   const strays = checks.includes('stream') ? (await readStrays(reading)).found : [];
-  return checks.map((check) => judgeCheck(check, { view, probes, rows, strays }, limits));
+  const answers = checks.map((check) => judgeCheck(check, { view, probes, rows, strays }, limits));
+  return checks.length > 1 ? answers.map((answer) => withServiceAnswer(answer, view)) : answers;
 }

@@ -27,6 +27,7 @@ import type { Stray } from '../stream/strays.js';
 import { streamFindings } from '../stream/stream-findings.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
 import { canVote, voterCount } from '../view/write-refusal.js';
+import { declarationOf } from '../view/findings/registry.js';
 
 export interface Seen {
   view: ClusterView;
@@ -37,65 +38,22 @@ export interface Seen {
   strays: readonly Stray[];
 }
 
-/**
- * The check that reports each finding of `seq status` (inspect/view/verdict.ts). Each finding has its check, so that
- * `check all` never says less than `seq status`. `own`: the check has limits of its own, which the operator sets.
- */
-const SPEAKS: Record<Exclude<ReasonCode, 'OK'>, CheckName | 'own'> = {
-  WRONG_CLUSTER: 'quorum',
-  LANE_REMOVED: 'quorum',
-  CLUSTER_MIXED: 'quorum',
-  SAME_SERVER: 'quorum',
-  TWO_LEADERS: 'leader',
-  NOT_INITIALISED: 'quorum',
-  NO_QUORUM: 'quorum',
-  NODE_DENIED: 'quorum',
-  LEADER_UNKNOWN: 'leader',
-  NO_LEADER: 'leader',
-  LEADER_STALLED: 'leader',
-  LEADER_SILENT: 'leader',
-  LEASE_CLOSING: 'leader',
-  LOCK_STUCK: 'leader',
-  NO_STANDBY: 'leader',
-  HELD: 'leader',
-  CONFIG_DRIFT: 'leader',
-  SAME_ADDRESS: 'leader',
-  LEADER_UNREACHED: 'leader',
-  CONFLICT: 'stream',
-  FORKED: 'stream',
-  NODES_SET_BACK: 'stream',
-  DIVERGED: 'stream',
-  NODE_ORPHAN: 'stream',
-  PENDING_BLOCK: 'stream',
-  NODE_FENCED: 'epoch',
-  EPOCH_BEHIND: 'epoch',
-  NODE_LAGGING: 'own',
-  NODE_DOWN: 'own',
-  NODE_REFUSED: 'own',
-  NODE_NOT_ADMITTED: 'own',
-  NODE_UNLEASED: 'own',
-  NODE_FOREIGN: 'nodes',
-  NOT_MEMBER: 'nodes',
-  EVICTION: 'nodes',
-  CLOCK_OFF: 'nodes',
-  RETENTION_NARROWED: 'nodes',
-  RETENTION_CLOSING: 'lag',
-  RETENTION_LOST: 'lag',
-  STORE_ABSENT: 'nodes',
-  STORE_DAMAGED: 'stream',
-  STATE_DIVERGED: 'stream',
-  PRODUCER_FAILED: 'leader',
-  PRODUCER_BEHIND: 'lag',
-  SNAPSHOT_FAILED: 'lag',
-  BACKUP_BEHIND: 'lag',
-  CERTIFICATE_EXPIRED: 'nodes',
-  STORE_OVER_BOUND: 'lag',
-};
+/** Every finding declares its check, so that `check all` never says less than `seq status`. */
+function isReportedBy(check: CheckName, code: ReasonCode): boolean {
+  const declared = declarationOf(code);
+  return declared !== undefined && 'check' in declared && declared.check === check;
+}
+
+/** In `check all`, a check also reports the service findings that name it. */
+export function withServiceAnswer(answer: CheckAnswer, { serviceFindings = [] }: ClusterView): CheckAnswer {
+  const found = serviceFindings.find(({ code }) => isReportedBy(answer.check, code));
+  return found !== undefined && isWorse(found, answer) ? { ...answer, ...judgementOf(found) } : answer;
+}
 
 export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): CheckAnswer {
   const answer = { leader, quorum, epoch, stream, lag, nodes }[check](seen, limits);
   const { findings } = seen.view;
-  const spoken = findings.find(({ code }) => code !== 'OK' && SPEAKS[code] === check);
+  const spoken = findings.find(({ code }) => isReportedBy(check, code));
   if (spoken === undefined || isWorse(answer, spoken)) return { check, ...answer };
   // Of two answers that say "unknown", the one from `seq status` names the next step.
   if (spoken.verdict === answer.verdict && answer.verdict !== 'UNKNOWN') return { check, ...answer };
@@ -118,9 +76,7 @@ function leader({ view }: Seen): Answer {
   // The nodes may have a quorum in a generation that the sequencers have stopped for a recovery. Nobody leads it.
   const found = view.findings.find(
     ({ code }) =>
-      code === 'SAME_SERVER' ||
-      (code === 'NO_QUORUM' && view.leader === null) ||
-      (code !== 'OK' && SPEAKS[code] === 'leader'),
+      code === 'SAME_SERVER' || (code === 'NO_QUORUM' && view.leader === null) || isReportedBy('leader', code),
   );
   const { id = '', epoch: at = 0 } = view.leader ?? {};
   const judged =

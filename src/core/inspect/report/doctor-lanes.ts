@@ -7,10 +7,11 @@ import type { CheckedFacts } from './doctor.js';
 import type { DoctorFinding } from './doctor-finding.js';
 import { mib } from './doctor-memory.js';
 import { judgeWhole, troublesOf, whichLanes } from '../survey/whole.js';
+import { withServiceFindings } from '../view/service.js';
 
 export async function diagnoseLanes(set: LaneSet, servers: readonly CheckedFacts[]): Promise<DoctorFinding[]> {
   const { lanes, doubt } = await set.survey((lane) => ({
-    findings: lane.view.findings.map((one) => ({ ...one, name: lane.name, reasonCode: one.code })),
+    findings: withServiceFindings(lane.view).findings.map((one) => ({ ...one, name: lane.name, reasonCode: one.code })),
     retainBytes: retainBytesOf(lane),
   }));
   const troubles = troublesOf(

@@ -120,7 +120,7 @@ export async function waitFor({
 export async function readRound(set: LaneSet, condition: Condition): Promise<Round> {
   const survey = await set.survey(({ name, view }) => ({ ...laneVerdict(name, view), ...meets(view, condition) }));
   const round = survey.only === null ? roundOfMany(survey, condition) : roundOfOne(survey.only.view, condition);
-  const outside = round.met && condition.is === 'healthy' ? await set.outside('OK') : null;
+  const outside = round.met && condition.is === 'healthy' ? await set.outside('OK', 'availability') : null;
   const finding = outside?.finding ?? outside?.warning;
   return finding ? { ...round, met: false, now: finding.reason, next: finding.next } : round;
 }

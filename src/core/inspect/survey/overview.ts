@@ -4,14 +4,15 @@ import { type Judgement, judgementOf, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
-import type { ClusterView, NodeState } from '../view/cluster-view.js';
+import type { ClusterView, NodeState, Notice } from '../view/cluster-view.js';
 import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
-import type { LaneSet } from './survey.js';
+import type { Coverage, LaneSet } from './survey.js';
 import { judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
 import type { LaneVerdict, Trouble, Whole } from './whole.js';
 import { withReplacedChain } from '../view/power-cut.js';
+import { withServiceFindings } from '../view/service.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -41,10 +42,14 @@ export interface NodeShare {
   states: Partial<Record<NodeState, number>>;
 }
 
+type LaneNotice = Notice & Pick<Trouble, 'name' | 'lanes'>;
+
 export interface Overview {
   whole: Whole;
   /** Every finding of the open lanes, also those that stand behind a lane's verdict. One for each code, worst first. */
   findings: Trouble[];
+  /** One for each code: that of the first lane by name, and the number of lanes that have it. */
+  notices: LaneNotice[];
   /** By name. */
   lanes: LaneRow[];
   sequencers: Share[];
@@ -69,11 +74,12 @@ interface Head {
 const HEADS_AT_ONCE = 128;
 
 /** `rateMs`: measures each lane's rate over about this time, or over the time of the reading if that is longer. */
-export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0): Promise<Overview> {
+export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage: Coverage = 'all'): Promise<Overview> {
   const tally = new Tally();
   const heads: Head[] = [];
   const manual: string[] = [];
-  const { lanes, doubt, silent } = await set.survey((lane) => {
+  const { lanes, doubt, silent } = await set.survey((read) => {
+    const lane = coverage === 'all' ? { ...read, view: withServiceFindings(read.view) } : read;
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
     // A listed lane that the nodes have lost has its settings in the stores.
@@ -161,6 +167,7 @@ export type LaneOrder = keyof typeof LANE_ORDERS;
 
 class Tally {
   private readonly findings: LaneVerdict[] = [];
+  private readonly notices = new Map<string, LaneNotice>();
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
   private margin: number | null = null;
@@ -173,6 +180,7 @@ class Tally {
     // A lane counts once for a code, with the first finding that has it.
     const firsts = new Map(view.findings.toReversed().map((one) => [`${one.verdict} ${one.code}`, one]));
     for (const finding of firsts.values()) this.findings.push(laneVerdict(name, judgementOf(finding)));
+    for (const notice of new Map(view.notices.map((one) => [one.code, one])).values()) this.addNotice(name, notice);
     if (view.leader !== null) this.share(view.leader.id).led += 1;
     for (const { id, waiting = false } of view.absent) this.share(id).alive ||= waiting;
     for (const { id, alive, ready, role } of view.sequencers) {
@@ -187,15 +195,22 @@ class Tally {
     }
   }
 
-  result(): Pick<Overview, 'findings' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'findings' | 'notices' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
       findings: troublesOf(this.findings),
+      notices: [...this.notices.values()],
       sequencers: [...this.sequencers.values()].sort(byId),
       nodes: [...this.nodes.values()].sort(byId),
       margin: this.margin,
       restartUnsafe: this.restartUnsafe,
     };
+  }
+
+  private addNotice(name: string, notice: Notice): void {
+    const known = this.notices.get(notice.code);
+    const first = known !== undefined && known.name < name ? known : { ...notice, name };
+    this.notices.set(notice.code, { ...first, lanes: (known?.lanes ?? 0) + 1 });
   }
 
   private share(id: string): Share {

@@ -210,7 +210,8 @@ export class LaneReader {
       ...options,
       nodes,
     });
-    for (const judged of [view, ...view.findings]) judged.next = this.stepsOf(entry.name, judged.next);
+    for (const judged of [view, ...view.findings, ...(view.serviceFindings ?? []), ...view.notices])
+      judged.next = this.stepsOf(entry.name, judged.next);
     return { name: entry.name, entry, isListed, nodes, view, probes };
   }
 

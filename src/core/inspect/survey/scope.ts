@@ -5,7 +5,7 @@ import { seq } from '../../base/steps.js';
 import { isWorse, type Judgement, type Verdict } from '../../base/verdicts.js';
 import { isScanPartial, MOST_KEYS_JUDGED, SCAN_INCOMPLETE } from '../../fleet/lanes-held.js';
 import type { Overview } from './overview.js';
-import { oneLane, type LaneOptions, type LaneSet, type Outside } from './survey.js';
+import { oneLane, type Coverage, type LaneOptions, type LaneSet, type Outside } from './survey.js';
 import { isLate } from '../../protocol/no-answer.js';
 import { aborted } from '../../nodes/pause.js';
 import { tellAll } from '../../nodes/ask-all.js';
@@ -55,7 +55,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   ownLane(reading?: Reading): LaneSet {
-    return oneLane(this.options(reading), (own) => this.judgeOthers(own));
+    return oneLane(this.options(reading), (own, coverage) => this.judgeOthers(own, coverage));
   }
 
   options(reading?: Reading): LaneOptions {
@@ -107,12 +107,12 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   /** `own`: the verdict on the default lane. Null where that lane does not commit, or where there are no others. */
-  async judgeOthers(own: Verdict): Promise<OtherLanes | null> {
+  async judgeOthers(own: Verdict, coverage: Coverage = 'all'): Promise<OtherLanes | null> {
     if (isWorse({ verdict: own }, { verdict: 'WARN' })) return null;
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
     const notRead = { survey: null, finding: own === 'OK' ? NOT_READ : null };
-    const reading = this.readOthers(own, AbortSignal.any([this.signal, late])).catch((error: unknown) => {
+    const reading = this.readOthers(own, coverage, AbortSignal.any([this.signal, late])).catch((error: unknown) => {
       if (error !== late.reason) throw error;
       return notRead;
     });
@@ -120,11 +120,15 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     return Promise.race([reading, aborted(late).then(() => notRead)]);
   }
 
-  private async readOthers(own: Verdict, signal: AbortSignal): Promise<OtherLanes | null> {
+  private async readOthers(own: Verdict, coverage: Coverage, signal: AbortSignal): Promise<OtherLanes | null> {
     const reader = (await this.others(signal, { skipsSilent: own !== 'OK' }))?.reader;
     if (reader === undefined) return null;
     const { overviewOf } = await import('./overview.js');
-    const survey = await overviewOf(reader.over(() => reader.list()));
+    const survey = await overviewOf(
+      reader.over(() => reader.list()),
+      0,
+      coverage,
+    );
     const { verdict, reasonCode, reason, next } = survey.whole;
     // A lane with a warning commits.
     const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING';

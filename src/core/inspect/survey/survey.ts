@@ -37,13 +37,16 @@ export interface Outside {
   warning?: Judgement;
 }
 
+/** Which findings count for a verdict. The default is `all`, which includes the service findings. */
+export type Coverage = 'availability' | 'all';
+
 export interface LaneSet<Lane extends ReadLane = ReadLane> {
   /** For a command that asks the nodes of a lane for more. */
   options: Pick<InspectOptions, 'limitMs' | 'clock' | 'expectedCluster'> & { signal?: AbortSignal };
   /** `judge` also gets the number of lanes. At most `atOnce` lanes are in memory. Throws when aborted. */
   survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
   /** `own`: the verdict on the lanes of the set. Null when there is nothing to report. */
-  outside(own: Verdict): Promise<Outside | null>;
+  outside(own: Verdict, coverage?: Coverage): Promise<Outside | null>;
 }
 
 export interface LaneOptions extends InspectOptions {

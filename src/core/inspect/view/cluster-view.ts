@@ -9,61 +9,20 @@ import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { PowerCut } from './power-cut.js';
 
-export type ReasonCode =
-  | 'OK'
-  | 'WRONG_CLUSTER'
-  | 'LANE_REMOVED'
-  | 'CLUSTER_MIXED'
-  | 'SAME_SERVER'
-  | 'TWO_LEADERS'
-  | 'CONFLICT'
-  | 'FORKED'
-  | 'NODES_SET_BACK'
-  | 'NOT_INITIALISED'
-  | 'NO_QUORUM'
-  | 'LEADER_UNKNOWN'
-  | 'NO_LEADER'
-  | 'LEADER_STALLED'
-  | 'LEADER_SILENT'
-  | 'LEASE_CLOSING'
-  | 'LOCK_STUCK'
-  | 'NO_STANDBY'
-  | 'NODE_DOWN'
-  | 'NODE_REFUSED'
-  | 'NODE_DENIED'
-  | 'NODE_NOT_ADMITTED'
-  | 'NODE_FOREIGN'
-  | 'NOT_MEMBER'
-  | 'NODE_LAGGING'
-  | 'NODE_FENCED'
-  | 'EPOCH_BEHIND'
-  | 'NODE_UNLEASED'
-  | 'NODE_ORPHAN'
-  | 'DIVERGED'
-  | 'PENDING_BLOCK'
-  | 'HELD'
-  | 'CONFIG_DRIFT'
-  | 'SAME_ADDRESS'
-  | 'LEADER_UNREACHED'
-  | 'EVICTION'
-  | 'CLOCK_OFF'
-  | 'RETENTION_NARROWED'
-  | 'RETENTION_CLOSING'
-  | 'RETENTION_LOST'
-  | 'STATE_DIVERGED'
-  | 'PRODUCER_FAILED'
-  | 'PRODUCER_BEHIND'
-  | 'SNAPSHOT_FAILED'
-  | 'BACKUP_BEHIND'
-  | 'CERTIFICATE_EXPIRED'
-  | 'STORE_OVER_BOUND'
-  | 'STORE_ABSENT'
-  | 'STORE_DAMAGED';
+/** findings/registry.ts adds the codes that the topics declare. */
+export interface ReasonCodes {
+  healthy: 'OK';
+}
+
+export type ReasonCode = ReasonCodes[keyof ReasonCodes];
 
 export interface Finding extends AnyFinding<ReasonCode> {
-  /** The absent sequencers of which its reason tells. Only `judge` reads it: the findings of a view do not have it. */
-  toldAbsent?: readonly AbsentSequencer[];
+  /** The root cause, where it is known. `reason` and `next` begin with it. */
+  cause?: { code: ReasonCode; reason: string };
 }
+
+/** A past event that an operator should know about. It changes no verdict. */
+export type Notice = Omit<Finding, 'verdict'>;
 
 export type NodeState =
   /** Admitted, at the committed head, and with the leader's lock when there is a leader. */
@@ -145,11 +104,18 @@ export interface LeaderRow {
   nodes: string[];
 }
 
-export interface ClusterView extends Judgement<ReasonCode> {
+/** What the rules make of the facts. The verdict covers availability only (service.ts). */
+export interface Diagnosis extends Judgement<ReasonCode> {
   /** All findings, worst first. The first one is the verdict's. Empty when the verdict is OK. */
   findings: Finding[];
   /** The absent sequencers that have failed, and of which no finding tells. */
   untoldFailures: AbsentSequencer[];
+  /** The findings of the kind `service`, worst first. Undefined when there is none, or when `findings` has them. */
+  serviceFindings?: Finding[] | undefined;
+  notices: Notice[];
+}
+
+export interface ClusterView extends Diagnosis {
   /** The `<id>.<generation>` that most answers name. '' when no answer names one. */
   cluster: string;
   /** The number of nodes in the cluster: those of its configuration. Without a configuration: those that were named. */

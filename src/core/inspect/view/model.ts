@@ -135,8 +135,11 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   };
   // The spreads come last. In Node 20, an object that begins with a spread and gets further fields has a hidden class
   // of its own, which slows down the code that reads a thousand of them.
-  const { verdict, reason, reasonCode, next, findings, untoldFailures } = judge(allFacts, options);
-  return { verdict, reason, reasonCode, next, findings, untoldFailures, ...facts };
+  const { verdict, reason, reasonCode, next, findings, serviceFindings, notices, untoldFailures } = judge(
+    allFacts,
+    options,
+  );
+  return { verdict, reason, reasonCode, next, findings, serviceFindings, notices, untoldFailures, ...facts };
 }
 
 function headEntryOf(read: NodeReply<EntriesRead> | undefined, view: NodeView) {

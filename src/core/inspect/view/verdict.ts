@@ -3,21 +3,32 @@
 // Findings are in the order in which they must be repaired. docs/PROTOCOL.md sections 8 and 9.
 import { distinct, isSeq, orExplain, type NextStep } from '../../base/steps.js';
 import { judgeFindings } from '../../base/verdicts.js';
-import type { ClusterView, SummarizeOptions } from './cluster-view.js';
+import type { Diagnosis, Finding, Notice, SummarizeOptions } from './cluster-view.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
-import { epochDriftFindings, nodeFindings } from './findings/nodes.js';
 import { withFork } from './findings/fork.js';
-import { rosterFindings, withLostHosts, withRecovery } from './findings/roster.js';
-import { softFindings } from './findings/warnings.js';
+import { declarationOf, TOPICS } from './findings/registry.js';
+import { withLostHosts, withRecovery } from './findings/roster.js';
+import type { Observation } from './findings/topic.js';
 
-export function judge(
-  facts: Facts,
-  options: SummarizeOptions,
-): Pick<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings' | 'untoldFailures'> {
-  const whole = clusterFindings(facts, options).map((finding) => withRecovery(finding, facts, options));
+export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
+  const observations = runRules(facts, options);
+  const told = new Set(observations.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
+  const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
+  const { availability, service, notices } = groupByKind(observations);
+  const judgement = judgeFindings(availability, healthyText(facts));
+  // Without a leader nothing heals the nodes, so their remedies are listed too. They come first, because
+  // they would be pointless after the steps that start a sequencer.
+  const remedies =
+    judgement.reasonCode === 'NO_LEADER' ? availability.flatMap(({ next }) => next.filter(isRemedy)) : [];
+  const serviceFindings = service.length === 0 ? undefined : judgeFindings(service, '').findings;
+  return { untoldFailures, serviceFindings, notices, ...judgement, next: distinct([...remedies, ...judgement.next]) };
+}
+
+function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
+  const ofCluster = clusterFindings(facts, options).map((finding) => withRecovery(finding, facts, options));
   // When the cluster itself is missing, a line for each node would only repeat that.
-  const explained = whole.some(
+  const isMissing = ofCluster.some(
     ({ code, nodes }) =>
       (code === 'NO_QUORUM' && nodes.length === facts.configured && facts.nodes.every((n) => n.state === 'EMPTY')) ||
       code === 'NOT_INITIALISED' ||
@@ -25,27 +36,35 @@ export function judge(
       code === 'CLUSTER_MIXED' ||
       code === 'LANE_REMOVED',
   );
-  const found = explained
-    ? whole
-    : [
-        ...whole,
-        ...nodeFindings(facts, whole[0], options),
-        ...epochDriftFindings(facts, whole[0]),
-        ...softFindings(facts, whole[0], options),
-        ...rosterFindings(facts, options),
-      ];
-  const told = new Set(found.flatMap(({ toldAbsent = [] }) => toldAbsent.map(({ id }) => id)));
-  const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
-  const advised = found.map((one) => withLostHosts(one, facts, options));
-  const findings = withFork(advised, facts, options).map(({ toldAbsent: _told, ...one }) => ({
-    ...one,
-    next: orExplain(one.code, distinct(one.next)),
-  }));
-  const judgement = judgeFindings(findings, healthyText(facts));
-  // Without a leader nothing heals the nodes, so their remedies are listed too. They come first, because
-  // they would be pointless after the steps that start a sequencer.
-  const remedies = judgement.reasonCode === 'NO_LEADER' ? findings.flatMap(({ next }) => next.filter(isRemedy)) : [];
-  return { untoldFailures, ...judgement, next: distinct([...remedies, ...judgement.next]) };
+  const context = { facts, options, blocker: ofCluster[0] };
+  const others = isMissing ? [] : TOPICS.flatMap(({ rule }) => rule?.(context) ?? []);
+  const advised = [...ofCluster, ...others].map((one) => withLostHosts(one, facts, options));
+  return withFork(advised, facts, options);
+}
+
+function groupByKind(observations: readonly Observation[]) {
+  const groups = { availability: [] as Finding[], service: [] as Finding[], notices: [] as Notice[] };
+  for (const one of observations) {
+    const declared = declarationOf(one.code)!;
+    const described = withRootCause(one, observations);
+    if ('severity' in declared) groups[declared.kind].push({ verdict: one.verdict ?? declared.severity, ...described });
+    else if (declared.kind === 'notice') groups.notices.push(described);
+  }
+  return groups;
+}
+
+function withRootCause({ code, reason, nodes, next }: Observation, all: readonly Observation[]): Notice {
+  const sharesNodes = (other: Observation): boolean =>
+    nodes.length === 0 || other.nodes.length === 0 || other.nodes.some((id) => nodes.includes(id));
+  const cause = all.find((other) => other.explains?.includes(code) && sharesNodes(other));
+  if (cause === undefined) return { code, reason, nodes, next: orExplain(code, distinct(next)) };
+  return {
+    code,
+    reason: `${cause.reason}; ${reason}`,
+    nodes,
+    next: orExplain(cause.code, distinct([...cause.next, ...next])),
+    cause: { code: cause.code, reason: cause.reason },
+  };
 }
 
 function isRemedy(step: NextStep): boolean {

@@ -9,6 +9,7 @@ import type { NodeRow } from '../../../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../../nodes/node-probe.js';
 import { inspectWithProbes } from '../../../inspect/view/inspect.js';
 import type { ClusterReading, NodeReading } from './cluster-metrics.js';
+import { withServiceFindings } from '../../../inspect/view/service.js';
 
 /**
  * `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. A process
@@ -37,9 +38,10 @@ export function clusterReader(
         .map(({ reply }) => (reply.outcome === 'accepted' ? reply.value.config : ''))
         .filter((one) => one !== ''),
     );
+    const reported = withServiceFindings(view);
     return {
-      verdict: view.verdict,
-      findings: view.findings.map(({ code, verdict }) => ({ code, verdict })),
+      verdict: reported.verdict,
+      findings: reported.findings.map(({ code, verdict }) => ({ code, verdict })),
       nodes: view.nodes.map((row) => ({
         ...nodeReading(row),
         lostConnections: nodes.find(({ id }) => id === row.id)?.connectionGeneration ?? 0,

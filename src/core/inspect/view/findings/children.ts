@@ -4,17 +4,63 @@ import { advice, seq } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
-import type { Finding } from '../cluster-view.js';
 import { afterWrongSnapshot, withoutSnapshot } from '../why-unable.js';
-import { list, warning, type Facts } from './facts.js';
+import { list, type Facts } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  PRODUCER_FAILED: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
+  PRODUCER_BEHIND: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'lag',
+    explanation: {
+      meaning:
+        'A child process applies blocks more slowly than they are committed. Its sequencer is not chosen ' +
+        'as successor in a planned leader change, and leads only if no other sequencer can. On a leader, ' +
+        'receipts wait for the child process.',
+      causes: [
+        "the sequencer's host is slow or overloaded",
+        'some items take the child process a long time to apply',
+        'the child process stops applying blocks while it writes a snapshot',
+      ],
+      todo: [
+        'wait until the child process has caught up',
+        'if the child process stays behind, give its host more CPU, or submit fewer items',
+      ],
+    },
+  },
+  SNAPSHOT_FAILED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'lag',
+    explanation: {
+      meaning: 'A snapshot could not be written, fetched or loaded. Earlier snapshots are kept, and commits continue.',
+      causes: [
+        'the child process is down or behind',
+        'the disk is full',
+        'the child process wrote a symbolic link into the snapshot',
+        'the sequencer from which the snapshot is fetched does not respond',
+        'one build of the child process cannot read what another build wrote',
+        'the child process loses or changes data when it saves or loads a snapshot',
+      ],
+      todo: [
+        'fix the cause that the message reports, and run `seq snapshot`',
+        'if no snapshot loads and the chain is trimmed, start the application build that wrote the snapshots',
+      ],
+    },
+  },
+} satisfies Declarations;
+
+export const CHILDREN: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => childFindings(facts) };
 
 /** Replicas usually fail alike. Those that say the same are one finding. */
-export function childFindings({ sequencers, lane }: Facts): Finding[] {
+function childFindings({ sequencers, lane }: Facts): Observation[] {
   const running = sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
   const each = (
     textOf: (child: ChildReport) => string | undefined,
-    finding: (ids: string, text: string, child: ChildReport) => Finding,
-  ): Finding[] => {
+    finding: (ids: string, text: string, child: ChildReport) => Observation,
+  ): Observation[] => {
     const told = running.flatMap(({ id, child }) => {
       const text = child && textOf(child);
       return child && text !== undefined ? { id, child, text } : [];
@@ -29,15 +75,15 @@ export function childFindings({ sequencers, lane }: Facts): Finding[] {
     ...each(
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
       (ids, why, { failure }) =>
-        warning('PRODUCER_FAILED', `the child process of ${ids} failed: ${why}`, [], ...stepsAfter(lane, failure)),
+        observed('PRODUCER_FAILED', `the child process of ${ids} failed: ${why}`, [], stepsAfter(lane, failure)),
     ),
     ...each(
       ({ snapshots }) => snapshots,
-      (ids, why) => warning('SNAPSHOT_FAILED', `${ids} cannot use snapshots: ${why}`, []),
+      (ids, why) => observed('SNAPSHOT_FAILED', `${ids} cannot use snapshots: ${why}`, [], []),
     ),
     ...each(
       ({ behind }) => behind,
-      (ids, why) => warning('PRODUCER_BEHIND', `the child process of ${ids} is behind: ${why}`, []),
+      (ids, why) => observed('PRODUCER_BEHIND', `the child process of ${ids} is behind: ${why}`, [], []),
     ),
   ];
 }
@@ -56,16 +102,15 @@ function remedies(ids: string, rewrite: Rewrite | undefined): string[] {
   return [`if the application's code changed but its version did not, ${earlier}`, NOT_DETERMINISTIC, trust];
 }
 
-function rewritten(ids: string, what: string, { rewrite }: ChildReport): Finding {
+function rewritten(ids: string, what: string, { rewrite }: ChildReport): Observation {
   const outcome =
     rewrite?.replayed.version === undefined
       ? `on ${ids}, no results are returned for blocks whose outcome changed on replay`
       : `${ids} will not lead or answer queries`;
-  return warning(
+  return observed(
     'STATE_DIVERGED',
     `${what}: ${outcome}`,
     [],
-    ...remedies(ids, rewrite).map((text) => advice(text)),
-    seq('explain', 'STATE_DIVERGED'),
+    [...remedies(ids, rewrite).map((text) => advice(text)), seq('explain', 'STATE_DIVERGED')],
   );
 }

@@ -8,16 +8,138 @@ import { isNearEnd, serverOf } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
 import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-lane.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
-import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
+import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
 import { verb } from '../words.js';
 import { canVote, letWrite, voterCount } from '../write-refusal.js';
-import { crit, idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
+import { idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
 import { leaderFindings } from './leader.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  WRONG_CLUSTER: { kind: 'availability', severity: 'CRIT', check: 'quorum', explanation: 'shared' },
+  LANE_REMOVED: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'quorum',
+    alert: { next: seq('lane ls') },
+    explanation: 'shared',
+  },
+  CLUSTER_MIXED: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'quorum',
+    alert: { next: seq('config show') },
+    explanation: {
+      meaning: 'The nodes belong to different clusters.',
+      causes: ['the list of nodes mixes addresses of two clusters'],
+      todo: ['run `seq config show --origin` to see where each address comes from'],
+    },
+  },
+  SAME_SERVER: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'quorum',
+    alert: { next: seq('config show') },
+    explanation: 'shared',
+  },
+  TWO_LEADERS: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'leader',
+    alert: { next: seq('node list') },
+    explanation: {
+      meaning:
+        'Two sequencers lead different sets of nodes of one cluster, each with its own membership. This ' +
+        'is a split brain. Each leader writes a chain and acknowledges items.',
+      causes: [
+        'two sequencers were started with --adopt-nodes and different lists of nodes',
+        'the membership was edited by hand',
+      ],
+      todo: [
+        'stop the sequencer mentioned in the message, and every client that submits to that sequencer',
+        'run `seq stream diff` on each list of nodes to find the items that are only in the wrong chain, and ' +
+          'submit them again',
+        'empty the Redis servers that hold the wrong chain (FLUSHALL) before you use them again',
+      ],
+    },
+  },
+  CONFLICT: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'stream',
+    alert: { runbook: 'A conflict', next: seq('repair plan') },
+    explanation: 'shared',
+  },
+  NODES_SET_BACK: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'stream',
+    alert: { next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning:
+        'The nodes were rolled back without a restart. A sequencer has a committed block that no node ' +
+        'holds any more. Nothing is lost if that sequencer leads, because it writes the block back to ' +
+        'the nodes. While that sequencer runs, sequencers that lack the block do not take over.',
+      causes: [
+        'virtual machine snapshots of a quorum of nodes were resumed',
+        'DEBUG RELOAD was run, or all keys were restored from an old copy after FLUSHALL',
+        "a recovery did not read one sequencer's store, and that sequencer returned with newer blocks " +
+          'before the next block was committed',
+      ],
+      todo: [
+        'do nothing if the sequencer that has the block becomes the leader within seconds',
+        'if another sequencer leads, run `seq stepdown --to ID`',
+        'if the sequencer that has the block does not take over because it is not ready, `seq status -o ' +
+          'wide` shows why',
+        'if the store that has the newer blocks is lost, stop its sequencer; the other sequencers then ' +
+          'continue without those blocks',
+      ],
+    },
+  },
+  NOT_INITIALISED: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'quorum',
+    alert: { runbook: 'A quorum lost its data' },
+    explanation: {
+      meaning: 'The nodes are empty. The cluster was never initialised, or all of its nodes have lost their data.',
+      causes: ['seq cluster init was not run', 'all data was lost'],
+      todo: [
+        'if the cluster had a chain, run `seq cluster recover --store DIR --dry-run`',
+        'only if the cluster is new, run `seq cluster init`',
+      ],
+    },
+  },
+  NO_QUORUM: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'quorum',
+    alert: { runbook: 'No quorum' },
+    explanation: {
+      meaning: 'Fewer than a majority of the nodes are reachable and admitted, so nothing can be committed.',
+      causes: ['nodes are down or unreachable', 'nodes have restarted and are not admitted'],
+      todo: [
+        'bring the unreachable nodes back',
+        'if they respond but have lost their data, run `seq cluster recover --dry-run`',
+      ],
+    },
+  },
+  NODE_DENIED: {
+    kind: 'availability',
+    severity: 'UNKNOWN',
+    check: 'quorum',
+    alert: { next: seq('doctor') },
+    explanation: 'shared',
+  },
+} satisfies Declarations;
+
+/** `clusterFindings` runs before every other rule, because those depend on its result. */
+export const CLUSTER: Topic<typeof FINDINGS> = { findings: FINDINGS };
 
 /** What is wrong with the cluster as a whole. A cluster that cannot be judged further has one finding that says so. */
-export function clusterFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+export function clusterFindings(facts: Facts, options: SummarizeOptions): Observation[] {
   const broken = [...sharedServers(facts), ...conflictFindings(facts), ...secondLeader(facts)];
   const unfit =
     newerFormat(facts) ??
@@ -30,20 +152,23 @@ export function clusterFindings(facts: Facts, options: SummarizeOptions): Findin
   return [...broken, ...setBackFindings(facts, options), ...leaderFindings(facts, options)];
 }
 
-function sharedServers({ nodes }: Facts): Finding[] {
+function sharedServers({ nodes }: Facts): Observation[] {
   return sameServer(nodes).map((ids) =>
-    crit('SAME_SERVER', `${list(ids)} are the same Redis server (same run id), so its vote would count twice`, ids, [
-      advice('give every --node a server of its own'),
-    ]),
+    observed(
+      'SAME_SERVER',
+      `${list(ids)} are the same Redis server (same run id), so its vote would count twice`,
+      ids,
+      [advice('give every --node a server of its own')],
+    ),
   );
 }
 
 /** A fork shows as a conflict at many heights. Only the lowest one is reported. */
-function conflictFindings({ conflicts }: Facts): Finding[] {
+function conflictFindings({ conflicts }: Facts): Observation[] {
   return conflicts
     .slice(0, 1)
     .map(({ height, why, nodes }) =>
-      crit('CONFLICT', `the nodes conflict at height ${height}; ${why}`, nodes, [
+      observed('CONFLICT', `the nodes conflict at height ${height}; ${why}`, nodes, [
         seq('stream inspect', { from: height, to: height }),
         seq('repair plan'),
       ]),
@@ -51,7 +176,7 @@ function conflictFindings({ conflicts }: Facts): Finding[] {
 }
 
 /** A sequencer announces only what q nodes held. Asked after that, q nodes must show it. */
-function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+function setBackFindings(facts: Facts, options: SummarizeOptions): Observation[] {
   const { earlier } = options;
   const admitted = members(facts).filter((n) => n.admitted);
   const head = Math.max(0, ...admitted.map((n) => n.head ?? 0));
@@ -63,7 +188,7 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
   // A recovery may have gone on without these blocks. Its leader keeps its term, and its next block ends their chain.
   const handOver = able && facts.leader !== null && facts.leader.id !== id ? [seq('stepdown', { to: id })] : [];
   return [
-    crit(
+    observed(
       'NODES_SET_BACK',
       `the nodes were rolled back; ${id} has block ${height}, but no node has a block above ${head}; ` +
         (own?.alive === true && !own.ready
@@ -87,11 +212,11 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Finding[] {
 }
 
 /** Another holder leads listed nodes that are no members, by a configuration of their own. */
-function secondLeader({ otherLeader }: Facts): Finding[] {
+function secondLeader({ otherLeader }: Facts): Observation[] {
   if (otherLeader === null) return [];
   const { id, nodes, members: theirs } = otherLeader;
   return [
-    crit(
+    observed(
       'TWO_LEADERS',
       `two leaders are writing two chains; ${id} leads ${list(nodes)} with its own membership (${theirs.join(', ')})`,
       nodes,
@@ -101,15 +226,15 @@ function secondLeader({ otherLeader }: Facts): Finding[] {
 }
 
 /** This release cannot read enough of the nodes to judge the lane. */
-function newerFormat({ newer, configured, quorum }: Facts): Finding | null {
+function newerFormat({ newer, configured, quorum }: Facts): Observation | null {
   if (newer.length === 0 || configured - newer.length >= quorum) return null;
   const reason = `this release of seq cannot read ${list(newer)}, which a later release has written`;
   return { verdict: 'UNKNOWN', code: 'NODE_FOREIGN', reason, nodes: newer, next: [USE_NEWER_RELEASE] };
 }
 
-function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): Finding | null {
+function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): Observation | null {
   if (!wasRemoved) return null;
-  return crit(
+  return observed(
     'LANE_REMOVED',
     'the lane was removed with seq lane rm, so it cannot be recovered',
     [],
@@ -121,20 +246,20 @@ function leftOfRemovedLane({ lane }: Facts, { wasRemoved }: SummarizeOptions): F
 }
 
 /** Too few nodes are left that could ever lead the lane again. */
-function removedLane(facts: Facts): Finding | null {
+function removedLane(facts: Facts): Observation | null {
   const { retired, configured, quorum } = facts;
   if (configured - retired.length >= quorum) return null;
-  return crit('LANE_REMOVED', `the lane was permanently removed from ${list(retired)}`, retired, [
+  return observed('LANE_REMOVED', `the lane was permanently removed from ${list(retired)}`, retired, [
     advice('select another lane (--lane)'),
     seq('lane ls'),
   ]);
 }
 
 /** The nodes belong to another cluster, or to several. */
-function otherCluster(facts: Facts): Finding | null {
+function otherCluster(facts: Facts): Observation | null {
   const foreign = members(facts).filter((n) => n.state === 'FOREIGN');
   if (facts.answered > 0 && foreign.length === facts.answered)
-    return crit(
+    return observed(
       'WRONG_CLUSTER',
       `every node that responded belongs to another cluster; ${foreign.map((n) => `${n.id}: ${n.note}`).join('; ')}`,
       idsOf(foreign),
@@ -146,7 +271,7 @@ function otherCluster(facts: Facts): Finding | null {
   // Generations of one cluster: some nodes came back from dumps that are older than a recovery. They do not vote.
   if (new Set([...names.keys()].map(familyOf)).size < 2 && isMostlyLost(facts)) return null;
   if (names.size < 2 || Math.max(...[...names.values()].map((ids) => ids.length)) >= facts.quorum) return null;
-  return crit(
+  return observed(
     'CLUSTER_MIXED',
     'the nodes belong to different clusters; ' +
       `${list([...names].map(([name, ids]) => `${ids.join(', ')} to ${name}`))}`,
@@ -172,7 +297,7 @@ const HAD_A_CHAIN: NextStep = manual(
     'cluster recover with --store, or start the sequencers if automatic recovery was on',
 );
 
-function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding | null {
+function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Observation | null {
   const { answered, configured, quorum, lane } = facts;
   const nodes = members(facts);
   const empty = nodes.filter((n) => n.state === 'EMPTY');
@@ -183,12 +308,12 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
   if (bootstrap.length === 0 && facts.sequencers.length > 0) return emptied(facts, empty);
   if (bootstrap.length === 0 && isListed) {
     const reason = `${empty.length} of ${configured} nodes have lost this lane, which is still in the list of lanes`;
-    return crit('NOT_INITIALISED', reason, idsOf(empty), [
+    return observed('NOT_INITIALISED', reason, idsOf(empty), [
       { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE },
     ]);
   }
   if (bootstrap.length === 0 && facts.absent.length > 0) return lostBefore(facts, empty);
-  return crit(
+  return observed(
     'NOT_INITIALISED',
     bootstrap.length > 0
       ? `seq cluster init was interrupted; it did not finish on ${list(idsOf(bootstrap))}`
@@ -207,17 +332,17 @@ function notInitialised(facts: Facts, { isListed }: SummarizeOptions): Finding |
 }
 
 /** A sequencer announces itself only in a lane that it has joined. So the lane had a chain, and its store has it. */
-function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): Finding {
+function emptied({ sequencers, configured }: Facts, empty: readonly NodeRow[]): Observation {
   const ids = list(sequencers.map(({ id }) => id));
   const reason = `${empty.length} of ${configured} nodes have lost their data; the chain can be recovered from ${ids}`;
-  return crit('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
+  return observed('NO_QUORUM', reason, idsOf(empty), [seq('cluster recover', { 'dry-run': true })]);
 }
 
 /** Sequencers with a chain have met these nodes since they became empty, and do not run now. */
-function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Finding {
+function lostBefore({ absent, configured, lane }: Facts, empty: readonly NodeRow[]): Observation {
   const ids = list(absent.map(({ id }) => id));
   const reason = `${empty.length} of ${configured} nodes are empty, but ${ids} had blocks from these nodes`;
-  return crit('NOT_INITIALISED', reason, idsOf(empty), [
+  return observed('NOT_INITIALISED', reason, idsOf(empty), [
     ...(lane === DEFAULT_LANE ? [HAD_A_CHAIN] : []),
     // Only a store that is given can be read: no sequencer runs.
     seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
@@ -234,7 +359,7 @@ const IF_GONE = advice(
   'only if these servers are permanently lost, recover onto new ones (docs/RECOVERY.md, "A quorum is gone for good")',
 );
 
-function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
+function noQuorum(facts: Facts, options: SummarizeOptions): Observation | null {
   const { quorum } = facts;
   const nodes = members(facts);
   const admitted = nodes.filter((n) => n.admitted);
@@ -267,14 +392,14 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Finding | null {
     ...(hasNoSource ? [seq('cluster recover', { store: blank('DIR'), 'dry-run': true })] : []),
   ];
   if (!enoughWithSilent && admitted.length + undone.length >= quorum)
-    return crit(
+    return observed(
       'NO_QUORUM',
       `${noQuorumText(facts)}; ${parts.join('; ')}; their admission records were edited by hand, and ` +
         'the commands below undo the edit',
       idsOf(out),
       undone,
     );
-  return crit(
+  return observed(
     'NO_QUORUM',
     `${noQuorumText(facts)}; ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
@@ -296,7 +421,7 @@ function byLaterMembers({ nodes }: Facts): NextStep[] {
 }
 
 /** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
-function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
+function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | null {
   const { quorum } = facts;
   const nodes = members(facts);
   const voters = nodes.filter(canVote).length;
@@ -305,7 +430,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Finding | null {
   if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
-  return crit('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
+  return observed('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
     ...others.filter(isSilent).map((n) => letIn(n, options)),
   ]);
@@ -317,11 +442,11 @@ function undoByHand(facts: Facts, n: NodeRow): NextStep[] {
   return n.state === 'OUT' && n.strayConfig ? [deleteConfiguration(n.url, facts.lane)] : [];
 }
 
-function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Finding {
+function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Observation {
   const alive = sequencers.filter((one) => one.alive);
   // A node that lets us in shows what the sequencers say, and that settles it.
   if (alive.length > 0 && alive.every(isLockedOut))
-    return crit(
+    return observed(
       'NO_QUORUM',
       `there is no quorum, because access to ${list(idsOf(denied))} is denied to this command and ` +
         `to every sequencer; ${alive.map(whyUnable).join('; ')}`,
@@ -329,7 +454,6 @@ function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Findin
       deniedNext(denied),
     );
   return {
-    verdict: 'UNKNOWN',
     code: 'NODE_DENIED',
     reason:
       `the quorum is unknown, because this command cannot log in to ${list(idsOf(denied))}; ` +

@@ -6,10 +6,10 @@ import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { CopiedNode } from '../copied-node.js';
 import type { OffClock } from '../off-clocks.js';
 import type { OtherLeader } from '../other-leader.js';
-import type { ClusterView, Finding, NodeRow, ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import type { ClusterView, Diagnosis, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 
-export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'next' | 'findings' | 'untoldFailures'> & {
+export type Facts = Omit<ClusterView, keyof Diagnosis> & {
   /** '' is the default lane. */
   lane: string;
   /** What the lane has agreed on (protocol/producers.ts). '' when nobody has said yet. */
@@ -25,14 +25,6 @@ export type Facts = Omit<ClusterView, 'verdict' | 'reason' | 'reasonCode' | 'nex
 };
 
 export const LOCKS_ONLY = 'the default lane is used only for seq lock and needs no leader';
-
-export function crit(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Finding {
-  return { verdict: 'CRIT', code, reason, nodes, next };
-}
-
-export function warning(code: ReasonCode, reason: string, nodes: string[], ...next: NextStep[]): Finding {
-  return { verdict: 'WARN', code, reason, nodes, next };
-}
 
 export function members({ nodes }: Facts): NodeRow[] {
   return nodes.filter((n) => n.state !== 'STRANGER');

@@ -5,17 +5,46 @@ import { namesText } from '../../../base/names-text.js';
 import { advice, seq } from '../../../base/steps.js';
 import { forkText } from '../../../nodes/roster-posts.js';
 import { openForks } from '../../../protocol/roster.js';
-import type { Finding, SummarizeOptions } from '../cluster-view.js';
-import { crit, type Facts } from './facts.js';
+import type { SummarizeOptions } from '../cluster-view.js';
+import type { Facts } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  FORKED: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'stream',
+    alert: { runbook: 'A forked chain' },
+    explanation: {
+      meaning:
+        'A lane has two chains, and both may have acknowledged items. The lane has stopped until an operator chooses ' +
+        'the chain that continues.',
+      causes: [
+        'after a power cut, sequencers with outdated stores (removed earlier with `seq store forget`) ' +
+          'started first and recovered their old chain; a sequencer with an up-to-date store then returned ' +
+          'with different blocks',
+      ],
+      todo: [
+        'copy the stores of both chains, and do not yet empty any of them or run `seq store forget`',
+        'seq status prints one recovery command for each chain; run the command for the chain that you ' +
+          'want to keep (docs/RECOVERY.md)',
+        'then give empty stores to the sequencers of the discarded chain, and have clients resubmit the lost items',
+      ],
+    },
+  },
+} satisfies Declarations;
+
+/** `withFork` runs after every other rule, because it replaces their steps. */
+export const FORK: Topic<typeof FINDINGS> = { findings: FINDINGS };
 
 /** Puts an unresolved fork first. The steps of other findings could forget or empty one side, so they get its steps. */
-export function withFork(found: readonly Finding[], facts: Facts, options: SummarizeOptions): Finding[] {
+export function withFork(found: readonly Observation[], facts: Facts, options: SummarizeOptions): Observation[] {
   const fork = forkFinding(facts, options);
   return fork === undefined ? [...found] : [fork, ...found.map((one) => ({ ...one, next: fork.next }))];
 }
 
 /** The default lane reports the forks of all lanes, because a survey of many lanes reads the roster only there. */
-function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Finding | undefined {
+function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Observation | undefined {
   const forks = [...(seen ? openForks(seen.roster) : [])].filter(([name]) => lane === DEFAULT_LANE || name === lane);
   if (forks.length === 0) return undefined;
   const [name, fork] = forks.sort(([a], [b]) => a.localeCompare(b))[0]!;
@@ -27,7 +56,7 @@ function forkFinding({ lane }: Facts, { roster: seen }: SummarizeOptions): Findi
   const hosts = [...new Set(stores.map(({ host }) => host))];
   const where =
     hosts.length === 1 ? `on ${hosts[0]}` : `on one host, with copies of the stores from ${namesText(hosts)}`;
-  return crit(
+  return observed(
     'FORKED',
     reason,
     [],

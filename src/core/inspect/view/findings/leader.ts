@@ -3,7 +3,7 @@ import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
-import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import type { LeaderRow, SummarizeOptions } from '../cluster-view.js';
 import type { SequencerRow } from '../presence.js';
 import {
   beforeStart,
@@ -18,7 +18,6 @@ import {
 import { isHeld } from '../standstill.js';
 import {
   firstHttpAddress,
-  crit,
   idsOf,
   isSilent,
   known,
@@ -29,8 +28,121 @@ import {
   runStep,
   type Facts,
 } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
-export function leaderFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+const FINDINGS = {
+  LEADER_UNKNOWN: {
+    kind: 'availability',
+    severity: 'UNKNOWN',
+    check: 'leader',
+    alert: { runbook: 'No quorum' },
+    explanation: {
+      meaning: 'Too few nodes responded to tell whether there is a leader.',
+      causes: ['the nodes that did not respond may hold the lock of a leader'],
+      todo: ['restore the connection to those nodes', 'raise --node-timeout'],
+    },
+  },
+  NO_LEADER: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'leader',
+    alert: { runbook: 'No leader' },
+    explanation: {
+      meaning: 'There is no leader, so nothing is committed.',
+      causes: [
+        'no sequencer is running, or the nodes deny access to all of them',
+        'leader elections are paused (`seq hold`)',
+        "the previous leader's lease has not expired yet",
+        'no sequencer is ready to lead',
+      ],
+      todo: [
+        'run `seq status` to see which cause applies',
+        'start the sequencers again, each with the store and the flags that it had',
+        'if leader elections are paused, run `seq resume`',
+      ],
+    },
+  },
+  LEADER_STALLED: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'leader',
+    alert: { runbook: 'No leader', next: seq('stepdown') },
+    explanation: {
+      meaning: 'The leader holds the lease, but cannot produce blocks.',
+      causes: ["the leader's block producer is not ready", "the leader's store cannot be written"],
+      todo: ['run `seq stepdown`, so that another sequencer leads', "read the leader's log"],
+    },
+  },
+  LEADER_SILENT: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'leader',
+    alert: { runbook: 'No leader', perSeverity: true },
+    explanation: {
+      meaning: 'The leader holds the lease, but sends no heartbeats.',
+      causes: [
+        'it was killed',
+        'the leader is paused (SIGSTOP), or its host hangs',
+        'the leader is partitioned from the nodes, or the nodes reject its heartbeats',
+      ],
+      todo: [
+        'wait until the lease expires; a standby sequencer then takes over',
+        'if there is no standby, start the sequencer again',
+      ],
+    },
+  },
+  LEASE_CLOSING: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'Flapping' },
+    explanation: {
+      meaning: 'The leader is late in renewing its lease, and will lose the lease unless a renewal succeeds soon.',
+      causes: [
+        'the leader is paused or overloaded',
+        'the leader cannot reach a quorum in time',
+        "the leader's block producer is slow",
+      ],
+      todo: ['run `seq status --watch` to see whether the leader recovers', 'do not restart a node now'],
+    },
+  },
+  LOCK_STUCK: {
+    kind: 'availability',
+    severity: 'CRIT',
+    check: 'leader',
+    alert: { runbook: 'No leader', next: seq('stepdown', { revoke: true }), perSeverity: true },
+    explanation: {
+      meaning:
+        "A node's leader lock lasts longer than any lease, or never expires. No leader is renewing it, and no " +
+        'sequencer can take it until it expires.',
+      causes: ["the server's clock was set back while the lock was held", 'the lock was written by hand'],
+      todo: ['run `seq stepdown --revoke`, which checks that the holder is not writing and then frees the lock'],
+    },
+  },
+  NO_STANDBY: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'No standby', next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning: 'There is a leader, but no other sequencer could take over.',
+      causes: [
+        'the other sequencers crashed or were stopped',
+        'the other sequencers are not ready, because their stores are behind',
+        'only sequencers started with --lanes are running, and they accept no items for the default lane',
+      ],
+      todo: ['start another sequencer with `seq run`', 'run `seq status -o wide` to see why a sequencer is not ready'],
+    },
+  },
+} satisfies Declarations;
+
+/** The other findings need a quorum, so `clusterFindings` calls their rule. */
+export const LEADER: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, options }) => standbyFindings(facts, options),
+};
+
+export function leaderFindings(facts: Facts, options: SummarizeOptions): Observation[] {
   const { leader } = facts;
   // The short term of a repair is no leadership either.
   if (facts.locksOnly) return [stuckLocks(facts) ?? []].flat();
@@ -39,16 +151,15 @@ export function leaderFindings(facts: Facts, options: SummarizeOptions): Finding
   return [stuckLocks(facts) ?? nobodyLeads(facts, options)];
 }
 
-function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Finding[] {
+function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Observation[] {
   const { sequencers } = facts;
   const own = sequencers.find((s) => s.id === leader.id);
   if (own === undefined || own.ready) return [];
   return [
-    crit(
+    observed(
       'LEADER_STALLED',
       `the leader ${own.id} cannot produce blocks; ${own.why || 'it reports that it is not ready'}`,
       [],
-      // Without a successor a stepdown is refused.
       sequencers.some(canLead)
         ? [seq('stepdown')]
         : [...makeAble(facts, own.id, options), helpUnready([own], facts.lane)],
@@ -56,10 +167,9 @@ function stalledLeader(facts: Facts, leader: LeaderRow, options: SummarizeOption
   ];
 }
 
-function leaderUnknown(facts: Facts, options: SummarizeOptions): Finding {
+function leaderUnknown(facts: Facts, options: SummarizeOptions): Observation {
   const silent = members(facts).filter(isSilent);
   return {
-    verdict: 'UNKNOWN',
     code: 'LEADER_UNKNOWN',
     nodes: idsOf(silent),
     next: silent.map((n) => letIn(n, options)),
@@ -68,11 +178,11 @@ function leaderUnknown(facts: Facts, options: SummarizeOptions): Finding {
 }
 
 /** Locks that never expire, when the remaining nodes are fewer than a quorum. */
-function stuckLocks(facts: Facts): Finding | null {
+function stuckLocks(facts: Facts): Observation | null {
   const admitted = members(facts).filter((n) => n.admitted);
   const stuck = admitted.filter((n) => n.lockStuck !== '');
   if (admitted.length - stuck.length >= facts.quorum) return null;
-  return crit(
+  return observed(
     'LOCK_STUCK',
     `no sequencer can lead, because the lock is stuck on ${list(idsOf(stuck))}; ` +
       list([...new Set(stuck.map((n) => n.lockStuck))]),
@@ -81,10 +191,10 @@ function stuckLocks(facts: Facts): Finding | null {
   );
 }
 
-function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
+function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   const { hold, quorum, sequencers } = facts;
-  const noLeader = (why: string, next: readonly NextStep[]): Finding =>
-    crit('NO_LEADER', `there is no leader; ${why}`, [], next);
+  const noLeader = (why: string, next: readonly NextStep[]): Observation =>
+    observed('NO_LEADER', `there is no leader; ${why}`, [], next);
   if (hold !== null) return noLeader(`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, [seq('resume')]);
   if (isHeld(facts))
     return noLeader(
@@ -104,7 +214,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Finding {
     );
   const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
   const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
-  const withAbsent = (why: string, next: readonly NextStep[]): Finding => ({
+  const withAbsent = (why: string, next: readonly NextStep[]): Observation => ({
     ...noLeader(why, next),
     toldAbsent: facts.absent,
   });
@@ -234,7 +344,7 @@ export function waitOrHelp(unready: readonly SequencerRow[], lane: string): Next
 }
 
 /** Does the leader do what a leader does: renew its lease with every block, and announce itself? */
-function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Finding[] {
+function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOptions): Observation[] {
   const { sequencers, absent } = facts;
   const own = sequencers.find((one) => one.id === leader.id);
   const timing = leaseTiming(leader.id, sequencers);
@@ -261,7 +371,6 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
       ];
     return [
       {
-        verdict: 'CRIT',
         code: 'LEADER_SILENT',
         reason:
           silent +
@@ -275,7 +384,6 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   if (!late) return [];
   return [
     {
-      verdict: 'WARN',
       code: 'LEASE_CLOSING',
       reason:
         `${leader.id} has not renewed its lease for ${inWords(leader.renewedMs ?? 0)}; a renewal is due every ` +
@@ -295,7 +403,7 @@ function othersAlive({ sequencers }: Facts, id: string): boolean {
 }
 
 /** Who would take over? Only asked where the cluster has, or had within a day, more than one sequencer. */
-export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[] {
+function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   const unserved = unservedLane(all, options);
   if (unserved !== undefined) return [unserved];
   const facts = withoutHolders(all);
@@ -308,7 +416,6 @@ export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[
   const reasons = [...others.map(whyUnable), ...gone.map(lastSeen)];
   return [
     {
-      verdict: 'WARN',
       code: 'NO_STANDBY',
       reason: `no sequencer can take over if ${leader.id} fails; ${reasons.join('; ')}`,
       nodes: [],
@@ -319,7 +426,7 @@ export function standbyFindings(all: Facts, options: SummarizeOptions): Finding[
 }
 
 /** A fleet holds the default lane, and the sequencers that have served it within a day cannot take it back. */
-function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefined {
+function unservedLane(all: Facts, options: SummarizeOptions): Observation | undefined {
   const { lane, leader, sequencers } = all;
   if (lane !== DEFAULT_LANE || !sequencers.some((one) => one.id === leader?.id && !serves(one))) return undefined;
   const facts = onlyServing(all);
@@ -328,7 +435,7 @@ function unservedLane(all: Facts, options: SummarizeOptions): Finding | undefine
   const reason =
     `the default lane accepts no items, because only sequencers with --lanes are ` + `running; ${reasons.join('; ')}`;
   const next = makeAble(facts, '', options);
-  return { verdict: 'WARN', code: 'NO_STANDBY', reason, nodes: [], next, toldAbsent: facts.absent };
+  return { code: 'NO_STANDBY', reason, nodes: [], next, toldAbsent: facts.absent };
 }
 
 /** A fleet holds the default lane only while no sequencer serves it, and takes no items there. So it is no standby. */

@@ -6,13 +6,13 @@ import { USE_NEWER_RELEASE } from '../../../format/newer.js';
 import { shortHash } from '../../../protocol/describe.js';
 import { isNearEnd, MAX_EPOCH_LEAP } from '../../../protocol/types.js';
 import { deleteConfiguration, deleteEpoch, forgetRecord, setStreamAside } from '../epochs.js';
-import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
+import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { letWrite, whyNoWrites } from '../write-refusal.js';
 import { describeNodeProblem } from '../../../format/node-problems.js';
 import { activeLeader, leaderProblem } from '../leader-view.js';
 import { isInConflict } from '../node-row.js';
 import { count } from '../words.js';
-import { idsOf, isMisnamed, isOfFamily, letIn, list, members, reach, warning, type Facts } from './facts.js';
+import { idsOf, isMisnamed, isOfFamily, letIn, list, members, reach, type Facts } from './facts.js';
 import {
   cutOffFromLeader,
   needsManualRepair,
@@ -21,45 +21,221 @@ import {
   WAIT_UNTIL_HEALTHY,
   type Remedy,
 } from './remedies.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  NODE_DOWN: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'thresholds',
+    alert: { runbook: 'A slow or hanging node' },
+    explanation: {
+      meaning: 'A node is unreachable, or did not respond within the node timeout.',
+      causes: ['the server or the network is down', 'the server hangs'],
+      todo: ['run `redis-cli -u URL ping`', 'if the node is far away, raise --node-timeout'],
+    },
+  },
+  NODE_REFUSED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'thresholds',
+    alert: { runbook: 'A slow or hanging node' },
+    explanation: {
+      meaning: 'A node responds, but rejects requests.',
+      causes: [
+        'the Redis server is loading its data, read-only, out of memory, or denies access',
+        'the Redis server rejects writes because its disk is full or replicas are missing',
+      ],
+      todo: ['run `seq explain CODE` with the error code in the message'],
+    },
+  },
+  NODE_NOT_ADMITTED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'thresholds',
+    alert: { runbook: 'A node was wiped, or restored from an old dump' },
+    explanation: {
+      meaning: 'A node may have lost data, so it has no vote until it is re-admitted.',
+      causes: ['it restarted', "the node's data is gone or damaged", 'it is new'],
+      todo: [
+        'if there is a leader, wait; the leader re-admits the node, unless it runs with --no-readmit or ' +
+          'cannot reach the node',
+        'run `seq node admit --on ID` to wait for the re-admission',
+        'if there is no leader, run `seq repair`',
+      ],
+    },
+  },
+  NODE_FOREIGN: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { next: seq('config show') },
+    explanation: {
+      meaning: 'A node reports that it belongs to another cluster or has another id.',
+      causes: [
+        'an address is wrong',
+        'the addresses of two nodes were swapped',
+        'the server was made a replica of another node',
+      ],
+      todo: [
+        'run `seq config show --origin` to see where the address comes from',
+        'if the server holds a copy of another node of this cluster, `seq status` prints the commands that fix it',
+        'if the server is meant to be this node and nobody needs its data, empty the server (FLUSHALL); ' +
+          'the leader then admits it',
+      ],
+    },
+  },
+  NOT_MEMBER: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { next: seq('config show') },
+    explanation: {
+      meaning:
+        'A node given in --node, SEQ_NODE or the context is not a member of the cluster. The membership ' +
+        'is stored on the nodes, and a list of addresses does not change it.',
+      causes: [
+        'the node list belongs to another cluster, or is out of date',
+        'a server was added to the node list, but not to the cluster',
+        'the node was removed from the cluster, but not from the node list; `seq run` ignores that node',
+      ],
+      todo: ['run `seq status` to see the members', 'remove the node from --node, SEQ_NODE or the context'],
+    },
+  },
+  NODE_LAGGING: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'thresholds',
+    alert: { runbook: 'A slow or hanging node' },
+    explanation: {
+      meaning: 'A node lacks committed blocks.',
+      causes: [
+        'the leader is backfilling the node, because it was unreachable',
+        'it is slow',
+        'the leader cannot reach the node, although this command can (because of a firewall, DNS, TLS or ' +
+          'a password)',
+        'the previous leader stopped before the node had caught up',
+      ],
+      todo: [
+        'if the leader is backfilling the node, run `seq wait --for healthy`',
+        "if the leader cannot reach the node, run `redis-cli -u URL ping` on the leader's host and fix " +
+          'the connection',
+        'if there is no leader, run `seq repair`',
+        'see docs/DIVERGENCE.md',
+      ],
+    },
+  },
+  NODE_FENCED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'epoch',
+    alert: { runbook: 'A wrong epoch', next: seq('epoch show') },
+    explanation: {
+      meaning: "A node's epoch is above the leader's, so the node rejects the leader's writes.",
+      causes: ['an election attempt reached only this node', 'the epoch was raised by hand'],
+      todo: ['wait; the leader starts a new term with a higher epoch', 'run `seq epoch show` to see the epochs'],
+    },
+  },
+  EPOCH_BEHIND: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'epoch',
+    alert: { runbook: 'A wrong epoch', next: seq('epoch show') },
+    explanation: 'shared',
+  },
+  NODE_UNLEASED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'thresholds',
+    alert: { runbook: 'A slow or hanging node' },
+    explanation: {
+      meaning: "The leader does not hold this node's lock.",
+      causes: ['the lock expired while the node was slow', 'the node has only just become reachable again'],
+      todo: ['wait; the leader takes the lock again with its next write'],
+    },
+  },
+  NODE_ORPHAN: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'stream',
+    alert: { runbook: 'A divergent node', next: seq('stream diff') },
+    explanation: {
+      meaning: "A node's last block differs from the committed block at the newest height of the chain.",
+      causes: ['an old leader wrote the block to this node, but did not reach a quorum'],
+      todo: [
+        'run `seq stream inspect` to see both blocks',
+        'if there is a leader, wait; it replaces the block',
+        'otherwise run `seq repair`',
+        'see docs/DIVERGENCE.md',
+      ],
+    },
+  },
+  DIVERGED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'stream',
+    alert: { runbook: 'A divergent node', next: seq('repair plan') },
+    explanation: {
+      meaning:
+        'A node is behind, and its last block differs from the committed block at that height. The committed ' +
+        'chain is not affected.',
+      causes: ['an old leader wrote a block to this node, but did not reach a quorum', 'the stream was edited by hand'],
+      todo: [
+        'run `seq stream inspect` to see the first divergent height',
+        'if there is a leader that can reach the node, wait; the leader replaces the block',
+        'otherwise run `seq repair`',
+        'see docs/DIVERGENCE.md',
+      ],
+    },
+  },
+} satisfies Declarations;
+
+export const NODES: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, options, blocker }) => [
+    ...nodeFindings(facts, blocker, options),
+    ...epochDriftFindings(facts, blocker),
+  ],
+};
 
 /** `blocker`: the worst finding about the cluster as a whole. */
-export function nodeFindings(facts: Facts, blocker: Finding | undefined, options: SummarizeOptions): Finding[] {
+function nodeFindings(facts: Facts, blocker: Observation | undefined, options: SummarizeOptions): Observation[] {
   return facts.nodes.flatMap((n) => nodeFinding(facts, n, blocker, options) ?? []);
 }
 
 function nodeFinding(
   facts: Facts,
   n: NodeRow,
-  blocker: Finding | undefined,
+  blocker: Observation | undefined,
   options: SummarizeOptions,
-): Finding | null {
+): Observation | null {
   const { id, note } = n;
   // No admission and no repair reaches the node before it accepts writes.
   if (whyNoWrites(n) !== '' && n.state !== 'FOREIGN' && n.state !== 'STRANGER')
-    return warning('NODE_REFUSED', `${id} ${whyNoWrites(n)}`, [id], ...letWrite(n));
+    return observed('NODE_REFUSED', `${id} ${whyNoWrites(n)}`, [id], letWrite(n));
   switch (n.state) {
     case 'OK':
       return null;
     case 'DOWN':
-      return warning('NODE_DOWN', `${id} is unreachable (${note})`, [id], reach(n, options));
+      return observed('NODE_DOWN', `${id} is unreachable (${note})`, [id], [reach(n, options)]);
     case 'REFUSED':
-      return warning('NODE_REFUSED', `${id} rejects requests (${note})`, [id], letIn(n, options));
+      return observed('NODE_REFUSED', `${id} rejects requests (${note})`, [id], [letIn(n, options)]);
     case 'FOREIGN':
       return foreignFinding(facts, n);
     case 'STRANGER':
-      return warning('NOT_MEMBER', `${id} is ${note}`, [id], seq('config show'), unlist(n, facts.lane));
+      return observed('NOT_MEMBER', `${id} is ${note}`, [id], [seq('config show'), unlist(n, facts.lane)]);
     case 'EMPTY':
     case 'OUT':
       return withCause(facts, n, admissionFinding(facts, n, blocker));
     case 'WARN':
       if (isNearEnd(n) || (n.epoch ?? 0) > (facts.leader?.epoch ?? Infinity) + MAX_EPOCH_LEAP)
-        return warning('NODE_FENCED', `${id} rejects all blocks; ${note}`, [id], deleteEpoch(n.url, facts.lane));
+        return observed('NODE_FENCED', `${id} rejects all blocks; ${note}`, [id], [deleteEpoch(n.url, facts.lane)]);
       return withCause(facts, n, admittedFinding(facts, n, blocker));
   }
 }
 
 /** Names what keeps the leader from fixing the node. The code stays that of the node's fault, as alerts use it. */
-function withCause(facts: Facts, n: NodeRow, found: Finding | null): Finding | null {
+function withCause(facts: Facts, n: NodeRow, found: Observation | null): Observation | null {
   if (found === null) return null;
   if (n.info['role'] === 'slave') {
     const primary = advice(
@@ -78,11 +254,11 @@ function faultOf({ admitted, firstDivergentHeight, lag }: NodeRow): string {
   return lag ? `is ${count(lag, 'block')} behind` : 'is not part of the lease';
 }
 
-function admissionFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined): Finding {
+function admissionFinding(facts: Facts, n: NodeRow, blocker: Observation | undefined): Observation {
   const { id } = n;
   const what = n.state === 'EMPTY' ? `${id} is empty and has lost its data` : `${id} is not admitted; ${n.note}`;
-  const found = (progress: string, next: readonly NextStep[]): Finding =>
-    warning('NODE_NOT_ADMITTED', `${what}${progress}`, [id], ...next);
+  const found = (progress: string, next: readonly NextStep[]): Observation =>
+    observed('NODE_NOT_ADMITTED', `${what}${progress}`, [id], next);
   if (n.strayConfig) return found('', [deleteConfiguration(n.url, facts.lane)]);
   const noReadmit = noReadmitRemedy(facts);
   if (noReadmit !== undefined) return found(`; ${noReadmit.reason}`, noReadmit.next);
@@ -95,7 +271,7 @@ function admissionFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined
   return found(progress, activeLeader(facts) === undefined ? next : [seq('node admit', { on: id })]);
 }
 
-function admittedFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined): Finding | null {
+function admittedFinding(facts: Facts, n: NodeRow, blocker: Observation | undefined): Observation | null {
   const { id, note } = n;
   const { leader } = facts;
   // A conflict is a finding about the cluster, because it does not show which of the nodes is wrong.
@@ -104,25 +280,28 @@ function admittedFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined)
   if (n.lockStuck !== '')
     return leader === null
       ? null
-      : warning('LOCK_STUCK', `${id} cannot vote; ${note}`, [id], seq('stepdown', { revoke: true }));
+      : {
+          ...observed('LOCK_STUCK', `${id} cannot vote; ${note}`, [id], [seq('stepdown', { revoke: true })]),
+          verdict: 'WARN',
+        };
   if ((n.lag ?? 0) > 0) {
     const { progress, next } =
       quarantineRemedy(facts, n) ?? remedyFor(facts, blocker, { now: 'is backfilling it', later: 'will backfill it' });
-    return warning('NODE_LAGGING', `${id} is ${count(n.lag!, 'block')} behind${progress}`, [id], ...next);
+    return observed('NODE_LAGGING', `${id} is ${count(n.lag!, 'block')} behind${progress}`, [id], next);
   }
   if (leader !== null && (n.epoch ?? 0) > leader.epoch) {
     const reason = `${id} rejects the leader's writes; ${note}, so ${leader.id} has to start a new term`;
-    return warning('NODE_FENCED', reason, [id], seq('epoch show'));
+    return observed('NODE_FENCED', reason, [id], [seq('epoch show')]);
   }
   if (facts.conflicts.some((one) => one.height === n.head && one.nodes.includes(id))) return null;
   if (leader !== null && n.owner === leader.owner && (n.epoch ?? 0) < leader.epoch)
-    return warning(
+    return observed(
       'EPOCH_BEHIND',
       `${id} is at epoch ${n.epoch}, below the leader's ${leader.epoch}`,
       [id],
-      seq('epoch heal'),
+      [seq('epoch heal')],
     );
-  return warning('NODE_UNLEASED', `${id} is not part of the lease; ${note}`, [id], WAIT_UNTIL_HEALTHY);
+  return observed('NODE_UNLEASED', `${id} is not part of the lease; ${note}`, [id], [WAIT_UNTIL_HEALTHY]);
 }
 
 /** The leader ignores a quarantined node until a repair asks for it. */
@@ -132,7 +311,7 @@ function quarantineRemedy(facts: Facts, { id }: NodeRow): Remedy | undefined {
   return { progress: `; ${describeNodeProblem(facts.leader!.id, problem)}`, next: [seq('repair')] };
 }
 
-function divergedFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined): Finding {
+function divergedFinding(facts: Facts, n: NodeRow, blocker: Observation | undefined): Observation {
   const { id, diverged, headHash, firstDivergentHeight } = n;
   const committed = diverged?.committed ?? facts.committed?.hash ?? '';
   const what =
@@ -144,18 +323,20 @@ function divergedFinding(facts: Facts, n: NodeRow, blocker: Finding | undefined)
     ? { progress: '', next: [seq('repair plan')] }
     : (quarantineRemedy(facts, n) ??
       remedyFor(facts, blocker, { now: 'is replacing the block', later: 'will replace the block' }));
-  return warning(diverged === null ? 'NODE_ORPHAN' : 'DIVERGED', `${what}${progress}`, [id], ...next);
+  return observed(diverged === null ? 'NODE_ORPHAN' : 'DIVERGED', `${what}${progress}`, [id], next);
 }
 
 /** Without a leader there is no epoch to compare a node with, so the healthy nodes are compared with each other. */
-export function epochDriftFindings(facts: Facts, blocker: Finding | undefined): Finding[] {
+function epochDriftFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
   if (facts.locksOnly || !needsManualRepair(facts, blocker)) return [];
   const healthy = members(facts).filter(({ state }) => state === 'OK');
   const epochs = [...new Set(healthy.map(({ epoch }) => epoch ?? 0))].sort((a, b) => b - a);
   if (epochs.length < 2 || epochs[0]! > epochs.at(-1)! + MAX_EPOCH_LEAP) return [];
   const groups = epochs.map((epoch) => `${epoch} on ${list(idsOf(healthy.filter((n) => n.epoch === epoch)))}`);
   const behind = idsOf(healthy.filter(({ epoch }) => epoch !== epochs[0]));
-  return [warning('EPOCH_BEHIND', `the nodes have different epochs (${groups.join(', ')})`, behind, seq('epoch heal'))];
+  return [
+    observed('EPOCH_BEHIND', `the nodes have different epochs (${groups.join(', ')})`, behind, [seq('epoch heal')]),
+  ];
 }
 
 /** One list of nodes serves all lanes, and a resize may have left this lane out. */
@@ -168,10 +349,10 @@ function unlist({ id }: NodeRow, lane: string): NextStep {
 const REFILL = 'the leader re-admits the node once its admission record is deleted';
 
 /** A copy of another node is emptied by hand. Any other data is not ours to touch: the address may be wrong. */
-function foreignFinding(facts: Facts, n: NodeRow): Finding {
+function foreignFinding(facts: Facts, n: NodeRow): Observation {
   const { id, url, note } = n;
   if (facts.newer.includes(id))
-    return warning('NODE_FOREIGN', `${id} cannot be read; ${note}`, [id], USE_NEWER_RELEASE);
+    return observed('NODE_FOREIGN', `${id} cannot be read; ${note}`, [id], [USE_NEWER_RELEASE]);
   const copy = facts.copied.find((one) => one.id === id);
   const others = members(facts).filter((one) => one.admitted).length;
   // Another generation of this cluster. What counts stands on the others: it has nothing that is missing there.
@@ -180,23 +361,23 @@ function foreignFinding(facts: Facts, n: NodeRow): Finding {
     if (isOlder) {
       const missed = `${id} missed a recovery; ${note}, and the other nodes are in ${facts.cluster}`;
       // One command hands it to the leaders of all lanes, and keeps its streams aside.
-      return warning('NODE_FOREIGN', missed, [id], seq('cluster recover', { 'dry-run': true }));
+      return observed('NODE_FOREIGN', missed, [id], [seq('cluster recover', { 'dry-run': true })]);
     }
     const byHand = isMisnamed(facts, n) ? ', which is not a valid generation number' : '';
     const reason =
       `${id} has a different generation (recovery count) in its cluster id; ${note}${byHand}, and the ` +
       `other nodes are in ${facts.cluster}; ` +
       REFILL;
-    return warning('NODE_FOREIGN', reason, [id], forgetRecord(url, facts.lane));
+    return observed('NODE_FOREIGN', reason, [id], [forgetRecord(url, facts.lane)]);
   }
   if (copy === undefined && replaces(facts.cluster, n.cluster) && others >= facts.quorum) {
     const reason = `${id} still holds the chain from before the lane was re-created; ${note}; ${REFILL}`;
     const aside = (n.head ?? 0) > (n.floor ?? 0) ? [setStreamAside(url, facts.lane, n.cluster)] : [];
-    return warning('NODE_FOREIGN', reason, [id], ...aside, forgetRecord(url, facts.lane));
+    return observed('NODE_FOREIGN', reason, [id], [...aside, forgetRecord(url, facts.lane)]);
   }
   if (copy === undefined)
-    return warning('NODE_FOREIGN', `${id} is not this cluster's node; ${note}`, [id], seq('config show'));
+    return observed('NODE_FOREIGN', `${id} is not this cluster's node; ${note}`, [id], [seq('config show')]);
   const reason = `${id} holds a copy of the data of ${copy.of}; ${note}; ${REFILL}`;
   const next = [...(copy.isReplica ? [redis(url, 'replicaof', 'no', 'one')] : []), forgetRecord(url, facts.lane)];
-  return warning('NODE_FOREIGN', reason, [id], ...next);
+  return observed('NODE_FOREIGN', reason, [id], next);
 }

@@ -2,11 +2,12 @@
 // Every command takes the answer from here, so they all name the same step. Pure.
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { describeNodeProblem } from '../../../format/node-problems.js';
-import type { Finding, NodeRow } from '../cluster-view.js';
+import type { NodeRow } from '../cluster-view.js';
 import { activeLeader, connectionProblem, type Leadership } from '../leader-view.js';
 import { somebodyMayLead, isHeld } from '../standstill.js';
 import { canLead } from '../why-unable.js';
 import type { Facts } from './facts.js';
+import type { Observation } from './topic.js';
 
 export const WAIT_UNTIL_HEALTHY: NextStep = seq('wait', { for: 'healthy', timeout: '30s' });
 
@@ -23,7 +24,7 @@ interface Healing {
 }
 
 /** `blocker`: the worst finding about the cluster as a whole. */
-export function remedyFor(facts: Facts, blocker: Finding | undefined, { now, later }: Healing): Remedy {
+export function remedyFor(facts: Facts, blocker: Observation | undefined, { now, later }: Healing): Remedy {
   const leader = activeLeader(facts);
   if (leader?.nodeProblems !== undefined) return { progress: `; ${leader.id} ${now}`, next: [WAIT_UNTIL_HEALTHY] };
   // A leader of an older release does not publish whether it reaches the node.
@@ -34,7 +35,7 @@ export function remedyFor(facts: Facts, blocker: Finding | undefined, { now, lat
 }
 
 /** No sequencer is about to lead, and nothing keeps a command from taking the lease. */
-export function needsManualRepair(facts: Facts, blocker: Finding | undefined): boolean {
+export function needsManualRepair(facts: Facts, blocker: Observation | undefined): boolean {
   if (facts.leader !== null || isHeld(facts)) return false;
   return (blocker?.code === 'NO_LEADER' && !somebodyMayLead(facts)) || (facts.locksOnly && blocker === undefined);
 }

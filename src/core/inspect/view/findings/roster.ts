@@ -7,10 +7,41 @@ import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/rost
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
 import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
-import type { Finding, NodeRow, SummarizeOptions } from '../cluster-view.js';
+import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
-import { crit, isSilent, known, list, members, runStep, warning, type Facts } from './facts.js';
+import { isSilent, known, list, members, runStep, type Facts } from './facts.js';
 import { verb } from '../words.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  STORE_ABSENT: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { runbook: 'A power cut' },
+    explanation: {
+      meaning:
+        'Automatic recovery is not possible now, so a power cut would need a manual recovery. Automatic ' +
+        'recovery waits for every store on its list (the roster). Either one of those stores has no ' +
+        'running sequencer, or the list is empty.',
+      causes: [
+        "the store's sequencer was taken out of service",
+        'the store was emptied, copied or restored from a backup',
+        'the cluster is used only for `seq lock`, so no sequencer is running',
+      ],
+      todo: [
+        "start the store's sequencer again with that store; if the cluster is used only for locks, start " +
+          'any sequencer',
+        'only if the store is gone for good, run `seq store forget STORE`',
+      ],
+    },
+  },
+} satisfies Declarations;
+
+export const ROSTER: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, options }) => rosterFindings(facts, options),
+};
 
 const WITHOUT_SILENT = advice(
   `or wait ${HOST_TIMES.recovery.silentNodeMs / 1000} s; if all sequencers are running, they then ` +
@@ -27,7 +58,7 @@ const IF_IT_LASTS = advice('if there is still no leader, the following command s
 });
 
 /** A quorum that has lost its data is the sequencers' matter. The finding then says what they wait for. */
-export function withRecovery(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
+export function withRecovery(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
   const { roster: seen } = options;
   if (seen === undefined || !isOn(seen.roster) || seen.roster.stores.size === 0) return finding;
   // No automatic recovery follows a fork.
@@ -57,12 +88,12 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const byHand = { ...seq('cluster recover', { 'dry-run': true }), lane: DEFAULT_LANE };
   const { later, silent } = membersMissed(seen, facts);
   if (silent.length > 0 && later.length === 0)
-    return crit('NO_QUORUM', `${lost}; too few of the member nodes recorded in the stores respond`, finding.nodes, [
+    return observed('NO_QUORUM', `${lost}; too few of the member nodes recorded in the stores respond`, finding.nodes, [
       startMembers(silent),
       ...silent.map(({ url }) => redis(url, 'ping')),
     ]);
   if (absent.length > 0)
-    return crit('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
+    return observed('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
       ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
       manual(
         { type: 'pass-stores' },
@@ -70,9 +101,10 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
       ),
       byHand,
     ]);
-  if (doubts.length > 0) return crit('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
+  if (doubts.length > 0)
+    return observed('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
-    return crit(
+    return observed(
       'NO_QUORUM',
       `${lost}, and no running sequencer has a store that is registered for automatic recovery`,
       finding.nodes,
@@ -82,7 +114,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
     const reason =
       `${lost}; the recovery may be waiting for the members ${placesOf(later)}, which only the stores ` +
       'have on record';
-    return crit('NO_QUORUM', reason, finding.nodes, [
+    return observed('NO_QUORUM', reason, finding.nodes, [
       startMembers([...later, ...silent]),
       ...[...later, ...silent].map(({ url }) => redis(url, 'ping')),
       seq('wait', { for: 'leader', timeout: '1m' }),
@@ -93,11 +125,13 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const late = absentStores({ roster: seen.roster, posts: seen.posts.filter(({ ageMs }) => ageMs <= LATE_MS) });
   if (late.length > 0) {
     const reason = `${lost}; the recovery needs ${list(late.map(seatText))}, which may have stopped`;
-    return crit('NO_QUORUM', reason, finding.nodes, [seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` })]);
+    return observed('NO_QUORUM', reason, finding.nodes, [
+      seq('wait', { for: 'leader', timeout: `${LIVE_MS / 1000}s` }),
+    ]);
   }
   const elsewhere = isToldLost ? [] : atOtherAddresses(forgetful, seen);
   if (elsewhere.length > 0)
-    return crit(
+    return observed(
       'NO_QUORUM',
       `${lost}; the sequencers have ${placesOf(elsewhere)} on record, and recover only the servers that they reach`,
       finding.nodes,
@@ -107,7 +141,7 @@ export function withRecovery(finding: Finding, facts: Facts, options: SummarizeO
   const subject = isGivenUp ? 'the chain' : 'them';
   const doing = isToldLost ? `are recovering ${subject}` : `will recover ${subject} if they are running`;
   const trying = failure === undefined ? doing : `are retrying the recovery, which failed (${failure})`;
-  return crit('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
+  return observed('NO_QUORUM', `${lost}; the sequencers ${trying}`, finding.nodes, [
     seq('wait', { for: 'leader', timeout: '1m' }),
     failure === undefined ? IF_IT_LASTS : seq('doctor'),
   ]);
@@ -154,7 +188,7 @@ function placesOf(some: readonly Member[]): string {
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
-function withNewcomers(finding: Finding, seen: Posts, options: SummarizeOptions): Finding {
+function withNewcomers(finding: Observation, seen: Posts, options: SummarizeOptions): Observation {
   const running = seen.posts.filter(({ isLive, hasStopped }) => isLive && !hasStopped);
   const isUnled = finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK';
   if (!isUnled || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return finding;
@@ -176,13 +210,13 @@ function withNewcomers(finding: Finding, seen: Posts, options: SummarizeOptions)
 }
 
 /** Automatic recovery is on, and would not recover a power cut for longer than a restart takes. */
-export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding[] {
+function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] {
   const { roster: seen } = options;
   if (seen === undefined || !isOn(seen.roster) || members(facts).filter((n) => n.admitted).length < facts.quorum)
     return [];
   if (facts.locksOnly && seen.roster.stores.size === 0) {
     const reason = 'automatic recovery is on, but no sequencer is running, so a power cut would need a manual recovery';
-    return [warning('STORE_ABSENT', reason, [], runStep(facts, { id: options.newId ?? 'seq-a' }))];
+    return [observed('STORE_ABSENT', reason, [], [runStep(facts, { id: options.newId ?? 'seq-a' })])];
   }
   const awayMs = (id: string): number => seen.posts.find((post) => post.id === id)?.ageMs ?? Infinity;
   const missed = absentStores(seen).filter(
@@ -199,14 +233,14 @@ export function rosterFindings(facts: Facts, options: SummarizeOptions): Finding
       };
       const effect = 'automatic recovery is unavailable until that store is';
       if (isReplaced(seat, seen))
-        return warning('STORE_ABSENT', `${seatText(seat)} was replaced; ${effect} forgotten`, [], forget);
+        return observed('STORE_ABSENT', `${seatText(seat)} was replaced; ${effect} forgotten`, [], [forget]);
       const reason = `${seatText(seat)} is not running; ${effect} back`;
-      return warning('STORE_ABSENT', reason, [], ...bringBack(seat, seen, options), forget);
+      return observed('STORE_ABSENT', reason, [], [...bringBack(seat, seen, options), forget]);
     });
 }
 
 /** Adds what to do when a host will not come back, and keeps a forgotten store from being started again. */
-export function withLostHosts(finding: Finding, facts: Facts, options: SummarizeOptions): Finding {
+export function withLostHosts(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
   const { roster: seen, startCommand } = options;
   const roster = seen !== undefined && isOn(seen.roster) ? seen : undefined;
   const forget = (roster ? absentStores(roster) : []).map((seat) =>

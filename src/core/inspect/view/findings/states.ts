@@ -3,14 +3,55 @@
 import { advice, seq } from '../../../base/steps.js';
 import { describeVotes } from '../../../format/state-record.js';
 import type { StateStanding, StateVote } from '../../../protocol/divergence.js';
-import type { Finding } from '../cluster-view.js';
-import { crit, list, warning, type Facts } from './facts.js';
+import { list, type Facts } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  STATE_DIVERGED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'stream',
+    alert: { perSeverity: true },
+    explanation: {
+      meaning:
+        'The child processes of two sequencers reported different state digests (hashes of the ' +
+        'application state) after the same block. The chain is intact. A sequencer whose digest differs ' +
+        "from the majority's does not lead, answer queries or offer its snapshots. If no digest has a " +
+        'majority, the leader continues and the other sequencers do not take over. This code is also ' +
+        'used when a child process replays a block and gets a different digest or different results than ' +
+        'were recorded. Its sequencer then returns no results for those blocks. If that child process ' +
+        'reports a version, its sequencer also neither leads nor answers queries.',
+      causes: [
+        'the child process reads a clock, draws random numbers, or depends on the iteration order of a map',
+        'two versions of the child process compute different states or digests',
+        'disk or memory corruption',
+      ],
+      todo: [
+        'run `seq status` to see the first height at which the state differs, and the state digests',
+        'on the sequencer with the wrong state, fix the child process, remove any state that the child ' +
+          'process saves on its own, and restart the sequencer',
+        'if the sequencers are evenly split on the application state, start one more sequencer with an ' +
+          'empty store; the state that it computes breaks the tie',
+        'or restart the sequencer that has the right state once with --trust-state, so that its ' +
+          'application state overrules that of the other sequencers',
+        'if a deployment changed the outcome of old blocks, go back to the earlier build of the ' +
+          'application, and test the next build with `seq replay`',
+        'if the new outcome of old blocks is intended, restart each sequencer once with --trust-state, ' +
+          'which replaces the recorded state digests and results with the new ones',
+        "if a sequencer's state differs again after it was rebuilt, give that sequencer an empty store, " +
+          "so that it loads a snapshot of another sequencer's state",
+      ],
+    },
+  },
+} satisfies Declarations;
+
+export const STATES: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => stateFindings(facts) };
 
 const FINISH_DEPLOY =
   'or, if the new behaviour is intended, restart each sequencer that still runs the earlier build ' +
   'once with the new build and --trust-state; retries of old items then return the new results';
 
-export function stateFindings({ sequencers, leader }: Facts): Finding[] {
+function stateFindings({ sequencers, leader }: Facts): Observation[] {
   const disputes = sequencers.flatMap(({ id, dispute }) =>
     dispute === undefined || dispute.standing === 'trusted' ? [] : { id, ...dispute },
   );
@@ -39,7 +80,7 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
       `if the state differs again with the same build, run seq snapshot, and restart ${list(outvoted)} ` +
         'with a new, empty --store; its child process then loads the snapshot of another sequencer',
     );
-    return [warning('STATE_DIVERGED', reason, [], rebuild(list(outvoted)), ...ofDeploy, copy, explain)];
+    return [observed('STATE_DIVERGED', reason, [], [rebuild(list(outvoted)), ...ofDeploy, copy, explain])];
   }
   const outcomes = [
     'there is no majority',
@@ -47,19 +88,22 @@ export function stateFindings({ sequencers, leader }: Facts): Finding[] {
     ...(undecided.length === 0 ? [] : [`${list(undecided)} will not take over`]),
   ];
   return [
-    crit(
-      'STATE_DIVERGED',
-      `${differ}; ${outcomes.join('; ')}`,
-      [],
-      [
-        advice('start one more sequencer with an empty store; the application state that it computes breaks the tie'),
-        ...ofDeploy,
-        advice(
-          'or, if you know which application state is right, restart the sequencer that has this state ' +
-            'once with --trust-state',
-        ),
-        explain,
-      ],
-    ),
+    {
+      ...observed(
+        'STATE_DIVERGED',
+        `${differ}; ${outcomes.join('; ')}`,
+        [],
+        [
+          advice('start one more sequencer with an empty store; the application state that it computes breaks the tie'),
+          ...ofDeploy,
+          advice(
+            'or, if you know which application state is right, restart the sequencer that has this state ' +
+              'once with --trust-state',
+          ),
+          explain,
+        ],
+      ),
+      verdict: 'CRIT',
+    },
   ];
 }

@@ -2,24 +2,196 @@
 import { advice, redisAdmin, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
-import type { Finding, LeaderRow, SummarizeOptions } from '../cluster-view.js';
+import type { LeaderRow } from '../cluster-view.js';
 import { pendingText } from '../pending-text.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
-import { certificateFindings } from './certificates.js';
-import { childFindings } from './children.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
-import { list, members, warning, type Facts } from './facts.js';
-import { standbyFindings } from './leader.js';
+import { list, members, type Facts } from './facts.js';
 import { needsManualRepair } from './remedies.js';
-import { stateFindings } from './states.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
-export function softFindings(facts: Facts, blocker: Finding | undefined, options: SummarizeOptions): Finding[] {
+const FINDINGS = {
+  PENDING_BLOCK: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'stream',
+    alert: { runbook: 'A pending block', next: seq('stream inspect', { limit: 3 }) },
+    explanation: {
+      meaning:
+        'The newest block was found on fewer than a quorum of admitted nodes. If nodes that are unreachable or have ' +
+        'lost data could have completed a quorum, the block may already be committed and acknowledged. Otherwise it ' +
+        'is uncommitted, and may still be committed or replaced.',
+      causes: [
+        'the leader failed in the middle of a write',
+        'a write is in progress',
+        'nodes are unreachable or have lost data',
+      ],
+      todo: [
+        'if there is no quorum, follow the steps of `seq status` first',
+        'run `seq repair`, which commits the block',
+        'or start a sequencer; the next leader commits or replaces the block',
+      ],
+    },
+  },
+  HELD: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'No leader', next: seq('resume') },
+    explanation: 'shared',
+  },
+  CONFIG_DRIFT: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning: 'Sequencers of one cluster run with different lists of nodes, or with different producers (--producer).',
+      causes: ['the configuration was changed on only some of the sequencers'],
+      todo: [
+        "run `seq doctor`, which also compares the sequencers' timing and limits",
+        'restart the sequencers one at a time with the same settings',
+      ],
+    },
+  },
+  SAME_ADDRESS: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning: 'Several sequencers advertise the same address, so forwarded requests may reach the wrong one.',
+      causes: ['--advertise was copied from another host', '--advertise is the address of a load balancer'],
+      todo: [
+        'run `seq status -o wide` to see the addresses',
+        'start each sequencer with its own --advertise http://HOST:PORT',
+      ],
+    },
+  },
+  LEADER_UNREACHED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning: 'A follower has never reached the leader at its advertised address, so it cannot forward submissions.',
+      causes: [
+        'the leader runs without --http',
+        '--advertise is wrong',
+        'a firewall blocks the connection',
+        'the sequencers use different tokens',
+        "--http-ca does not cover the leader's certificate",
+      ],
+      todo: ['run `seq status -o wide` to see the addresses', "read the follower's log for the cause"],
+    },
+  },
+  EVICTION: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { next: seq('doctor') },
+    explanation: 'shared',
+  },
+  CLOCK_OFF: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { runbook: 'A clock was wrong', next: seq('doctor') },
+    explanation: {
+      meaning:
+        "The clock of a node or sequencer is more than 2 s off the median of the nodes' clocks. Block timestamps " +
+        'follow the median, so nothing is lost and no idempotency key expires early.',
+      causes: ['no time synchronisation on that host', 'a clock that was set by hand', 'a paused virtual machine'],
+      todo: ['run `chronyc tracking` on that host', 'run `seq doctor` to see all clocks'],
+    },
+  },
+  RETENTION_NARROWED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { runbook: 'A node is out of memory', next: seq('doctor') },
+    explanation: {
+      meaning:
+        'The leader keeps fewer blocks on the nodes than configured, because the nodes are low on ' +
+        "memory. Nothing is lost, because the sequencers' stores have every block.",
+      causes: ['maxmemory is below the size of the retained blocks', 'other applications use the same servers'],
+      todo: [
+        'run `seq doctor` to see the memory of each node',
+        'raise maxmemory on every node, or lower --retain-blocks or --retain-bytes',
+      ],
+    },
+  },
+  RETENTION_CLOSING: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'lag',
+    alert: { next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning: 'A follower is so far behind that the nodes will soon have trimmed the blocks it needs next.',
+      causes: [
+        "the follower's disk or network is too slow for the load",
+        'it was paused',
+        'the nodes retain too few blocks',
+      ],
+      todo: [
+        'seq status -o wide',
+        "check the follower's disk and log",
+        'raise --retain-blocks and --retain-bytes of every sequencer',
+      ],
+    },
+  },
+  RETENTION_LOST: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'lag',
+    alert: { next: seq('status', { o: 'wide' }) },
+    explanation: {
+      meaning:
+        "The nodes have trimmed blocks that a follower's store lacks. The follower fetches them from another " +
+        'sequencer, and cannot lead until it has caught up.',
+      causes: [
+        'the follower fell behind because it was down for a long time',
+        'it is new',
+        'the follower fell behind because it was too slow for the load',
+      ],
+      todo: [
+        'if another sequencer runs with --http and has the missing blocks, wait; the follower fetches ' +
+          'them automatically',
+        'if the sequencer that has the blocks sends no heartbeats to these nodes, give the follower that ' +
+          "sequencer's address with --peer URL",
+        'if the other sequencers have trimmed the blocks too, restart the follower with a --backup that holds them',
+        "if no backup has the missing blocks, save the follower's blocks with `seq backup create TARGET " +
+          '--store DIR`, and restart the follower with --keep',
+        'if you give the follower an empty store and automatic recovery is on, run `seq store forget`, ' +
+          "so that automatic recovery no longer waits for the follower's old store",
+      ],
+    },
+  },
+  BACKUP_BEHIND: { kind: 'availability', severity: 'WARN', check: 'lag', explanation: 'shared' },
+  STORE_OVER_BOUND: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'lag',
+    alert: { runbook: 'The disk fills up' },
+    explanation: 'shared',
+  },
+  STORE_DAMAGED: {
+    kind: 'availability',
+    severity: 'WARN',
+    check: 'stream',
+    alert: { next: seq('doctor') },
+    explanation: 'shared',
+  },
+} satisfies Declarations;
+
+export const WARNINGS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, blocker }) => softFindings(facts, blocker),
+};
+
+function softFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
   return [
-    ...certificateFindings(facts),
-    ...childFindings(facts),
-    ...stateFindings(facts),
-    ...standbyFindings(facts, options),
     ...pendingFindings(facts, blocker),
     ...holdFindings(facts),
     ...facts.sequencers.flatMap((one) => (one.alive ? sequencerFindings(one, facts.leader) : [])),
@@ -31,96 +203,110 @@ export function softFindings(facts: Facts, blocker: Finding | undefined, options
   ];
 }
 
-function pendingFindings(facts: Facts, blocker: Finding | undefined): Finding[] {
+function pendingFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
   const { pending, quorum } = facts;
   if (pending === null) return [];
   const { height, nodes } = pending;
   const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
-  return [warning('PENDING_BLOCK', pendingText(pending, facts), nodes, next)];
+  return [observed('PENDING_BLOCK', pendingText(pending, facts), nodes, [next])];
 }
 
-function holdFindings({ hold, heldOn, leader }: Facts): Finding[] {
+function holdFindings({ hold, heldOn, leader }: Facts): Observation[] {
   if (heldOn.length === 0 || leader === null) return [];
   if (hold === null) {
     const left =
       `a failover pause (seq hold) is still set on ${list(heldOn)}, which will not vote for a new ` +
       `leader if ${leader.id} fails`;
-    return [warning('HELD', left, [], seq('resume'))];
+    return [observed('HELD', left, [], [seq('resume')])];
   }
   const reason =
     `failover is paused for another ${Math.ceil(hold.ttlMs / 1000)} s (seq hold by ${hold.by}: ` +
     `${hold.reason}); no sequencer takes over if ${leader.id} fails`;
-  return [warning('HELD', reason, [], seq('resume'))];
+  return [observed('HELD', reason, [], [seq('resume')])];
 }
 
 /** What a sequencer says of its retained range and of its store. */
-function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Finding[] {
-  const found: Finding[] = [];
+function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observation[] {
+  const found: Observation[] = [];
   const behind = `${s.id} is ${s.lag === null ? '? blocks' : count(s.lag, 'block')} behind`;
   const doctor = seq('doctor');
   const watch = seq('status', { watch: true });
   if (s.retentionWhy !== '' && s.id === leader?.id)
-    found.push(warning('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], doctor));
+    found.push(observed('RETENTION_NARROWED', `${s.id}: ${s.retentionWhy}`, [], [doctor]));
   if (s.storeDamaged !== '') {
     const damaged = `is damaged at height ${s.storeDamaged}; no node or other sequencer has supplied the block yet`;
-    found.push(warning('STORE_DAMAGED', `the store of ${s.id} ${damaged}`, [], doctor));
+    found.push(observed('STORE_DAMAGED', `the store of ${s.id} ${damaged}`, [], [doctor]));
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined)
     found.push(
-      warning('BACKUP_BEHIND', `${s.id} has written no backup ${s.backupBehind}`, [], seq('explain', 'BACKUP_BEHIND')),
+      observed(
+        'BACKUP_BEHIND',
+        `${s.id} has written no backup ${s.backupBehind}`,
+        [],
+        [seq('explain', 'BACKUP_BEHIND')],
+      ),
     );
   if (s.overBound !== undefined)
     found.push(
-      warning('STORE_OVER_BOUND', `the store of ${s.id} holds ${s.overBound}`, [], seq('explain', 'STORE_OVER_BOUND')),
+      observed(
+        'STORE_OVER_BOUND',
+        `the store of ${s.id} holds ${s.overBound}`,
+        [],
+        [seq('explain', 'STORE_OVER_BOUND')],
+      ),
     );
   if (s.margin === 'falling') {
-    found.push(warning('RETENTION_CLOSING', `${behind}; the nodes will soon trim the blocks that it needs`, [], watch));
+    found.push(
+      observed('RETENTION_CLOSING', `${behind}; the nodes will soon trim the blocks that it needs`, [], [watch]),
+    );
   } else if (s.stranded !== undefined) {
     const stranded =
       `${behind}; the nodes and the other sequencers have trimmed the blocks that it ` + `needs; ${s.stranded}`;
-    found.push(warning('RETENTION_LOST', stranded, [], seq('explain', 'RETENTION_LOST')));
+    found.push(observed('RETENTION_LOST', stranded, [], [seq('explain', 'RETENTION_LOST')]));
   } else if (s.margin === 'outside') {
     const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
-    found.push(warning('RETENTION_LOST', `${behind}; ${lost}`, [], watch));
+    found.push(observed('RETENTION_LOST', `${behind}; ${lost}`, [], [watch]));
   }
   return found;
 }
 
 /** `cluster init` refuses such a server, but its policy can be changed while it runs. */
-function evictionFindings(facts: Facts): Finding[] {
+function evictionFindings(facts: Facts): Observation[] {
   return members(facts).flatMap(({ id, url, info: { maxmemory_policy: policy = 'noeviction' } }) =>
     policy === 'noeviction'
       ? []
-      : warning(
+      : observed(
           'EVICTION',
           `${id} has maxmemory-policy ${policy}; when its memory is full, it may evict locks or blocks`,
           [id],
-          redisAdmin(url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
-          advice('where CONFIG is not available, set maxmemory-policy in the parameters of the managed service'),
+          [
+            redisAdmin(url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
+            advice('where CONFIG is not available, set maxmemory-policy in the parameters of the managed service'),
+          ],
         ),
   );
 }
 
-function clockFindings({ clocks }: Facts): Finding[] {
+function clockFindings({ clocks }: Facts): Observation[] {
   return clocks.map(({ node, sequencer, aheadMs }) =>
-    warning(
+    observed(
       'CLOCK_OFF',
       wrongClockText(`the clock of ${node ?? `sequencer ${sequencer}`}`, aheadMs),
       node === undefined ? [] : [node],
-      seq('doctor'),
+      [seq('doctor')],
     ),
   );
 }
 
-function driftFindings({ sequencers }: Facts): Finding[] {
-  const drift = (what: string, of: (one: SequencerRow) => string, text: (value: string) => string): Finding[] => {
+function driftFindings({ sequencers }: Facts): Observation[] {
+  const drift = (what: string, of: (one: SequencerRow) => string, text: (value: string) => string): Observation[] => {
     const groups = new Map<string, string[]>();
     for (const s of sequencers) if (of(s) !== '') groups.set(of(s), [...(groups.get(of(s)) ?? []), s.id]);
     if (groups.size < 2) return [];
     const running = list([...groups].map(([value, ids]) => `${ids.join(', ')} with ${text(value)}`));
-    return [warning('CONFIG_DRIFT', `the sequencers run with ${what}: ${running}`, [], seq('doctor'))];
+    return [observed('CONFIG_DRIFT', `the sequencers run with ${what}: ${running}`, [], [seq('doctor')])];
   };
   return [
     ...drift(
@@ -133,7 +319,7 @@ function driftFindings({ sequencers }: Facts): Finding[] {
 }
 
 /** An address stands for one sequencer. One that has ended may have left its address to another. */
-function addressFindings({ sequencers }: Facts): Finding[] {
+function addressFindings({ sequencers }: Facts): Observation[] {
   const at = new Map<string, string[]>();
   for (const { id, url, alive, role } of sequencers)
     if (url !== '' && alive && role !== 'stopping') at.set(url, [...(at.get(url) ?? []), id]);
@@ -142,10 +328,10 @@ function addressFindings({ sequencers }: Facts): Finding[] {
   );
   return [...at]
     .filter(([, ids]) => ids.length > 1)
-    .map(([url, ids]) => warning('SAME_ADDRESS', `${list(ids)} advertise the same address, ${url}`, [], fix));
+    .map(([url, ids]) => observed('SAME_ADDRESS', `${list(ids)} advertise the same address, ${url}`, [], [fix]));
 }
 
-function reachFindings({ sequencers, leader }: Facts): Finding[] {
+function reachFindings({ sequencers, leader }: Facts): Observation[] {
   const leads = sequencers.find(({ id }) => id === leader?.id);
   if (leads === undefined) return [];
   if (leads.url === '') return addresslessLeader(leads, sequencers);
@@ -153,15 +339,20 @@ function reachFindings({ sequencers, leader }: Facts): Finding[] {
   if (ids.length === 0) return [];
   const reason = `${list(ids)} cannot forward to the leader ${leads.id} at ${leads.url}`;
   return [
-    warning('LEADER_UNREACHED', reason, [], advice(`check --advertise of ${leads.id}; the log of ${ids[0]} says why`)),
+    observed(
+      'LEADER_UNREACHED',
+      reason,
+      [],
+      [advice(`check --advertise of ${leads.id}; the log of ${ids[0]} says why`)],
+    ),
   ];
 }
 
 /** Items come only over HTTP, and other sequencers take them for a leader that they cannot forward to. */
-function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly SequencerRow[]): Finding[] {
+function addresslessLeader({ id, producer }: SequencerRow, sequencers: readonly SequencerRow[]): Observation[] {
   const takers = sequencers.filter(({ alive, role, url }) => alive && role !== 'stopping' && url !== '');
   if (producer !== AGREED_PRODUCERS.batch || takers.length === 0) return [];
   const reason =
     `${list(takers.map((one) => one.id))} cannot forward to the leader ${id}, because ` + `it runs without --http`;
-  return [warning('LEADER_UNREACHED', reason, [], advice(`restart ${id} with --http`))];
+  return [observed('LEADER_UNREACHED', reason, [], [advice(`restart ${id} with --http`)])];
 }

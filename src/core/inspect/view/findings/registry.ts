@@ -1,0 +1,43 @@
+// The registry of findings. The verdict, the checks, `seq doctor`, the alerts and `seq explain` all read it.
+import { CERTIFICATES } from './certificates.js';
+import { CHILDREN } from './children.js';
+import { CLUSTER } from './cluster.js';
+import { FORK } from './fork.js';
+import { LEADER } from './leader.js';
+import { NODES } from './nodes.js';
+import { ROSTER } from './roster.js';
+import { STATES } from './states.js';
+import type { Declaration } from './topic.js';
+import { WARNINGS } from './warnings.js';
+
+/** Of two findings with the same severity, that of the earlier topic is reported first. */
+export const TOPICS = [
+  FORK,
+  CLUSTER,
+  NODES,
+  CERTIFICATES,
+  CHILDREN,
+  STATES,
+  LEADER,
+  WARNINGS,
+  ROSTER,
+  // New topics go last, so that a state keeps the code that a release reported for it.
+] as const;
+
+type CodesOf<T> = T extends { findings: infer Declared } ? keyof Declared : never;
+type DeclaredCode = CodesOf<(typeof TOPICS)[number]>;
+
+// The rules import the view's types, so the view cannot import its list of codes from here without a cycle.
+declare module '../cluster-view.js' {
+  interface ReasonCodes {
+    declared: DeclaredCode;
+  }
+}
+
+export const FINDINGS = Object.fromEntries(
+  TOPICS.flatMap(({ findings }) => Object.entries<Declaration>(findings)),
+) as Record<DeclaredCode, Declaration>;
+
+export function declarationOf(code: string): Declaration | undefined {
+  return (FINDINGS as Partial<Record<string, Declaration>>)[code];
+}

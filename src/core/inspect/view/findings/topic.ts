@@ -1,0 +1,88 @@
+// The form in which findings are declared. A topic is one file with the declarations of its codes and the rule that
+// detects them. registry.ts lists the topics, and CONTRIBUTING.md has the recipe.
+import type { NextStep, SeqStep } from '../../../base/steps.js';
+import type { Verdict } from '../../../base/verdicts.js';
+import type { CheckName } from '../check-answer.js';
+import type { ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import type { AbsentSequencer } from '../presence.js';
+import type { Facts } from './facts.js';
+
+/** The text of `seq explain CODE` and of docs/CODES.md. */
+export interface Explanation {
+  meaning: string;
+  causes: string[];
+  todo: string[];
+}
+
+interface Explained {
+  /** `shared`: the code is also an error, an alarm or a rejection, and src/cli/codes explains it as one. */
+  explanation: Explanation | 'shared';
+}
+
+/** A finding that changes a verdict. It is exported as the metric `seq_finding`, and has a Prometheus alert. */
+interface Fault extends Explained {
+  /**
+   * `availability`: counts for every command, including `wait` and the single checks. Scripts rely on those, so a new
+   * code must not make them fail in a state in which a release let them pass.
+   *
+   * `service`: present or imminent harm to callers. Counts only for the reports that call `withServiceFindings`.
+   */
+  kind: 'availability' | 'service';
+  severity: Exclude<Verdict, 'OK'>;
+  /** The row of `check all` that reports it. `thresholds`: the checks evaluate it by the operator's own limits. */
+  check: CheckName | 'thresholds';
+  alert?: {
+    /** A heading of docs/RUNBOOKS.md. */
+    runbook?: string;
+    /** The command to begin with. The default is `seq status`. */
+    next?: SeqStep;
+    /** The rule reports both WARN and CRIT, and each gets an alert. */
+    perSeverity?: true;
+  };
+}
+
+/** A finding that changes no verdict and no exit code. */
+interface Remark extends Explained {
+  /** `notice`: a past event. `cause`: shown only as the root cause of the findings that it `explains`. */
+  kind: 'notice' | 'cause';
+}
+
+export type Declaration = Fault | Remark;
+export type Declarations = Record<string, Declaration>;
+
+/** One occurrence of a finding, as a rule reports it. */
+export interface Observation {
+  code: ReasonCode;
+  /** The clause before the first `; ` is the headline. */
+  reason: string;
+  /** The nodes that it is about. [] for the whole cluster. */
+  nodes: string[];
+  /** Best first. */
+  next: readonly NextStep[];
+  /** Overrides the declared severity. */
+  verdict?: Exclude<Verdict, 'OK'>;
+  /**
+   * It is the root cause of the findings with these codes. Those keep their code and severity, and lead with this
+   * reason and these steps. If both name nodes, they must have one in common.
+   */
+  explains?: readonly ReasonCode[];
+  /** The absent sequencers that its reason mentions, so that they get no warning of their own. */
+  toldAbsent?: readonly AbsentSequencer[];
+}
+
+export interface RuleContext {
+  facts: Facts;
+  options: SummarizeOptions;
+  /** The first finding about the cluster as a whole, such as NO_QUORUM or NO_LEADER. */
+  blocker: Observation | undefined;
+}
+
+export interface Topic<Declared extends Declarations = Declarations> {
+  findings: Declared;
+  /** Pure and cheap, because it runs for every lane of a fleet. Absent when verdict.ts calls the topic's rule itself. */
+  rule?: (context: RuleContext) => Observation[];
+}
+
+export function observed(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Observation {
+  return { code, reason, nodes, next };
+}
