@@ -4,7 +4,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { endAllAfterEach, initialise, redis, start, until } from '../support/live-sequencers.js';
+import { endAllAfterEach, initialise, redis, start } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
 endAllAfterEach();

@@ -11,11 +11,11 @@ import {
   Link,
   redis,
   start,
-  until,
   view,
   type LiveSequencer,
   type Nodes,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

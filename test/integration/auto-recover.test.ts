@@ -9,9 +9,10 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { heightKey } from '../../src/core/adapters/store/records.js';
 import { laneNames } from '../../src/lab/plan.js';
 import { withLab, type Lab } from '../support/lab.js';
-import { until } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { allOnRoster, cutPower, LaneLoad, powerCuts, powerOn } from '../support/power-cuts.js';
 import { schemaProblems } from '../support/schemas.js';
+import { startSequencer } from '../support/sequencer-process.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 const AUTO = { autoRecover: true, eager: true, ttlMs: 1500, blockTimeMs: 300 };
@@ -187,8 +188,8 @@ test(
       await lab.waitForLeader();
       await seq(lab, 'lane', 'add', 'lone', 'unused');
       const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
-      const args = [bin, 'run', '--id', 'seq-l', '--lane', 'lone', '--node-timeout', '1s', ...nodes];
-      const lone = spawn(process.execPath, args, { env: environment(home), stdio: 'ignore' });
+      const args = ['--id', 'seq-l', '--lane', 'lone', '--node-timeout', '1s', ...nodes];
+      const lone = startSequencer(home, args).child;
       followers.push(lone);
       const inLone = async () => (await seq(lab, 'status', '--lane', 'lone')).data;
       await until('a block', async () => Number((await inLone()).committed?.height) > 0 || undefined);

@@ -16,8 +16,8 @@ import { targetFailed, type BackupTarget } from '../../src/core/backup/target.js
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { Lanes, damagesIn, memoryTarget, prune, rangesIn, watcher } from '../support/backups.js';
-import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 let base: string;
 beforeEach(() => void (base = mkdtempSync(join(tmpdir(), 'seq-backup-'))));
@@ -479,7 +479,7 @@ test('the command: a dry run changes nothing, an age needs --yes, and the answer
   const lanes = new Lanes(['t-1']);
   const target = await saved(folderTarget(join(base, 'backup')), lanes);
   const ask = async (...args: string[]) => {
-    const { code, stdout } = await runSeq(['backup', ...args, '-o', 'json']);
+    const { code, stdout } = await runSeq(newHome(), ['backup', ...args, '-o', 'json']);
     expect(schemaProblems(JSON.parse(stdout))).toEqual([]);
     return { code, ...JSON.parse(stdout) };
   };

@@ -10,17 +10,16 @@ import {
   initialise,
   redis,
   start,
-  until,
   type LiveSequencer,
   type Nodes,
 } from '../support/live-sequencers.js';
-import { runSeq } from '../support/run-seq.js';
-import { newHome, root } from '../support/spawn-seq.js';
+import { until } from '../support/patience.js';
+import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
 const threeServers = async (): Promise<Nodes> => ({ r1: await redis(), r2: await redis(), r3: await redis() });
-const ask = async (...args: string[]) => JSON.parse((await runSeq([...args, '-o', 'json'])).stdout);
+const ask = async (...args: string[]) => JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'])).stdout);
 
 const submit = (to: LiveSequencer, key: string) => until(`a receipt for ${key}`, () => to.submit(key));
 
@@ -46,7 +45,7 @@ test('backup: two writers, a failover, the loss of everything → the restored c
   expect(await ask('backup', 'create', join(home, 'by-http'), '--http', b.url)).toMatchObject({ ok: true });
   b.child.kill('SIGKILL');
   for (const each of [target, join(home, 'by-http')])
-    expect((await runSeq(['stream', 'tail', '--backup', each, '--raw'])).stdout).toBe('first\nsecond\n');
+    expect((await runSeq(newHome(), ['stream', 'tail', '--backup', each, '--raw'])).stdout).toBe('first\nsecond\n');
 
   const fresh = await threeServers();
   expect(await ask('backup', 'restore', target, '--store', store)).toMatchObject({ ok: true });

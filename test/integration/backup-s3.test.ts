@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { openStore } from '../support/open-store.js';
-import { runSeq } from '../support/run-seq.js';
 import { BUCKET, bucketVariables, startS3Server, weed } from '../support/s3-server.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const base = mkdtempSync(join(tmpdir(), 'seq-s3-'));
 let server: Awaited<ReturnType<typeof startS3Server>> | undefined;
@@ -19,7 +19,9 @@ test.skipIf(weed === null)('backup: s3:// (needs micromamba) → saved twice, ve
   server = await startS3Server(base);
   const env = bucketVariables(server.port);
   const ask = async (args: string[], other = {}) => {
-    const { code, stdout, stderr } = await runSeq(['backup', ...args, '-q', '-o', 'json'], { ...env, ...other });
+    const { code, stdout, stderr } = await runSeq(newHome(), ['backup', ...args, '-q', '-o', 'json'], {
+      env: { ...env, ...other },
+    });
     expect(stdout).not.toContain(env.AWS_SECRET_ACCESS_KEY);
     return { code, stderr, ...JSON.parse(stdout) };
   };

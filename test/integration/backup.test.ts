@@ -39,8 +39,8 @@ import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { CONTAINER, mayContain } from '../support/namespaces.js';
 import { openStore } from '../support/open-store.js';
-import { PROGRAM, runSeq, seqEnvironment } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
+import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 let base: string;
 const at = (...names: string[]): string => join(base, ...names);
@@ -374,7 +374,15 @@ test('backup: one lane is foreign and one is damaged → the others are saved, a
   await saveFork(0);
   await grow('a', { damaged: 10, forked: 10, sound: 10 });
   await loseRecord('a', 'damaged', 'blocks', 4);
-  const { code, stdout } = await runSeq(['backup', 'create', at('backup'), '--store', at('a'), '-o', 'json']);
+  const { code, stdout } = await runSeq(newHome(), [
+    'backup',
+    'create',
+    at('backup'),
+    '--store',
+    at('a'),
+    '-o',
+    'json',
+  ]);
   expect([code, schemaProblems(JSON.parse(stdout))]).toEqual([1, []]);
   expect(JSON.parse(stdout).data).toMatchObject({
     verdict: 'CRIT',
@@ -505,7 +513,7 @@ test('backup: of a later format → refused by name for writing and for reading'
 
 test('backup: the commands, with no cluster → answers that fit their schemas', async () => {
   const ask = async (...args: string[]) => {
-    const { code, stdout } = await runSeq([...args, '-o', 'json']);
+    const { code, stdout } = await runSeq(newHome(), [...args, '-o', 'json']);
     expect(schemaProblems(JSON.parse(stdout))).toEqual([]);
     return { code, ...JSON.parse(stdout) };
   };
@@ -538,8 +546,11 @@ test.skipIf(!mayContain)('backup: of a store that is written, both as process 1 
     for await (const text of writer.stdout.iterator({ destroyOnReturn: false }))
       if (String(text).includes('synced')) break;
     writer.stdout.resume();
-    const args = [...flags, process.execPath, PROGRAM, 'backup', 'create', at('backup'), '--store', at('a')];
-    expect(await once(spawn(unshare, args, { env: seqEnvironment(), stdio: 'ignore' }), 'exit')).toEqual([0, null]);
+    const args = [...flags, process.execPath, bin, 'backup', 'create', at('backup'), '--store', at('a')];
+    expect(await once(spawn(unshare, args, { env: environment(newHome()), stdio: 'ignore' }), 'exit')).toEqual([
+      0,
+      null,
+    ]);
   } finally {
     writer.kill('SIGKILL');
     await once(writer, 'close');

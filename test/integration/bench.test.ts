@@ -4,7 +4,7 @@ import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
 import { withLab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';
-import { runSeq } from '../support/run-seq.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 test(
   'bench: unconfirmed → 81 and nothing written; confirmed → measured, recorded, the lane gone from ' +
@@ -17,14 +17,24 @@ test(
       const left = async (): Promise<string[]> =>
         (await Promise.all(clients.map((client) => client.keys('seq:bench-*')))).flat();
       try {
-        const unasked = await runSeq(['bench', ...nodes, '-o', 'json']);
+        const unasked = await runSeq(newHome(), ['bench', ...nodes, '-o', 'json']);
         expect([
           unasked.code,
           (JSON.parse(unasked.stdout) as { error: { code: string; changed: string } }).error,
         ]).toMatchObject([81, { code: 'CONFIRMATION_NEEDED', changed: 'nothing' }]);
         expect(await left()).toEqual([]);
 
-        const ran = await runSeq(['bench', '--yes', '--duration', '1s', '--reason', 'a test', ...nodes, '-o', 'json']);
+        const ran = await runSeq(newHome(), [
+          'bench',
+          '--yes',
+          '--duration',
+          '1s',
+          '--reason',
+          'a test',
+          ...nodes,
+          '-o',
+          'json',
+        ]);
         const document = JSON.parse(ran.stdout) as {
           data: {
             lane: string;
@@ -45,7 +55,7 @@ test(
         ).toContain('a test');
 
         await lab.pause('r3');
-        const hanging = await runSeq([
+        const hanging = await runSeq(newHome(), [
           'bench',
           '--yes',
           ...lab.nodeFlags.flatMap((flag) => ['--node', flag]),

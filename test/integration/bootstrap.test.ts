@@ -8,7 +8,7 @@ import type { NodeCall, NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { runSeq } from '../support/run-seq.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const servers: RedisServer[] = [];
@@ -283,16 +283,16 @@ describe('bootstrap', () => {
       open.push(first);
       expect((await first.call({ script: 'bootstrap_prepare', nonce: 'aa' }, 1000)).outcome).toBe('accepted');
       const limit = ['--node-timeout', '2s'];
-      const done = await runSeq(['cluster', 'init', ...flags, ...limit, '-o', 'json']);
+      const done = await runSeq(newHome(), ['cluster', 'init', ...flags, ...limit, '-o', 'json']);
       expect(done.stderr).toBe('');
       expect(JSON.parse(done.stdout)).toMatchObject({
         ok: true,
         kind: 'cluster.init',
         data: { how: 'finished', cluster: CLUSTER, nonce: 'aa', quorum: 2, margin: 1 },
       });
-      expect((await runSeq(['cluster', 'init', ...flags, ...limit])).code).toBe(76);
+      expect((await runSeq(newHome(), ['cluster', 'init', ...flags, ...limit])).code).toBe(76);
       // The same server by two names: refused before anything is written.
-      const twice = await runSeq([
+      const twice = await runSeq(newHome(), [
         'cluster',
         'init',
         '--lane',
@@ -305,13 +305,22 @@ describe('bootstrap', () => {
       ]);
       expect([twice.code, twice.stderr]).toEqual([78, expect.stringContaining('SAME_SERVER')]);
       await servers[2]!.kill();
-      expect((await runSeq(['cluster', 'init', '--lane', 'y', ...flags, ...limit])).code).toBe(69);
+      expect((await runSeq(newHome(), ['cluster', 'init', '--lane', 'y', ...flags, ...limit])).code).toBe(69);
     },
   );
 
   test('bootstrap: real server that evicts → 78 with the command that mends it', async () => {
     servers.push(await startRedis({ args: ['--maxmemory', '50mb', '--maxmemory-policy', 'allkeys-lru'] }));
-    const refused = await runSeq(['cluster', 'init', '--node', servers[0]!.url, '--node-timeout', '2s', '-o', 'json']);
+    const refused = await runSeq(newHome(), [
+      'cluster',
+      'init',
+      '--node',
+      servers[0]!.url,
+      '--node-timeout',
+      '2s',
+      '-o',
+      'json',
+    ]);
     expect(refused.code).toBe(78);
     expect(JSON.parse(refused.stdout).error).toMatchObject({
       code: 'EVICTION',

@@ -5,9 +5,10 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { encodeItems } from '../../src/core/format/items.js';
 import type { BatchOrder, Item, SubmitOutcome } from '../../src/core/base/ports.js';
 import { childDataOf, itemsOf, SeqError, SequencerClient, type ClientOptions } from '../../src/index.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpProxy } from '../support/http-proxy.js';
 import { startHttpServer, type HttpServerOptions } from '../support/http-server.js';
+import { until } from '../support/patience.js';
 
 const closers: (() => unknown)[] = [];
 afterEach(async () => {
@@ -92,7 +93,7 @@ describe('many calls', () => {
     const release = hold(api);
     const stop = new AbortController();
     const calls = [client.submit(item('a')), client.submit(item('sent'), { signal: stop.signal })];
-    await until(() => api.calls.length === 1, 'the batch');
+    await until('the batch', () => api.calls.length === 1);
     calls.push(client.submit(item('waits'), { signal: stop.signal }), client.submit(item('b')));
     const outcomes = calls.map(outcome);
     stop.abort();
@@ -107,7 +108,7 @@ describe('many calls', () => {
     api.head = () => new Promise(() => {});
     const silent = { [Symbol.asyncIterator]: () => ({ next: () => new Promise<never>(() => {}) }) };
     const calls = [client.submit(item('a')), client.submitEach(silent), client.head()].map(outcome);
-    await until(() => api.calls.length === 1, 'the batch');
+    await until('the batch', () => api.calls.length === 1);
     client.close();
     expect(await Promise.all(calls)).toEqual(['INTERRUPTED unknown', 'INTERRUPTED nothing', 'INTERRUPTED nothing']);
     api.intercept = () => undefined;
@@ -165,7 +166,7 @@ describe('batches in flight together', () => {
     const calls = [];
     for (const key of ['a', 'b', 'c']) {
       calls.push(client.submit(item(key)));
-      await until(() => api.waiting.length === calls.length, `the batch of ${key}`);
+      await until(`the batch of ${key}`, () => api.waiting.length === calls.length);
     }
     api.makeBlock();
     await Promise.all(calls);
@@ -181,8 +182,8 @@ describe('batches in flight together', () => {
     for (const key of numbered(12)) {
       const before = seen;
       calls.push(client.submit(item(key)));
-      await until(() => seen > before, `the batch of ${key}`);
-      if (calls.length % 4 === 0) await until(() => (api.makeBlock(), api.items.length === calls.length), 'a block');
+      await until(`the batch of ${key}`, () => seen > before);
+      if (calls.length % 4 === 0) await until('a block', () => (api.makeBlock(), api.items.length === calls.length));
     }
     await Promise.all(calls);
     expect(keysOf(api)).toEqual(numbered(12));

@@ -10,9 +10,9 @@ import {
   initialise,
   redis,
   start,
-  until,
   view,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

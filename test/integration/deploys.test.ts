@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { endAllAfterEach, flagsOf, until, type LiveSequencer } from '../support/live-sequencers.js';
+import { endAllAfterEach, flagsOf, type LiveSequencer } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { ask, Replicas } from '../support/replicas.js';
-import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
-import { newHome } from '../support/spawn-seq.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -68,7 +68,7 @@ test('deploy: changed logic on an empty store → the history in its backup name
   for (let item = 10; item < 30; item++) await replicas.submit(a, `${item}`);
   const child = [process.execPath, 'test/support/deployed-child.mjs'];
   await until('the history in the backup', async () => {
-    const { stdout } = await runSeq(['replay', '--backup', backup, '-o', 'json', '--', ...child]);
+    const { stdout } = await runSeq(newHome(), ['replay', '--backup', backup, '-o', 'json', '--', ...child]);
     return JSON.parse(stdout).data?.compared.results > 0 || undefined;
   });
   await replicas.kill(a);
@@ -92,7 +92,9 @@ test('deploy: --trust-state from a snapshot → seq replay passes the build that
   trusted.child.kill('SIGTERM');
   await once(trusted.child, 'exit');
   const replay = ['replay', '--store', replicas.store('a'), '--', process.execPath, 'test/support/deployed-child.mjs'];
-  expect([(await runSeq([...replay, ...changed])).code, (await runSeq(replay)).code]).toEqual([0, 1]);
+  expect([(await runSeq(newHome(), [...replay, ...changed])).code, (await runSeq(newHome(), replay)).code]).toEqual([
+    0, 1,
+  ]);
 });
 
 test('deploy: a poison item → status, /readyz and the log have a line that shows it', async () => {
@@ -104,7 +106,7 @@ test('deploy: a poison item → status, /readyz and the log have a line that sho
   expect(await (await fetch(`${a.url}/readyz`)).json()).toMatchObject({ ready: false, replay: next[0] });
   await until('the line in the log', async () => a.log.find((line) => line.includes(next[0]!)));
   const [, command, ...words] = next[0]!.split(' ');
-  const replayed = JSON.parse((await runSeq([command!, '-o', 'json', ...words])).stdout);
+  const replayed = JSON.parse((await runSeq(newHome(), [command!, '-o', 'json', ...words])).stdout);
   expect(Number(replayed.data.failedAt.height)).toBe(height);
 });
 

@@ -1,16 +1,18 @@
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
-import { spawn, type ChildProcess } from 'node:child_process';
+import { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
 import { shellWords } from '../support/command-lines.js';
-import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start, until } from '../support/live-sequencers.js';
+import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start } from '../support/live-sequencers.js';
 import type { Nodes } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { startRedis } from '../support/redis-server.js';
 import { diskPages } from '../support/runbooks.js';
-import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
+import { startSequencer } from '../support/sequencer-process.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -56,7 +58,7 @@ async function follow(
     const words = shellWords(located).slice(1);
     if (words[0] === 'run') {
       await beforeRun();
-      const child = spawn(process.execPath, [bin, ...words], { env: environment(home), stdio: 'ignore' });
+      const { child } = startSequencer(home, words.slice(1));
       afterTest(() => child.kill('SIGKILL'));
       continue;
     }

@@ -1,8 +1,8 @@
 // What an operator is told around a drain, and about an exec lane that nobody runs. On real servers and processes.
 import { resolve } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { onStage, PATIENT, type Stage } from '../released/stage.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 
 const TODAY = resolve(import.meta.dirname, '../..');
 const CHILD = ['--producer', 'exec', '--', process.execPath, resolve(TODAY, 'test/support/exec-lanes-child.mjs')];
@@ -19,14 +19,11 @@ function operatorOn(stage: Stage) {
     return error ?? data;
   };
   const until = (line: string, wanted: object): Promise<Said> =>
-    vi.waitFor(
-      async () => {
-        const said = await ask(line);
-        expect(said).toMatchObject(wanted);
-        return said;
-      },
-      { timeout: STANDSTILL_MS, interval: 200 },
-    );
+    eventually(async () => {
+      const said = await ask(line);
+      expect(said).toMatchObject(wanted);
+      return said;
+    });
   const start = (id: string, more: string[] = []) =>
     stage.start(TODAY, id, [...stage.nodeFlags, '--lanes', '*', '--drain-timeout', '2m', ...more]);
   return { ask, until, start };

@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start, until } from '../support/live-sequencers.js';
+import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start } from '../support/live-sequencers.js';
 import { LockRun } from '../support/locks.js';
+import { until } from '../support/patience.js';
 import { hasPostgres, startPostgres, type Postgres } from '../support/postgres.js';
 import { root } from '../support/spawn-seq.js';
 

@@ -3,7 +3,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { until } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { bin, environment, newHome, root, runSeq } from '../support/spawn-seq.js';
 import { Redis } from 'ioredis';
 

@@ -1,6 +1,6 @@
 // Exec protocol 2: one real child for several lanes. Time is virtual, so a deadline passes only where a test says so.
 import { fileURLToPath } from 'node:url';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { decodeBlockData } from '../../src/core/format/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { Producer } from '../../src/core/base/ports.js';
@@ -10,6 +10,7 @@ import { execProducer } from '../../src/core/produce/exec.js';
 import { ChainMaker } from '../support/blocks.js';
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
+import { until } from '../support/patience.js';
 
 const CHILD = fileURLToPath(new URL('../support/exec-lanes-child.mjs', import.meta.url));
 const SKIPPED_MS = 4000;
@@ -18,7 +19,6 @@ const HELLO_MS = 600_000;
 const producers: Producer[] = [];
 afterEach(() => Promise.all(producers.splice(0).map((producer) => producer.close())));
 
-const until = (isSo: () => unknown) => vi.waitUntil(isSo, { timeout: 120_000, interval: 10 });
 const itemOf = (text: string) => ({ data: Buffer.from(text) });
 
 function twoLanes(...args: string[]) {
@@ -61,7 +61,7 @@ function twoLanes(...args: string[]) {
   };
   const a = open('a');
   const b = open('b');
-  const ready = () => until(() => a.producer.ready().ready && b.producer.ready().ready);
+  const ready = () => until('both lanes to be ready', () => a.producer.ready().ready && b.producer.ready().ready);
   return { a, b, ready, pids: () => [...new Set(lines.map((line) => parseInt(line)))] };
 }
 
@@ -78,7 +78,7 @@ test('one child → each lane is greeted, told its blocks and terms, and closed;
   a.producer.revoked('fenced');
   a.producer.revoked('a term that asked for no block');
   await a.producer.close();
-  await until(() => a.heard().at(-1)?.type === 'close');
+  await until('the close message', () => a.heard().at(-1)?.type === 'close');
   const { hash, parent, epoch, timestamp } = block;
   expect(a.heard()).toMatchObject([
     { type: 'open', protocol: 2, cluster: 'c1.1', id: 'seq-a' },
@@ -100,7 +100,7 @@ test('one child → each lane is greeted, told its blocks and terms, and closed;
 test('a child of a later version → is told that 2 is spoken; of version 1 → refused, with the reason', async () => {
   const later = twoLanes('7');
   const older = twoLanes('1');
-  await until(() => later.a.heard().length > 0 && older.b.failures.length > 0);
+  await until('a message and a failure', () => later.a.heard().length > 0 && older.b.failures.length > 0);
   expect(later.a.heard()).toMatchObject([{ type: 'open', protocol: 2 }]);
   expect(older.b.failures[0]).toContain('--lanes needs protocol 2');
 });
@@ -129,7 +129,7 @@ test.each([
   await ready();
   await expect(a.ask(fault)).rejects.toThrow();
   await ready();
-  await until(() => pids().length === 2);
+  await until('the second child', () => pids().length === 2);
   expect(b.failures).toEqual([expect.stringMatching(why)]);
 });
 
@@ -139,9 +139,9 @@ test('a child that hangs beside a quiet lane → replaced when it does not open 
   const refused = expect(a.ask('hangs')).rejects.toThrow();
   await a.clock.advance(DEADLINE_MS);
   await refused;
-  await until(() => JSON.stringify(a.producer.ready()).includes('not opened the lane'));
+  await until('the unopened lane', () => JSON.stringify(a.producer.ready()).includes('not opened the lane'));
   await a.clock.advance(HELLO_MS);
-  await until(() => b.failures.length > 0);
+  await until('the failure', () => b.failures.length > 0);
   expect(b.failures).toEqual([expect.stringContaining('stopped responding')]);
   await ready();
   await b.ask('j');

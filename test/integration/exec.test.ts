@@ -16,6 +16,7 @@ import { execProducer, type ExecOptions } from '../../src/core/produce/exec.js';
 import { ChainMaker, keyed, text } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { MemoryStore } from '../support/memory-store.js';
+import { until } from '../support/patience.js';
 
 const CHILD = fileURLToPath(new URL('../support/exec-child.mjs', import.meta.url));
 const LEDGER = fileURLToPath(new URL('../../examples/ledger.mjs', import.meta.url));
@@ -60,15 +61,6 @@ function start(plan: object, options: Partial<ExecOptions & HostOptions & ChildC
   producer.onFailure((why) => failures.push(why));
   producers.push(producer);
   return producer;
-}
-async function until<T>(what: string, probe: () => T | undefined | false | null): Promise<T> {
-  const end = Date.now() + 120_000;
-  for (;;) {
-    const found = probe();
-    if (found) return found;
-    if (Date.now() > end) throw new Error(`not in time: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
 }
 const ready = (producer: Producer): Promise<unknown> => until('ready', () => producer.ready().ready);
 const heard = (): string[] => (existsSync(log) ? readFileSync(log, 'utf8').trim().split('\n') : []);

@@ -2,8 +2,9 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { client, endAllAfterEach, flagsOf, initialise, redis, start, until } from '../support/live-sequencers.js';
+import { client, endAllAfterEach, flagsOf, initialise, redis, start } from '../support/live-sequencers.js';
 import { LockRun } from '../support/locks.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

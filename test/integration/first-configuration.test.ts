@@ -8,11 +8,11 @@ import {
   flagsOf,
   redis,
   start,
-  until,
   view,
   type LiveSequencer,
   type Nodes,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

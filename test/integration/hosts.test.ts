@@ -2,22 +2,22 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { freePorts } from '../../src/lab/free-port.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { mayNetwork, TwoHosts } from '../support/namespaces.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { startSequencer, type SequencerOptions, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
-let lab: PrivateCluster;
+let lab: Lab;
 const home = newHome();
 const started: SequencerProcess[] = [];
 let runs = 0;
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 600, blockTimeMs: 100 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 600, blockTimeMs: 100 });
   await lab.waitForLeader();
   // No sequencers here: each test starts its own.
   await lab.kill('seq-a', 'SIGTERM');
@@ -45,7 +45,6 @@ function start(args: string[] = [], options: SequencerOptions = {}): SequencerPr
   started.push(one);
   return one;
 }
-const eventually = (check: () => Promise<void> | void) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 20 });
 const statusOf = async (url: string) => (await (await fetch(`${url}/v1/status`)).json()) as Record<string, unknown>;
 
 describe('log', () => {

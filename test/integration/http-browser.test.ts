@@ -6,8 +6,9 @@ import { EventSource } from 'eventsource';
 import { expect, onTestFinished, test } from 'vitest';
 import { condaTool } from '../../scripts/conda-tools.mjs';
 import { freePort } from '../../src/lab/free-port.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { pushItems, serveLanes } from '../support/http-callers.js';
+import { until } from '../support/patience.js';
 import { newHome, root } from '../support/spawn-seq.js';
 
 const nginx = condaTool('nginx', 'nginx');
@@ -36,17 +37,17 @@ test.skipIf(nginx === null)(
     });
     onTestFinished(() => void proxy.kill('SIGKILL'));
     const base = `http://127.0.0.1:${port}`;
-    await until(() => fetch(base).then(Boolean, () => false), 'nginx');
+    await until('nginx', () => fetch(base).then(Boolean, () => false));
 
     const seen: string[] = [];
     const source = new EventSource(`${base}/v1/items?from=1`);
     onTestFinished(() => source.close());
     source.onmessage = ({ data }) => seen.push(JSON.parse(data).data);
-    await until(() => seen.length === 1, 'the first item');
+    await until('the first item', () => seen.length === 1);
     const serving = servers.findIndex((server) => server.callers().readers === 1);
     await servers[serving]!.close();
     pushItems(api, 'b');
-    await until(() => seen.length >= 2, 'the item after the failover');
+    await until('the item after the failover', () => seen.length >= 2);
     expect(seen).toEqual(['a', 'b']);
 
     const { headers } = await fetch(`${base}/v1/items?to=1`, { headers: { origin: 'https://app.example' } });

@@ -3,8 +3,9 @@ import { get, type IncomingMessage } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { httpPeers } from '../../src/core/adapters/serve/http-peers.js';
 import { encodeItems } from '../../src/core/format/items.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
+import { until } from '../support/patience.js';
 
 /** The response is paused until somebody reads it. */
 function open(url: string, headers: Record<string, string> = {}): Promise<IncomingMessage> {
@@ -38,7 +39,7 @@ test('consumers: 1,024 each get every item once; one more is refused and counted
   // As a sequencer of 0.3.0 asks.
   expect((await open(`${url}/v1/blocks?from=1&to=1`)).statusCode).toBe(200);
   for (const item of ['b', 'c']) pushItems(api, item);
-  await until(() => texts.every((text) => text.includes('"data":"c"')), 'the last item everywhere');
+  await until('the last item everywhere', () => texts.every((text) => text.includes('"data":"c"')));
   expect(
     new Set(
       texts.map((text) =>

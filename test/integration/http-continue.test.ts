@@ -1,8 +1,9 @@
 // Every request with `Expect: 100-continue` gets one confirmation, before its response, and keeps its connection.
 import { connect } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpServer } from '../support/http-server.js';
+import { until } from '../support/patience.js';
 
 const CONTINUE = 'HTTP/1.1 100 Continue\r\n\r\n';
 const headOf = (line: string, more = ''): string =>
@@ -23,7 +24,7 @@ async function start({ fakeTimers }: { fakeTimers: boolean }) {
     await server.close();
   });
   const statuses = () => [...chunks.join('').matchAll(/HTTP\/1.1 (\d+)/g)].map(([, status]) => Number(status));
-  const received = (count: number) => until(() => statuses().length >= count, `${count} status lines`);
+  const received = (count: number) => until(`${count} status lines`, () => statuses().length >= count);
   return { api, server, socket, chunks, statuses, received };
 }
 
@@ -65,7 +66,7 @@ test.each([
   const { api, server, socket, chunks, received } = await start({ fakeTimers: probes });
   api.intercept = () => new Promise(() => {});
   socket.write(`${headOf('POST /v1/submit')}item`);
-  await until(() => api.calls.length === 1, 'the submission');
+  await until('the submission', () => api.calls.length === 1);
   if (probes) await (await fetch(`${server.url}/v1/status`)).text();
   await received(1);
   expect(chunks).toEqual([CONTINUE]);

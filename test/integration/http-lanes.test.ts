@@ -1,9 +1,10 @@
 // One HTTP server in front of several lanes: each has its own limits, and none can take the share of the others.
 import { afterEach, expect, test } from 'vitest';
 import { startHttpServer, type HttpServerOptions } from '../../src/core/adapters/serve/server.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { fetch } from '../support/openapi.js';
 import { directoryOf } from '../support/http-server.js';
+import { until } from '../support/patience.js';
 
 const KIB = 1024;
 const closers: (() => unknown)[] = [];
@@ -44,7 +45,7 @@ test('lanes: 300 callers send 128 KiB to one lane → it refuses its excess, and
   const callers = Array.from({ length: 300 }, async () => {
     if ((await submit('busy', 128 * KIB)) === 503) refused += 1;
   });
-  await until(() => busy.calls.length + refused === 300, 'every caller is held or refused');
+  await until('every caller is held or refused', () => busy.calls.length + refused === 300);
   expect(refused).toBeGreaterThanOrEqual(300 - 256);
   for (let item = 0; item < 12; item++) expect(await submit('idle', 100)).toBe(200);
   expect(await submit('idle', 1000 * KIB)).toBe(200);
@@ -62,7 +63,7 @@ test('lanes: as many callers as connections wait in a stalled lane → an idle l
   const callers = Array.from({ length: 64 }, async () => {
     if ((await submit('busy', 100)) === 503) refused += 1;
   });
-  await until(() => busy.calls.length + refused === 64, 'every caller is held or refused');
+  await until('every caller is held or refused', () => busy.calls.length + refused === 64);
   expect(refused).toBe(8);
   for (let item = 0; item < 12; item++) expect(await submit('idle', 100)).toBe(200);
   commit();

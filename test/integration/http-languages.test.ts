@@ -5,9 +5,9 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { until } from '../support/fake-sequencer.js';
 import { startHttpProxy } from '../support/http-proxy.js';
+import { startLab } from '../support/lab.js';
+import { until } from '../support/patience.js';
 
 const root = resolve(import.meta.dirname, '../..');
 const page = readFileSync(join(root, 'docs/HTTP.md'), 'utf8');
@@ -38,7 +38,7 @@ const isMissing = (program: string): boolean => spawnSync(program, ['--help']).e
 test.skipIf(isMissing('go') || isMissing('python3'))(
   'languages: callers and consumers in Python and Go, all killed once, and the leader too → each item counts once',
   async () => {
-    const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 3, eager: true });
+    const cluster = await startLab({ nodes: 3, sequencers: 3, eager: true });
     onTestFinished(() => cluster.close());
     const commands = [];
     for (const file of ['caller.py', 'caller.go', 'consumer.py', 'consumer.go'])
@@ -54,7 +54,7 @@ test.skipIf(isMissing('go') || isMissing('python3'))(
     const before = (at: number): string[] => (at % 2 === 1 ? [drained.url] : []);
     const lines = commands.map((command, at) => [...command, names[at]!, ...before(at), ...urls]);
     const allPrint = (programs: ReturnType<typeof start>[], count: number) =>
-      until(() => programs.every(({ printed }) => printed().length >= count), `${count} lines of each program`);
+      until(`${count} lines of each program`, () => programs.every(({ printed }) => printed().length >= count));
 
     const first = lines.map(start);
     const firstCallers = first.slice(0, 2);
@@ -78,7 +78,7 @@ test.skipIf(isMissing('go') || isMissing('python3'))(
     const last = start([...commands[0]!, 'last', ...urls]);
     last.child.stdin.end(`${LAST}\n`);
     for (const { printed } of second.slice(2)) {
-      await until(() => printed().at(-1)! >= LAST, 'the last item');
+      await until('the last item', () => printed().at(-1)! >= LAST);
       expect(printed().at(-1)).toBe(LAST + LINES * (LINES + 1));
     }
   },

@@ -7,9 +7,10 @@ import { Pace, Rest } from '../../src/core/adapters/serve/pace.js';
 import { withResults } from '../../src/core/adapters/serve/submit-results.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import { SlowLink, startTcpProxy } from '../../src/lab/tcp-proxy.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
+import { until } from '../support/patience.js';
 import { SlowLine } from '../support/slow-line.js';
 
 /** It reads nothing until the test does. */
@@ -61,7 +62,7 @@ test.each([
       post(`t-${at % count}`, '{"data":""}\n'.repeat(20_000)).then(() => (refused += 1)),
     );
     const held = () => flooded.flatMap(({ calls }) => calls).length;
-    await until(() => held() + refused === 24, 'the batches');
+    await until('the batches', () => held() + refused === 24);
     const nonsense = 'nonsense\n'.repeat(20_000);
     expect(held()).toBeLessThanOrEqual(most);
     expect([await post('t-0', nonsense), await post('idle', '{"data":""}')]).toEqual([503, 200]);
@@ -181,7 +182,7 @@ test.each([
   const socket = call(port, `${head}${text.replace(/./g, '1\r\n$&\r\n')}0\r\n\r\n${get('/livez')}`);
   let said = '';
   socket.on('data', (chunk: Buffer) => (said += chunk.toString()));
-  await until(() => said.includes('"live"') && turns.mock.calls.length >= 48, 'the next answer, and the turns');
+  await until('the next answer, and the turns', () => said.includes('"live"') && turns.mock.calls.length >= 48);
   expect(said.slice(0, 12)).toBe(`HTTP/1.1 ${status}`);
   expect(api.calls.flat().map(({ data }) => Buffer.from(data).toString())).toEqual(status === 200 ? [text] : []);
 });
@@ -202,16 +203,16 @@ test('load: a reader of items stalls → few blocks are read for it, and then it
   api.block = (height) => ({ ...block, height: (highest = height) });
   const server = await serveLanes(api, { bounds: { stallMs: 200 } });
   call(server.port, get('/v1/items'));
-  await until(() => highest > 0 && server.callers().readers === 0, 'the end of the feed');
+  await until('the end of the feed', () => highest > 0 && server.callers().readers === 0);
   expect(highest).toBe(1);
 });
 
 test('load: feeds that wait behind another on their connection, which closes → their places are free again', async () => {
   const server = await serveLanes(new FakeSequencer());
   const socket = call(server.port, get('/v1/items').repeat(3));
-  await until(() => server.callers().readers === 3, 'three feeds');
+  await until('three feeds', () => server.callers().readers === 3);
   socket.destroy();
-  await until(() => server.callers().readers === 0, 'no feed');
+  await until('no feed', () => server.callers().readers === 0);
 });
 
 test('load: 1,000 large blocks are asked for and never read → the connection is cut before most are made', async () => {
@@ -220,7 +221,7 @@ test('load: 1,000 large blocks are asked for and never read → the connection i
   const reads = vi.spyOn(api, 'block');
   const { url, port } = await serveLanes(api);
   call(port, get('/v1/blocks/1').repeat(1000));
-  await until(() => reads.mock.calls.length > 0, 'the first block');
+  await until('the first block', () => reads.mock.calls.length > 0);
   // It waits its turn behind them.
   expect((await fetch(`${url}/v1/terms`)).status).toBe(200);
   expect(reads.mock.calls.length).toBeLessThan(150);
@@ -232,11 +233,11 @@ test('load: requests are pipelined without end behind one that waits → only a 
   api.head = begun;
   const { port } = await serveLanes(api, { bounds: { headMs: 600_000 } });
   call(port, get('/v1/head').repeat(5000));
-  await until(() => begun.mock.calls.length > 4096, 'the bound');
+  await until('the bound', () => begun.mock.calls.length > 4096);
   const other = call(port, get('/v1/status') + get('/v1/head'));
   let said = '';
   other.on('data', (chunk: Buffer) => (said += chunk.toString()));
-  await until(() => said.includes('BUSY'), 'the refusal of another pipelined request');
+  await until('the refusal of another pipelined request', () => said.includes('BUSY'));
   expect([said.slice(0, 12), begun.mock.calls.length]).toEqual(['HTTP/1.1 200', 4097]);
 });
 
@@ -305,7 +306,7 @@ test('slow: the leader is further away than the limit of a read → a later read
   const { url } = await serveLanes(follower, { bounds: { connectMs: 200, headMs: 0, holdMs: 0 } });
   const sync = async () => (await fetch(`${url}/v1/sync`)).status;
   expect(await sync()).toBe(503);
-  await until(async () => (await sync()) === 200, 'the answer');
+  await until('the answer', async () => (await sync()) === 200);
 });
 
 test("slow: a firewall has forgotten a follower's connection to the leader → the next read is answered", async () => {

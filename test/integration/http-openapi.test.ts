@@ -5,9 +5,9 @@ import { pathToFileURL } from 'node:url';
 import openapiTS, { astToString } from 'openapi-typescript';
 import ts from 'typescript';
 import { expect, onTestFinished, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { serveLanes } from '../support/http-callers.js';
+import { startLab } from '../support/lab.js';
 import { fetch } from '../support/openapi.js';
 
 const root = resolve(import.meta.dirname, '../..');
@@ -64,7 +64,7 @@ async function generatedProgram(document: string): Promise<{ run(url: string, fe
 
 test('openapi: a real sequencer → a generated client submits, queries and reads, and every route answers as described', async () => {
   const runArgs = ['--apply', '--', process.execPath, join(root, 'examples/tally.mjs')];
-  const cluster = await PrivateCluster.start({ nodes: 1, sequencers: 1, ttlMs: 30_000, eager: true, runArgs });
+  const cluster = await startLab({ nodes: 1, sequencers: 1, ttlMs: 30_000, eager: true, runArgs });
   onTestFinished(() => cluster.close());
   const url = cluster.url(await cluster.waitForLeader());
   const document = await (await fetch(`${url}/v1/openapi.json`)).text();

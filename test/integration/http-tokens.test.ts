@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ROUTES } from '../../src/core/adapters/serve/routes.js';
 import { TokenFile } from '../../src/core/adapters/serve/tokens.js';
-import { until } from '../support/fake-sequencer.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
+import { until } from '../support/patience.js';
 
 /** Each token is `token-NAME`. */
 const SCOPES = {
@@ -164,7 +164,7 @@ test.each([
     if (!rests) pushItems(api, 'later');
     for (const feed of feeds) expect(linesOf(await feed.ended)).toMatchObject([{ error: { code } }]);
     pushItems(api, 'last');
-    await until(() => kept.text().includes('last'), 'the feed of the other token');
+    await until('the feed of the other token', () => kept.text().includes('last'));
   }
 });
 

@@ -13,9 +13,10 @@ import { checkListen, parseListen } from '../../src/core/adapters/serve/listen.j
 import { readTokenFile, TokenFile } from '../../src/core/adapters/serve/tokens.js';
 import { startHttpServer, type HttpServer, type HttpServerOptions } from '../support/http-server.js';
 import { makeAuthority } from '../support/certificates.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
 import { fetch } from '../support/openapi.js';
 import { isLoopback } from '../../src/core/base/loopback.js';
+import { until } from '../support/patience.js';
 
 const running: HttpServer[] = [];
 const sockets: Server[] = [];
@@ -279,7 +280,7 @@ describe('submit', () => {
       });
     const server = await serve(api, { limits: { maxHeldBytes: 1000 } });
     const first = post(server, 'x'.repeat(900));
-    await until(() => release !== undefined, 'the first to be held');
+    await until('the first to be held', () => release !== undefined);
     const second = await post(server, 'x'.repeat(200));
     expect([second.status, second.lines[0].error.code, second.headers.get('retry-after')]).toEqual([503, 'BUSY', '1']);
     release!();
@@ -296,7 +297,7 @@ describe('submit', () => {
     slow.write('POST /v1/submit HTTP/1.1\r\nHost: localhost\r\nContent-Length: 900\r\nExpect: 100-continue\r\n\r\n');
     await once(slow, 'data');
     void post(server, 'x'.repeat(900)).catch(() => 'cut');
-    await until(() => api.calls.length === 1, 'the other body to be taken');
+    await until('the other body to be taken', () => api.calls.length === 1);
     slow.write('x'.repeat(900));
     expect((await once(slow, 'data'))[0]).toMatch(/^HTTP\/1.1 503 .*"BUSY"/s);
     slow.destroy();
@@ -406,14 +407,14 @@ describe('forwarding', () => {
       const kept = [];
       for (const text of ['a', 'b', 'c']) {
         kept.push(post(following, text));
-        await until(() => follower.successorWaiters === kept.length, 'the submission is kept');
+        await until('the submission is kept', () => follower.successorWaiters === kept.length);
       }
       follower.become({});
       expect((await Promise.all(kept)).map(({ status }) => status)).toEqual([200, 200, 200]);
       expect(follower.items.map(({ text }) => text)).toEqual(['a', 'b', 'c']);
       follower.become({ ...passing, leader: null });
       const other = post(following, 'd');
-      await until(() => follower.successorWaiters === 1, 'the submission is kept');
+      await until('the submission is kept', () => follower.successorWaiters === 1);
       follower.become({ ...passing, leader: { id: 'seq-a', epoch: 8, url: leading.url } });
       expect([(await other).status, leader.items.map(({ text }) => text)]).toEqual([200, ['d']]);
     },
@@ -427,7 +428,7 @@ describe('forwarding', () => {
       const nobody = { ...follower.state, leader: null };
       follower.state = nobody;
       const kept = post(following, 'x');
-      await until(() => follower.successorWaiters === 1, 'the submission is kept');
+      await until('the submission is kept', () => follower.successorWaiters === 1);
       follower.become({ ...nobody, ready: false, why: 'too few nodes answer' });
       expect((await kept).lines[0].error).toMatchObject({ code: 'NO_LEADER', why: 'too few nodes answer' });
       follower.state = nobody;
@@ -435,10 +436,10 @@ describe('forwarding', () => {
       const left = fetch(`${following.url}/v1/submit`, { method: 'POST', body: 'x', signal: leaving.signal }).catch(
         () => 'left',
       );
-      await until(() => follower.successorWaiters === 1, 'the submission is kept');
+      await until('the submission is kept', () => follower.successorWaiters === 1);
       leaving.abort();
       expect(await left).toBe('left');
-      await until(() => follower.successorWaiters === 0, 'it is given up');
+      await until('it is given up', () => follower.successorWaiters === 0);
       follower.become({});
       expect(follower.calls).toHaveLength(0);
     },
@@ -461,7 +462,7 @@ describe('forwarding', () => {
       };
       const sent = post(following, body, NDJSON);
       if (taken > 0) {
-        await until(() => follower.successorWaiters === 1 && follower.calls.length === 0, 'it is kept');
+        await until('it is kept', () => follower.successorWaiters === 1 && follower.calls.length === 0);
         follower.become({});
       }
       expect([(await sent).status, follower.items.length]).toEqual([status, taken]);
@@ -472,7 +473,7 @@ describe('forwarding', () => {
     const { follower, following } = await pair({ bounds: { holdMs: 20_000 }, limits: { maxHeldBytes: 1000 } });
     follower.state = { ...follower.state, leader: null };
     const kept = post(following, 'x'.repeat(600));
-    await until(() => follower.successorWaiters === 1, 'the submission is kept');
+    await until('the submission is kept', () => follower.successorWaiters === 1);
     const over = await post(following, 'y'.repeat(600));
     expect([over.status, over.lines[0].error.code, Number(over.headers.get('retry-after')) > 0]).toEqual([
       503,
@@ -491,7 +492,7 @@ describe('forwarding', () => {
     const server = await serve(api, { bounds: { holdMs: 20_000 } });
     api.state = { role: 'promoting', leader: null };
     const sent = post(server, 'x', { 'seq-hop': '1' });
-    await until(() => api.successorWaiters === 1, 'it is kept');
+    await until('it is kept', () => api.successorWaiters === 1);
     api.become(then);
     expect([(await sent).status, api.items.length]).toEqual([status, status === 200 ? 1 : 0]);
   });
@@ -503,7 +504,7 @@ describe('forwarding', () => {
       return [{ outcome: 'refused', reason: 'stopping', why: 'SIGTERM' }];
     };
     const sent = post(leading, 'x');
-    await until(() => leader.successorWaiters === 1, 'it waits for a successor');
+    await until('it waits for a successor', () => leader.successorWaiters === 1);
     follower.state = {};
     leader.become({ role: 'stopping', leader: { id: 'seq-b', epoch: 8, url: following.url } });
     expect([(await sent).status, follower.items.length]).toEqual([200, 1]);
@@ -632,11 +633,11 @@ describe('reading', () => {
       let still = 0;
       // Fifty looks in a row, a quarter of a second: a machine that is busy elsewhere for a moment is not a source that
       // was paused.
-      await until(() => {
+      await until('the source to pause', () => {
         still = pulled === last ? still + 1 : 0;
         last = pulled;
         return still >= 50;
-      }, 'the source to pause');
+      });
       expect(pulled).toBeLessThan(50_000);
       let rest = '';
       let expected = 1;
@@ -662,9 +663,9 @@ describe('reading', () => {
     expect(await feeds(patient)).toBe('1');
     expect((await get(patient, '/v1/blocks?from=1')).json().error.code).toBe('TOO_MANY_FEEDS');
     leaving.abort();
-    await until(async () => (await feeds(patient)) === '0', 'the place to be free again');
+    await until('the place to be free again', async () => (await feeds(patient)) === '0');
     const stalled = await fetch(`${server.url}/v1/blocks?from=1`);
-    await until(async () => (await feeds()) === '0', 'the stalled reader to be dropped');
+    await until('the stalled reader to be dropped', async () => (await feeds()) === '0');
     await expect(stalled.arrayBuffer()).rejects.toThrow();
   });
 
@@ -854,7 +855,7 @@ describe('guarding', () => {
       const ask = async (token: string) => (await post(server, 'x', { authorization: `Bearer ${token}` })).status;
       /** Until the file's new content is in use. */
       const taken = (file: TokenFile, first: string, count: number) =>
-        until(() => file.current()[0].token === first && file.current().length === count, 'the file to be read again');
+        until('the file to be read again', () => file.current()[0].token === first && file.current().length === count);
       for (const [text, first, count, working] of [
         ['token-of-old\ntoken-of-new\n', 'token-of-old', 2, ['token-of-old', 'token-of-new']],
         ['token-of-new\ntoken-of-old\n', 'token-of-new', 2, ['token-of-old', 'token-of-new']],
@@ -952,7 +953,7 @@ describe('guarding', () => {
     socket.on('data', (chunk: Buffer) => (said += chunk.toString()));
     socket.on('error', () => undefined);
     socket.write('GET /livez HTTP/1.1\r\nHost: local');
-    await until(() => said.includes('408'), 'the answer');
+    await until('the answer', () => said.includes('408'));
     expect(said).toContain('"retryable":true');
     // Once our side is gone the kernel answers what the caller still writes with a reset.
     const gone = new Promise<void>((resolve) => socket.once('close', () => resolve()));
@@ -978,7 +979,7 @@ describe('guarding', () => {
       /^HTTP\/1.1 200 /,
     );
     // The feed holds one of four places. The health check took another.
-    await until(() => closed >= 9, 'the idle ones to go');
+    await until('the idle ones to go', () => closed >= 9);
     api.push(Buffer.from('a'));
     expect((await busy.body!.getReader().read()).done).toBe(false);
     for (const socket of silent) socket.destroy();
@@ -1126,7 +1127,7 @@ describe('guarding', () => {
     api.intercept = () => new Promise(() => {});
     const server = await serve(api);
     const pending = post(server, 'x').catch(() => 'cut');
-    await until(() => api.calls.length === 1, 'the submission to arrive');
+    await until('the submission to arrive', () => api.calls.length === 1);
     await server.close();
     expect(await pending).toBe('cut');
   });

@@ -3,10 +3,10 @@
 // certificate of that authority, and so do sequencers to each other. Built program, real server.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { httpCall, type ClientTls, type HttpAnswer } from '../../src/core/base/http-call.js';
 import { makeAuthority, makeCertificate, makeCertificates } from '../support/certificates.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually, STANDSTILL_MS } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
@@ -37,8 +37,6 @@ afterAll(async () => {
   await server?.stop();
   rmSync(directory, { recursive: true, force: true });
 });
-
-const eventually = (check: () => Promise<void>) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 50 });
 
 /** A sequencer that listens with TLS; its address. */
 function run(id: string, authority: string, more: string[] = []): SequencerProcess {

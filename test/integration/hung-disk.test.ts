@@ -2,16 +2,16 @@
 // receipt gets it from there. How soon: test/scenarios/hung-disk.test.ts, in virtual time.
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { statOf } from '../../src/core/base/processes.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { hangDisk, mayHang, type HungDisk } from '../../src/lab/chaos/faults/hung-disk.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { checkAll, logLines, Traffic } from '../support/traffic.js';
 
 const TTL_MS = 1500;
-let lab: PrivateCluster;
+let lab: Lab;
 let disk: HungDisk | undefined;
 
 beforeAll(async () => {
-  if (mayHang()) lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: TTL_MS, blockTimeMs: 100 });
+  if (mayHang()) lab = await startLab({ nodes: 3, sequencers: 2, ttlMs: TTL_MS, blockTimeMs: 100 });
 });
 afterAll(async () => {
   await disk?.release();

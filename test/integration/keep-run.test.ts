@@ -10,19 +10,18 @@ import {
   initialise,
   redis,
   start,
-  until,
   type LiveSequencer,
   type Nodes,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
-import { runSeq } from '../support/run-seq.js';
-import { newHome, root } from '../support/spawn-seq.js';
+import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
 const RETAIN = ['--retain-blocks', '4', '--rest'];
 const KEEP = [...RETAIN, '--keep', '10'];
-const ask = async (...args: string[]) => JSON.parse((await runSeq([...args, '-o', 'json'])).stdout);
+const ask = async (...args: string[]) => JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'])).stdout);
 
 async function cluster(): Promise<Nodes> {
   const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
@@ -124,7 +123,7 @@ test('keep: with a backup → feeds, a new child and a new store get the old blo
     .map((line) => JSON.parse(line).height);
   expect(heights).toEqual(Array.from({ length: height }, (_, at) => at + 1));
   expect(await a.block(2)).toMatchObject({ height: 2 });
-  const tail = await runSeq(['stream', 'tail', ...flagsOf(nodes), '--from', '1', '--raw']);
+  const tail = await runSeq(newHome(), ['stream', 'tail', ...flagsOf(nodes), '--from', '1', '--raw']);
   expect(tail.stdout.trim().split('\n')).toEqual(Array.from({ length: 30 }, (_, at) => `k${at + 1}`));
   await until('the head in the backup', async () =>
     Number((await ask('backup', 'ls', backup[1]!)).data.lanes[0].height) >= height ? true : undefined,

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { until } from '../support/patience.js';
 
 const PROGRAM = fileURLToPath(new URL('../../bin/run.js', import.meta.url));
 const HOMES: string[] = [];
@@ -65,11 +66,6 @@ function alive(pid: number): boolean {
   } catch {
     return false;
   }
-}
-
-async function until(what: string, limitMs: number, probe: () => Promise<boolean>): Promise<void> {
-  const end = performance.now() + limitMs;
-  while (!(await probe())) if (performance.now() > end) throw new Error(`waited ${limitMs} ms for ${what}`);
 }
 
 const main = home();
@@ -259,11 +255,11 @@ describe('lab: up', () => {
     expect(await data(seq, 'lab', 'start', dead)).toMatchObject({ name: dead, state: 'running', changed: true });
     expect(await data(seq, 'lab', 'start', dead)).toMatchObject({ changed: false });
     const leads = async () => (await data(seq, 'status', '-c', 'lab')).leader?.id as string | undefined;
-    await until('a leader', 10_000, async () => (await leads()) !== undefined);
+    await until('a leader', async () => (await leads()) !== undefined);
     const { name } = await data(seq, 'lab', 'kill', 'leader');
     expect((await rows(seq))[name]?.state).toBe('dead');
     expect((await seq('lab', 'kill', name)).code).toBe(76);
-    await until('another leader', 10_000, async () => ![undefined, name].includes(await leads()));
+    await until('another leader', async () => ![undefined, name].includes(await leads()));
   }, 300_000);
 
   it('wipe → the node runs again, empty, under the same port', async () => {
@@ -424,10 +420,10 @@ describe('lab: a recovery of the running cluster', () => {
     expect([recovered.code, recovered.stdout]).toEqual([0, expect.stringContaining('next\tseq lab up\n')]);
     await data(seq, 'lab', 'unpause', 'seq-a');
     const ended = async (): Promise<boolean> => (await rows(seq))['seq-a']?.state === 'dead';
-    await until('the sequencer of the old generation ends', 60_000, ended);
+    await until('the sequencer of the old generation ends', ended);
     expect((await data(seq, 'lab', 'up')).started).toEqual(['seq-a']);
     const status = async (): Promise<boolean> => (await data(seq, 'status', '-c', 'lab')).leader?.id === 'seq-a';
-    await until('it leads the new generation', 60_000, status);
+    await until('it leads the new generation', status);
     expect((await data(seq, 'status', '-c', 'lab')).cluster).toMatch(/\.2$/);
     await data(seq, 'lab', 'down');
   }, 300_000);

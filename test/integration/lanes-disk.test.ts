@@ -1,25 +1,24 @@
 // The one disk under all lanes of a process hangs, is full, or changes a bit. Real processes on real servers.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { startLab, type Lab } from '../support/lab.js';
+import { eventually } from '../support/patience.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
 const LANES = ['busy', 'resting'];
 const running: SequencerProcess[] = [];
-let lab: PrivateCluster;
+let lab: Lab;
 
 /** The disk is in a namespace of the process, and ends with it. */
 const onDisk = (size: string) => ['unshare', '-m', 'sh', '-c', 'mount -t tmpfs -o size=$0 t /mnt && exec "$@"', size];
 const mayMount = spawnSync('env', [...onDisk('8m'), 'true']).status === 0;
 
 const nodeFlags = () => [...lab.nodeFlags.flatMap((flag) => ['--node', flag]), '--node-timeout', '1s'];
-const until = <T>(what: () => Promise<T>) => vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 50 });
 
 function start(id: string, { priority = 0, store = `${home}/${id}`, before = [] as string[] } = {}): SequencerProcess {
   const args = `--id ${id} --priority ${priority} --lanes * --http 127.0.0.1:0 --ttl 2s --block-time 300ms --eager`;
@@ -28,18 +27,18 @@ function start(id: string, { priority = 0, store = `${home}/${id}`, before = [] 
   return one;
 }
 const leadsAll = (one: SequencerProcess) =>
-  until(async () => {
+  eventually(async () => {
     const lanes = LANES.map(() => ({ role: 'leader' }));
     expect(await (await fetch(`${await one.url()}/v1/lanes`)).json()).toMatchObject({ lanes });
   });
 const submit = (one: SequencerProcess, key: string, body = key) =>
-  until(async () => {
+  eventually(async () => {
     const request = { method: 'POST', headers: { 'idempotency-key': key }, body };
     expect((await fetch(`${await one.url()}/v1/lanes/busy/submit`, request)).status).toBe(200);
   });
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
   await lab.waitForLeader();
   expect((await runSeq(home, ['lane', 'add', ...LANES, ...nodeFlags()])).code).toBe(0);
 }, 300_000);
@@ -100,5 +99,5 @@ test.skipIf(!mayMount).each(['--lane', '--lanes'])('run %s: room for the lock al
   const one = startSequencer(home, [flag, 'busy', '--store', '/mnt', ...nodeFlags()], { before: onDisk('8k') });
   running.push(one);
   expect(await one.ended).toBe(78);
-  await until(async () => expect(one.stderr()).toContain('free up disk space for /mnt'));
+  await eventually(async () => expect(one.stderr()).toContain('free up disk space for /mnt'));
 });

@@ -1,9 +1,9 @@
 // The lane registry on real servers that lose their data, are replaced, and are written on by hand: no entry that
 // counted is lost, no name is used twice, and what is not known is not taken for empty (docs/PROTOCOL.md section 2).
 import { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { startLab, type Lab } from '../support/lab.js';
+import { eventually } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
@@ -11,7 +11,7 @@ import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
 const TIMING = ['--ttl', '2s', '--block-time', '300ms', '--eager'];
-let lab: PrivateCluster;
+let lab: Lab;
 let clients: Map<string, Redis>;
 const running: SequencerProcess[] = [];
 const spares: RedisServer[] = [];
@@ -38,9 +38,6 @@ async function remove(...names: string[]): Promise<void> {
   const done = await seq('lane', 'rm', ...names, '--confirm', data!.digest, '--timeout', '60s');
   expect([done.code, done.error]).toEqual([0, '']);
 }
-async function until<T>(what: () => Promise<T>): Promise<T> {
-  return vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 50 });
-}
 const mark = (client: Redis) => client.hget('seq:lanes', '+memory');
 const incarnation = (client: Redis) => client.hget('seq:node:admission', 'incarnation');
 /**
@@ -52,7 +49,7 @@ async function losesMemory(node: string, lanes: readonly string[] = []): Promise
   const before = await incarnation(client);
   await lab.kill(node);
   await lab.startProcess(node);
-  await until(async () => {
+  await eventually(async () => {
     const now = await incarnation(client);
     expect(now).toMatch(/./);
     expect([now === before, await mark(client)]).toEqual([false, now]);
@@ -73,7 +70,7 @@ async function stopAll(): Promise<void> {
 }
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
   await lab.waitForLeader();
   clients = new Map(lab.nodes.map(({ name, port }) => [name, new Redis({ port, retryStrategy: () => 100 })]));
   for (const client of clients.values()) client.on('error', () => undefined);
@@ -135,7 +132,7 @@ describe('memory', () => {
       ((await (await fetch(`${await fleet.url()}/v1/lanes`)).json()) as { lanes: { lane: string; role: string }[] })
         .lanes;
     const led = () =>
-      until(async () =>
+      eventually(async () =>
         expect((await shown()).map(({ lane, role }) => [lane, role])).toEqual([
           ['led-1', 'leader'],
           ['led-2', 'leader'],
@@ -143,8 +140,8 @@ describe('memory', () => {
       );
     await led();
     for (const client of clients.values()) await client.hdel('seq:lanes', 'led-1', 'gone');
-    await until(async () => expect(await states()).toMatchObject({ 'led-1': 'open', 'led-2': 'open' }));
-    await until(async () => {
+    await eventually(async () => expect(await states()).toMatchObject({ 'led-1': 'open', 'led-2': 'open' }));
+    await eventually(async () => {
       for (const client of clients.values()) expect(await client.hget('seq:lanes', 'gone')).toMatch(/ removed /);
     });
     await led();
@@ -194,9 +191,9 @@ describe('the default lane', () => {
   test('run --lanes: nobody else runs the default lane → it is held, and its nodes may lose their data in turn; whoever runs it gets it', async () => {
     expect((await seq('lane', 'add', 'led-1', 'led-2')).code).toBe(0);
     const fleet = start('--id', 'seq-f', '--lanes', 'led-*');
-    for (const lane of ['led-1:', 'led-2:']) await until(async () => expect(await leaderOf(lane)).toBe('seq-f'));
+    for (const lane of ['led-1:', 'led-2:']) await eventually(async () => expect(await leaderOf(lane)).toBe('seq-f'));
     await lab.kill('seq-a');
-    await until(async () => expect(await leaderOf('')).toBe('seq-f'));
+    await eventually(async () => expect(await leaderOf('')).toBe('seq-f'));
     for (const node of ['r1', 'r2', 'r3']) await losesMemory(node, ['led-1', 'led-2']);
     expect(await states()).toMatchObject({ 'led-1': 'open', 'led-2': 'open' });
     expect((await seq('lane', 'add', 'gone')).error).toBe('LANE_REMOVED');
@@ -204,19 +201,19 @@ describe('the default lane', () => {
     expect(await clients.get('r1')!.hget('seq:node:admission', 'config')).not.toContain('exec');
     expect((await fetch(`${await fleet.url()}/v1/status`)).status).toBe(404);
     await lab.startProcess('seq-a');
-    await until(async () => expect(await leaderOf('')).toBe('seq-a'));
-    for (const lane of ['led-1:', 'led-2:']) await until(async () => expect(await leaderOf(lane)).toBe('seq-f'));
+    await eventually(async () => expect(await leaderOf('')).toBe('seq-a'));
+    for (const lane of ['led-1:', 'led-2:']) await eventually(async () => expect(await leaderOf(lane)).toBe('seq-f'));
   });
 
   test('run --lanes: a process for one lane has the same id → that lane alone is left to it, and comes back', async () => {
     expect((await seq('lane', 'add', 'twin-1', 'twin-2')).code).toBe(0);
     const stray = start('--id', 'seq-f', '--lane', 'twin-1');
-    await until(async () => expect(await leaderOf('twin-1:')).toBe('seq-f'));
+    await eventually(async () => expect(await leaderOf('twin-1:')).toBe('seq-f'));
     const fleet = start('--id', 'seq-f', '--lanes', 'twin-*');
     expect(await fleet.line(/retrying in.*DUPLICATE_ID/)).toMatchObject({ lane: 'twin-1' });
-    await until(async () => expect(await leaderOf('twin-2:')).toBe('seq-f'));
+    await eventually(async () => expect(await leaderOf('twin-2:')).toBe('seq-f'));
     expect(await stray.stop()).toBe(0);
-    await until(async () => {
+    await eventually(async () => {
       const { lanes } = (await (await fetch(`${await fleet.url()}/v1/lanes`)).json()) as {
         lanes: { lane: string; role: string }[];
       };

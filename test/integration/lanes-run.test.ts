@@ -2,16 +2,16 @@
 // promises through what happens to processes, to nodes, and to other lanes.
 import { writeFileSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { startLab, type Lab } from '../support/lab.js';
+import { eventually } from '../support/patience.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
 const TIMING = ['--ttl', '2s', '--block-time', '300ms', '--eager'];
 const TILES = Array.from({ length: 12 }, (_, i) => `tile-${i}`);
-let lab: PrivateCluster;
+let lab: Lab;
 let clients: Redis[];
 const running: SequencerProcess[] = [];
 let stores = 0;
@@ -49,13 +49,10 @@ async function get<T>(url: string): Promise<{ status: number; body: T }> {
   const answer = await fetch(url);
   return { status: answer.status, body: (await answer.json()) as T };
 }
-async function until<T>(what: () => Promise<T>): Promise<T> {
-  return vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 50 });
-}
 const shown = async (one: SequencerProcess) => (await get<Shown>(`${await one.url()}/v1/lanes`)).body;
 /** Waits until every lane is led by one of these. Who leads it, by lane. */
 const led = (by: SequencerProcess[], lanes: readonly string[] = TILES): Promise<Map<string, SequencerProcess>> =>
-  until(async () => {
+  eventually(async () => {
     const leaders = new Map<string, SequencerProcess>();
     for (const one of by)
       for (const { lane, role } of (await shown(one)).lanes) if (role === 'leader') leaders.set(lane, one);
@@ -63,7 +60,7 @@ const led = (by: SequencerProcess[], lanes: readonly string[] = TILES): Promise<
     return leaders;
   });
 async function submit(one: SequencerProcess, lane: string, key: string): Promise<Receipt> {
-  return until(async () => {
+  return eventually(async () => {
     const answer = await fetch(`${await one.url()}/v1/lanes/${lane}/submit`, {
       method: 'POST',
       headers: { 'idempotency-key': key, 'content-type': 'application/octet-stream' },
@@ -75,7 +72,7 @@ async function submit(one: SequencerProcess, lane: string, key: string): Promise
 }
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
   await lab.waitForLeader();
   clients = lab.nodes.map(({ port }) => new Redis({ port, retryStrategy: () => 100 }));
   for (const client of clients) client.on('error', () => undefined);
@@ -104,7 +101,7 @@ test('run --lanes: a process leads every lane that fits, also one that is added 
   const { stdout } = await seq('lane', 'rm', 'tile-late', '--dry-run', '-o', 'json');
   const { digest } = (JSON.parse(stdout) as { data: { digest: string } }).data;
   expect((await seq('lane', 'rm', 'tile-late', '--confirm', digest, '--timeout', '60s')).code).toBe(0);
-  await until(async () => expect((await shown(a)).lanes.map(({ lane }) => lane)).not.toContain('tile-late'));
+  await eventually(async () => expect((await shown(a)).lanes.map(({ lane }) => lane)).not.toContain('tile-late'));
   expect(await led([a])).toBeDefined();
 });
 
@@ -114,7 +111,7 @@ test.each(['--lane', '--lanes'])('run %s: the leader announces a dead address �
   );
   await start(`behind${flag}`, flag, 'tile-5', '--priority', '1').line(/LEADER_UNREACHED/);
   for (const command of ['status', 'doctor'])
-    await until(async () =>
+    await eventually(async () =>
       expect((await seq(command, flag, 'tile-5')).stdout).toContain(`cannot forward to the leader astray${flag}`),
     );
 });
@@ -136,7 +133,7 @@ test('run --lanes: an item comes by any process and any way, and is in its lane 
     { sequenced: 2 },
   ]);
   for (const one of [a, b])
-    await until(async () => {
+    await eventually(async () => {
       const { status, body } = await get<{ hash: string }>(`${await one.url()}/lanes/tile-3/v1/blocks/${first.height}`);
       expect(status).toBe(200);
       expect(body).toEqual((await get(`${await leader.url()}/v1/lanes/tile-3/blocks/${first.height}`)).body);
@@ -172,7 +169,8 @@ test('run --lanes: kill -9 of the leader of all → the others share its lanes, 
   const a = start('seq-a', '--lanes', 'tile-*');
   await led([a]);
   const others = [start('seq-b', '--lanes', 'tile-*'), start('seq-c', '--lanes', 'tile-*')];
-  for (const one of others) await until(async () => expect((await get(`${await one.url()}/readyz`)).status).toBe(200));
+  for (const one of others)
+    await eventually(async () => expect((await get(`${await one.url()}/readyz`)).status).toBe(200));
   const receipts = await Promise.all(TILES.map((lane) => submit(a, lane, 'before')));
   a.child.kill('SIGKILL');
   await a.ended;
@@ -192,7 +190,7 @@ test('run --lanes: lanes without work rest → no block for several leases, one 
   const extended = async (times: number): Promise<void> => {
     let count = 0;
     let last = 0;
-    await until(async () => {
+    await eventually(async () => {
       const left = await clients[0]!.pttl('seq:tile-0:leader:lock');
       if (left > last) count += 1;
       last = left;
@@ -217,7 +215,7 @@ test('run --lanes: SIGTERM → the locks are released, another process leads eve
   const a = start('seq-a', '--lanes', 'tile-*');
   await led([a]);
   const b = start('seq-b', '--lanes', 'tile-*');
-  await until(async () => expect((await get(`${await b.url()}/readyz`)).status).toBe(200));
+  await eventually(async () => expect((await get(`${await b.url()}/readyz`)).status).toBe(200));
   expect(await a.stop()).toBe(0);
   expect(a.lines().at(-1)).toMatchObject({ event: 'stopped' });
   await led([b]);
@@ -247,11 +245,11 @@ test('run --lanes: a node that lost everything → the list of lanes is back the
   const lanes = await entries();
   await lab.kill('r3');
   await lab.startProcess('r3');
-  await until(async () => {
+  await eventually(async () => {
     const incarnation = await clients[2]!.hget('seq:node:admission', 'incarnation');
     expect(await entries()).toEqual({ mark: incarnation, rest: lanes.rest });
   });
-  await until(async () => {
+  await eventually(async () => {
     for (const lane of TILES) {
       const [incarnation, pending] = await clients[2]!.hmget(`seq:${lane}:node:admission`, 'incarnation', 'pending');
       expect([lane, incarnation === null || incarnation === '', pending]).toEqual([lane, false, null]);
@@ -278,7 +276,7 @@ test.each([
 });
 
 test('run --lanes: with a child, it holds a default lane that has agreed on batches', async () => {
-  const own = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
+  const own = await startLab({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 300 });
   try {
     await own.waitForLeader();
     await own.kill('seq-a', 'SIGTERM');

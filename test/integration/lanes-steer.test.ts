@@ -1,8 +1,8 @@
 // `seq lane move`, `pin`, `unpin`, `balance` and `drain` on real servers and processes. The tests are the steps of one
 // fleet's life, in order.
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { placementOrder } from '../../src/core/fleet/placement.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
@@ -16,7 +16,6 @@ let a: SequencerProcess;
 let b: SequencerProcess;
 
 const nodes = () => [...servers.flatMap(({ url }, i) => ['--node', `r${i + 1}=${url}`]), '--node-timeout', '2s'];
-const until = <T>(what: () => Promise<T>) => vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 100 });
 const start = (id: string) =>
   startSequencer(home, [
     '--id',
@@ -45,7 +44,7 @@ async function ledBy(one: SequencerProcess): Promise<string[]> {
 }
 
 const ready = (one: SequencerProcess) =>
-  until(async () =>
+  eventually(async () =>
     expect(await (await fetch(`${await one.url()}/readyz`)).json()).toMatchObject({ lanes: { ready: TILES.length } }),
   );
 
@@ -100,7 +99,7 @@ test('lane move under load → the other process leads, and knows every receipt'
   expect(await ledBy(b)).toContain(ONE);
   expect(receipts.size).toBeGreaterThan(0);
   for (const [key, receipt] of receipts)
-    await until(async () => expect(await (await post(b, ONE, key)).json()).toMatchObject(receipt));
+    await eventually(async () => expect(await (await post(b, ONE, key)).json()).toMatchObject(receipt));
 });
 
 test('lane balance takes a move back and leaves a pin; lane unpin frees that', async () => {
@@ -132,7 +131,7 @@ test('lane drain → readers and submitters are sent on; it ends with 0 when its
   expect(JSON.parse(lines.at(-1)!)).toMatchObject({ moved: { leader: 'seq-b', url, from: lines.length } });
   const answer = await post(a, ONE, 'late', 'manual');
   expect([answer.status, answer.headers.get('location')]).toEqual([307, `${url}/v1/submit`]);
-  await until(async () => expect((await post(a, ONE, 'late')).status).toBe(200));
+  await eventually(async () => expect((await post(a, ONE, 'late')).status).toBe(200));
   expect((await fetch(`${await a.url()}/readyz`)).status).toBe(503);
   expect(await seq('lane drain seq-a --wait --timeout 1s')).toMatchObject({ code: 79, error: 'LANES_NOT_MOVED' });
   expect(await seq('lane drain seq-b --yes')).toMatchObject({ code: 76, error: 'NO_SUCCESSOR' });
@@ -142,19 +141,19 @@ test('lane drain → readers and submitters are sent on; it ends with 0 when its
     data: { state: 'ended', remaining: { lanes: 0 } },
   });
   expect(await a.ended).toBe(0);
-  await until(async () => expect(await ledBy(b)).toEqual(TILES));
+  await eventually(async () => expect(await ledBy(b)).toEqual(TILES));
 });
 
 test('it is started again → it is not drained; stepdown moves a resting lane; SIGTERM counts down to 0', async () => {
   a = start('seq-a');
   await ready(a);
   const lane = TILES.find((one) => placementOrder(one, BOTH)[0]!.id === 'seq-b')!;
-  await until(async () =>
+  await eventually(async () =>
     expect(await seq(`stepdown --lane ${lane} --yes`)).toMatchObject({ code: 0, data: { gapBy: 'request' } }),
   );
   expect(await a.stop()).toBe(0);
   expect(await a.line(/^remaining: 0 lanes, 0 submissions, 0 readers/)).toMatchObject({ event: 'drain' });
-  await until(async () => expect(await ledBy(b)).toEqual(TILES));
+  await eventually(async () => expect(await ledBy(b)).toEqual(TILES));
 });
 
 test('lane rm under load → every submission is answered, and the lane cannot be placed any more', async () => {

@@ -2,13 +2,13 @@
 // refused changes nothing.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
-let lab: PrivateCluster;
+let lab: Lab;
 let clients: Redis[];
 
 interface Lane {
@@ -38,7 +38,7 @@ const lanesOf = async () => (await seq(['lane', 'ls'])).data!.lanes.map(({ name 
 const entries = (client: Redis) => client.hgetall('seq:lanes');
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 200 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 200 });
   await lab.waitForLeader();
   clients = lab.nodes.map(({ port }) => new Redis({ port, retryStrategy: () => null }));
   for (const client of clients) client.on('error', () => undefined);

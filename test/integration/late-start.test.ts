@@ -3,8 +3,8 @@ import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../support/fake-sequencer.js';
 import { inOwnNetwork } from '../support/own-network.js';
+import { until } from '../support/patience.js';
 import { startRedis } from '../support/redis-server.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
@@ -24,7 +24,7 @@ inOwnNetwork(import.meta.filename, 'start: a late address, in a network of its o
     execFileSync('ip', ['address', 'add', '192.0.2.11/32', 'dev', 'lo']);
     const url = await sequencer.url();
     const request = { method: 'POST', body: 'x', headers: { authorization: 'Bearer some-token' } };
-    await until(async () => (await fetch(`${url}/v1/submit`, request)).ok, 'a receipt');
+    await until('a receipt', async () => (await fetch(`${url}/v1/submit`, request)).ok);
     expect(await sequencer.stop()).toBe(0);
   });
 });

@@ -5,16 +5,8 @@ import { answerRequest } from '../../src/core/nodes/requests.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
-import {
-  afterTest,
-  endAllAfterEach,
-  flagsOf,
-  initialise,
-  redis,
-  start,
-  until,
-  view,
-} from '../support/live-sequencers.js';
+import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start, view } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

@@ -7,17 +7,17 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { decodeBlockData } from '../../src/core/format/items.js';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { chainOf, checkAll, logLines, Traffic } from '../support/traffic.js';
 
 const LEDGER = fileURLToPath(new URL('../../examples/ledger.mjs', import.meta.url));
 const ACCOUNTS = ['alice', 'bob', 'carol', 'dave'];
-let lab: PrivateCluster;
+let lab: Lab;
 let client: Traffic;
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({
+  lab = await startLab({
     nodes: 3,
     sequencers: 3,
     ttlMs: 1000,

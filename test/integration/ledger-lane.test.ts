@@ -1,13 +1,12 @@
 // The example ledger beside another chain, as examples/README.md says: a lane of its own on the same servers. Without
 // the lane it is refused, because the default lane's blocks are made by another producer.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
 import { QUICK, withLab } from '../support/lab.js';
-import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
+import { startSequencer } from '../support/sequencer-process.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const LEDGER = fileURLToPath(new URL('../../examples/ledger.mjs', import.meta.url));
 const README = readFileSync(new URL('../../examples/README.md', import.meta.url), 'utf8');
@@ -49,8 +48,7 @@ it('ledger: on a lane of its own â†’ its balances; on the lane of other items â†
     expect(refused.stderr).toMatch(/^SETTINGS_DIFFER: .*producer/m);
 
     expect((await runSeq(home, ['lane', 'add', 'ledger', ...nodes])).code).toBe(0);
-    const env = { ...environment(home), LEDGER_STATE: state };
-    const bank = spawn(process.execPath, [bin, ...run(...lane)], { env, stdio: ['ignore', 'ignore', 'inherit'] });
+    const bank = startSequencer(home, run(...lane).slice(1), { env: { LEDGER_STATE: state } });
     try {
       const leads = await runSeq(home, ['wait', '--for', 'leader', '--timeout', '1m', ...lane]);
       expect(leads.code, leads.stdout).toBe(0);
@@ -66,8 +64,7 @@ it('ledger: on a lane of its own â†’ its balances; on the lane of other items â†
       const tail = await runSeq(home, ['stream', 'tail', '--items', '--from', '1', ...nodes]);
       expect(tail.stdout).not.toContain('alice');
     } finally {
-      bank.kill('SIGTERM');
-      if (bank.exitCode === null) await once(bank, 'close');
+      await bank.stop();
     }
   });
 }, 300_000);

@@ -12,10 +12,10 @@ import {
   Link,
   redis,
   start,
-  until,
   type Nodes,
 } from '../support/live-sequencers.js';
 import { isAlive, LockRun } from '../support/locks.js';
+import { until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';

@@ -10,13 +10,12 @@ import {
   initialise,
   Link,
   redis,
-  soon,
   start,
-  until,
   view,
   type Nodes,
 } from '../support/live-sequencers.js';
 import { freePort } from '../../src/lab/free-port.js';
+import { soon, until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

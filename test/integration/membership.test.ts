@@ -2,6 +2,7 @@
 // with different settings once forked the chain, on real servers and processes. Every process reaches the servers
 // through links of its own, so that a test can cut one of them.
 import { expect, test } from 'vitest';
+import { soon, until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import {
   client,
@@ -11,9 +12,7 @@ import {
   initialise,
   Link,
   redis,
-  soon,
   start,
-  until,
   view,
 } from '../support/live-sequencers.js';
 

@@ -4,9 +4,8 @@
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { clusterOf, copyData, probe, meddle, untilAdmitted, untilIdentical } from '../support/node-hands.js';
-import { QUICK, withLab, type Lab } from '../support/lab.js';
+import { QUICK, startLab, withLab, type Lab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
@@ -139,7 +138,7 @@ describe('memory: one node of three forgets', () => {
   let saved: string;
 
   beforeAll(async () => {
-    lab = await PrivateCluster.start({ ...QUICK, persist: 'always', runArgs: ['--retain-blocks', '40'] });
+    lab = await startLab({ ...QUICK, persist: 'always', runArgs: ['--retain-blocks', '40'] });
     cluster = await clusterOf(lab);
     const leader = await lab.waitForLeader();
     await lab.waitForHeight(leader, 8);

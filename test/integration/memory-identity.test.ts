@@ -14,12 +14,11 @@ import {
   follow,
   initialise,
   redis,
-  soon,
   start,
-  until,
   view,
   type LiveSequencer,
 } from '../support/live-sequencers.js';
+import { soon, until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

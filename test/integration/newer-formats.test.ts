@@ -7,10 +7,10 @@ import {
   initialise,
   redis,
   start,
-  until,
   view,
   type Nodes,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

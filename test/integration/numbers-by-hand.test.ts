@@ -13,10 +13,10 @@ import {
   initialise,
   redis,
   start,
-  until,
   view,
   type LiveSequencer,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 

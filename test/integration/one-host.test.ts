@@ -1,13 +1,13 @@
 // A lane is the same lane whether `seq run` names it with --lane or finds it with --lanes: its chain, its settings and
 // its rest. Real servers and processes.
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { startLab, type Lab } from '../support/lab.js';
+import { eventually } from '../support/patience.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
-let lab: PrivateCluster;
+let lab: Lab;
 const running: SequencerProcess[] = [];
 
 interface Status {
@@ -19,7 +19,6 @@ interface Status {
 
 const nodeFlags = () => [...lab.nodeFlags.flatMap((flag) => ['--node', flag]), '--node-timeout', '500ms'];
 const seq = (...args: string[]) => runSeq(home, [...args, ...nodeFlags()]);
-const until = <T>(what: () => Promise<T>): Promise<T> => vi.waitFor(what, { timeout: STANDSTILL_MS, interval: 50 });
 
 /** Resolves when the process leads the lane. */
 async function lead(flag: string, lane: string, ...more: string[]) {
@@ -30,19 +29,19 @@ async function lead(flag: string, lane: string, ...more: string[]) {
   const url = await one.url();
   const status = async () => (await (await fetch(`${url}/v1/lanes/${lane}/status`)).json()) as Status;
   const submit = (key: string, body = key) =>
-    until(async () => {
+    eventually(async () => {
       const headers = { 'idempotency-key': key };
       const answer = await fetch(`${url}/v1/lanes/${lane}/submit`, { method: 'POST', headers, body });
       expect(answer.status).toBe(200);
       const { height, index } = (await answer.json()) as { height: number; index: number };
       return { height, index };
     });
-  await until(async () => expect((await status()).role).toBe('leader'));
+  await eventually(async () => expect((await status()).role).toBe('leader'));
   return { ...one, url, status, submit };
 }
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1 });
+  lab = await startLab({ nodes: 3, sequencers: 1 });
   await lab.kill(await lab.waitForLeader(), 'SIGTERM');
   expect((await seq('lane', 'add', 'named', 'unnamed', 'quiet', 'shared')).code).toBe(0);
 }, 300_000);
@@ -54,7 +53,7 @@ test('run --lanes: two processes hold the default lane → each can sync with it
   const args = ['--http', '127.0.0.1:0', '--lanes', 'shared', ...nodeFlags()];
   running.push(...['seq-y', 'seq-z'].map((id) => startSequencer(home, ['--id', id, ...args])));
   for (const url of await Promise.all(running.map((one) => one.url())))
-    await until(async () => expect((await fetch(`${url}/v1/lanes/_default/sync`)).status).toBe(200));
+    await eventually(async () => expect((await fetch(`${url}/v1/lanes/_default/sync`)).status).toBe(200));
 });
 
 test.each([
@@ -78,7 +77,7 @@ test('run --rest: no block without work, the lease lasts, status is well; an ite
   // Without a block, the lease grows only when it is extended. Five extensions are more than one lease.
   let last = await one.status();
   let extensions = 0;
-  await until(async () => {
+  await eventually(async () => {
     const now = await one.status();
     extensions = now.height > last.height ? 0 : extensions + Number(now.leaseMs > last.leaseMs);
     last = now;
@@ -90,7 +89,7 @@ test('run --rest: no block without work, the lease lasts, status is well; an ite
 
 test('run --lanes: the default lane is held → it can be read as _default, and takes no item', async () => {
   const { url } = await lead('--lanes', 'quiet');
-  await until(async () =>
+  await eventually(async () =>
     expect(await (await fetch(`${url}/v1/lanes/_default/status`)).json()).toMatchObject({ lane: '', role: 'leader' }),
   );
   expect((await fetch(`${url}/v1/lanes/_default/submit`, { method: 'POST', body: 'x' })).status).toBe(404);

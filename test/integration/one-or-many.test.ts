@@ -2,9 +2,9 @@
 // never passes --lanes to a command that judges, and follows the steps as they are printed.
 import { execSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { answerOf, ndjson, onStage, PATIENT, routesOf, type Receipt, type Stage } from '../released/stage.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 
 const TODAY = resolve(import.meta.dirname, '../..');
 
@@ -29,14 +29,11 @@ function operatorOn(stage: Stage) {
     follow: (step: string): Promise<Said> => run(step.split(' ').slice(1)),
     /** What all four commands say, once `status` has this code. */
     async verdicts(code: string) {
-      const status = await vi.waitFor(
-        async () => {
-          const said = await ask('status');
-          expect(said.reasonCode).toBe(code);
-          return said;
-        },
-        { timeout: STANDSTILL_MS, interval: 200 },
-      );
+      const status = await eventually(async () => {
+        const said = await ask('status');
+        expect(said.reasonCode).toBe(code);
+        return said;
+      });
       const [check, doctor, wait] = await Promise.all([
         ask('check all'),
         ask('doctor'),
@@ -143,9 +140,7 @@ test('a restarted node that one lane has not admitted again → no restart is sa
     await ask('lane add t-1 t-2');
     await stage.start(TODAY, 'seq-a', [...stage.nodeFlags, '--lanes', 't-1']);
     await stage.servers[0]!.restart({ wipe: true });
-    await vi.waitFor(async () => expect(await ask('status --lane t-1')).toMatchObject({ restart: { safe: true } }), {
-      timeout: STANDSTILL_MS,
-    });
+    await eventually(async () => expect(await ask('status --lane t-1')).toMatchObject({ restart: { safe: true } }));
     const named = [[], ['--lane', 't-1'], ['--lanes', 't-1']];
     for (const flags of named) expect((await waitFor('1ms', ...flags)).code, flags.join(' ')).toBe(1);
     await stage.start(TODAY, 'seq-b', [...stage.nodeFlags, '--lanes', 't-2']);

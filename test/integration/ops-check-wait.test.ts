@@ -1,12 +1,12 @@
 // check and wait against a real cluster in good and bad states: one exit code per verdict, formats of their own
 // (cases 31, 36, 37).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
-let lab: PrivateCluster;
+let lab: Lab;
 
 const raw = (...args: string[]) =>
   runSeq(home, [...args, ...lab.nodeFlags.flatMap((flag) => ['--node', flag]), '--node-timeout', '500ms']);
@@ -30,7 +30,7 @@ async function all(...args: string[]): Promise<[number | null, string[]]> {
 }
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 200 });
+  lab = await startLab({ nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 200 });
   await lab.waitForLeader();
 }, 300_000);
 afterAll(async () => {

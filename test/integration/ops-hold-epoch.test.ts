@@ -2,12 +2,12 @@
 // done (cases 30, 39).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
-let lab: PrivateCluster;
+let lab: Lab;
 let node: RedisNode;
 
 async function seq(...args: string[]) {
@@ -29,7 +29,7 @@ async function seq(...args: string[]) {
 }
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 200 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 2000, blockTimeMs: 200 });
   await lab.waitForLeader();
   await lab.waitForHeight('seq-a', 2);
   const { data } = await seq('status');

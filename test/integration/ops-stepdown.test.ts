@@ -1,13 +1,13 @@
 // Moving leadership on purpose, against a real cluster: success means effect, and a refusal changes nothing (cases
 // 30, 32, 33, 36).
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
-let lab: PrivateCluster;
+let lab: Lab;
 
 interface Document {
   ok: boolean;
@@ -48,7 +48,7 @@ async function readyOnNodes(id: string): Promise<void> {
 beforeAll(async () => {
   // A lease that outlasts a command on a busy machine: a hanging leader's lock ends because it is revoked, and never
   // by itself.
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 10_000, blockTimeMs: 150 });
+  lab = await startLab({ nodes: 3, sequencers: 2, ttlMs: 10_000, blockTimeMs: 150 });
   await lab.waitForLeader(STANDSTILL_MS);
   await lab.waitForHeight('seq-a', 3);
   await lab.waitForHeight('seq-b', 3);

@@ -1,7 +1,8 @@
 // /readyz of a real `seq run` that nothing could promote: 503, and what stands in the way. 200 once it is gone.
 import { Redis } from 'ioredis';
 import { expect, test } from 'vitest';
-import { endAllAfterEach, initialise, redis, start, until, type Nodes } from '../support/live-sequencers.js';
+import { endAllAfterEach, initialise, redis, start, type Nodes } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 
 endAllAfterEach();
 

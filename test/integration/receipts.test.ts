@@ -1,7 +1,8 @@
 // A receipt is a fencing token (docs/HTTP.md): whoever answers, the epoch of a later answer is not lower. Over HTTP, on
 // real servers and processes.
 import { expect, test } from 'vitest';
-import { endAllAfterEach, initialise, redis, start, until } from '../support/live-sequencers.js';
+import { endAllAfterEach, initialise, redis, start } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 
 endAllAfterEach();
 

@@ -16,8 +16,9 @@ import {
   type Document,
   type Nodes,
 } from '../support/fleet-operator.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
-import { client, endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
+import { client, endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
 
 endAllAfterEach();
 

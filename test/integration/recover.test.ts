@@ -3,11 +3,12 @@
 // (docs/PROTOCOL.md section 8).
 import { readdirSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { recoveryExpectation } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { clusterOf, meddle, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
 import { readStreams, withLab, type Lab } from '../support/lab.js';
+import { eventually } from '../support/patience.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
 import { schemaProblems } from '../support/schemas.js';
 
@@ -187,7 +188,7 @@ describe('recover', () => {
         // The power stays off until nobody leads. Within its lease, a leader would begin to refill the first node back.
         await Promise.all(lab.nodes.map(({ name }) => lab.kill(name)));
         for (const { name } of lab.sequencers)
-          await vi.waitFor(async () => expect(await lab.status(name)).toMatchObject({ role: 'follower' }), 120_000);
+          await eventually(async () => expect(await lab.status(name)).toMatchObject({ role: 'follower' }));
         await Promise.all(lab.nodes.map(({ name }) => lab.startProcess(name)));
         const plan = await recover(lab, '--dry-run');
         const args = [

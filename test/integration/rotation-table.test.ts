@@ -3,7 +3,8 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { inOwnNetwork } from '../support/own-network.js';
 import { CHANGES } from '../support/rotating/changes.js';
-import { eventually, Site, URLS } from '../support/rotating/site.js';
+import { Site, URLS } from '../support/rotating/site.js';
+import { eventually } from '../support/patience.js';
 
 inOwnNetwork(import.meta.filename, 'rotation: every row of the table, in a network of its own', 1_200_000, () => {
   const site = new Site();

@@ -5,21 +5,21 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import { join } from 'node:path';
 import { readFileSync } from 'node:fs';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Agents, httpCall, type HttpAnswer } from '../../src/core/base/http-call.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { makeAuthority, makeCertificate } from '../support/certificates.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { startLab, type Lab } from '../support/lab.js';
+import { eventually } from '../support/patience.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
 
 const home = newHome();
 const file = (name: string) => join(home, name);
-let lab: PrivateCluster;
+let lab: Lab;
 const started: SequencerProcess[] = [];
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 3000, blockTimeMs: 100 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 3000, blockTimeMs: 100 });
   await lab.waitForLeader();
   await lab.kill('seq-a', 'SIGTERM');
   makeAuthority(home, 'ca');
@@ -32,8 +32,6 @@ afterAll(async () => {
   }
   await lab?.close();
 });
-
-const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 20 });
 
 function redis(name: string, ...args: string[]): void {
   const { stdout, stderr } = spawnSync('redis-cli', ['-u', lab.url(name), ...args], { encoding: 'utf8' });

@@ -2,19 +2,19 @@
 // everything that was acknowledged is there once and in order, stores are equal and nodes identical. Servers
 // themselves fail in run-nodes.test.ts.
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { sequencerOf } from '../../src/core/protocol/types.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { meddle } from '../support/node-hands.js';
 import { checkAll, itemsOf, logLines, Traffic } from '../support/traffic.js';
 
 const TTL_MS = 500;
 const HOUR_MS = 3_600_000;
-let lab: PrivateCluster;
+let lab: Lab;
 const clients: Traffic[] = [];
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({
+  lab = await startLab({
     nodes: 3,
     sequencers: 2,
     ttlMs: TTL_MS,

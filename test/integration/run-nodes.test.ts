@@ -2,14 +2,14 @@
 // emptied, gone for good, and a quorum lost. What was acknowledged is there once and in order, nobody commits without
 // a quorum, healed nodes are identical.
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { checkAll, logLines, Traffic } from '../support/traffic.js';
 
-let lab: PrivateCluster;
+let lab: Lab;
 const clients: Traffic[] = [];
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({
+  lab = await startLab({
     nodes: 5,
     sequencers: 2,
     ttlMs: 500,

@@ -6,7 +6,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
 
@@ -16,7 +16,7 @@ const start = async (args: string[] = []) => {
   servers.push(server);
   return server;
 };
-let lab: PrivateCluster;
+let lab: Lab;
 let foreign: RedisServer;
 let empty: RedisServer[];
 let busy: Server;
@@ -25,7 +25,7 @@ const home = newHome();
 const foreignStore = join(home, 'foreign-store');
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 3000, blockTimeMs: 500 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 3000, blockTimeMs: 500 });
   empty = await Promise.all([start(), start(), start()]);
   foreign = await start();
   expect((await runSeq(home, ['cluster', 'init', '--node-timeout', '20s', '--node', `r3=${foreign.url}`])).code).toBe(

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Entry, NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { differences } from '../support/lab.js';
+import { until } from '../support/patience.js';
 import { launchServer, onFreePort, startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 import { askInfo } from '../support/node-info.js';
@@ -23,15 +24,9 @@ process.on('exit', () => {
   for (const child of children) child.kill('SIGKILL');
 });
 
-async function until<T>(what: string, limitMs: number, look: () => Promise<T | undefined>): Promise<T> {
-  for (const end = Date.now() + limitMs; ;) {
-    const found = await look().catch(() => undefined);
-    if (found !== undefined) return found;
-    if (Date.now() > end)
-      throw new Error(`not within ${limitMs} ms: ${what}\n${log.split('\n').slice(-30).join('\n')}`);
-    await new Promise((done) => setTimeout(done, 50));
-  }
-}
+/** A server refuses connections during a failover, so an error only means that the wait goes on. */
+const untilAnswered = <T>(what: string, look: () => Promise<T | undefined>) =>
+  until(what, () => look().catch(() => undefined));
 
 async function withRedis<T>(port: number, act: (redis: Redis) => Promise<T>): Promise<T> {
   const redis = new Redis(port, '127.0.0.1', { protocol: 2 });
@@ -54,7 +49,7 @@ async function startSentinel(master: number): Promise<number> {
     children.push(await launchServer([file, '--sentinel'], /\+monitor master/));
     return free;
   });
-  await until('the sentinel to know the replica', 15_000, () =>
+  await untilAnswered('the sentinel to know the replica', () =>
     withRedis(port, async (redis) => {
       const found = (await redis.call('SENTINEL', 'replicas', 'main')) as string[][];
       return found.some(
@@ -372,7 +367,7 @@ it(
         log += text;
       });
     const head = async (port: number, above: number) =>
-      until(`a head above ${above} on ${port}`, 20_000, async () => {
+      untilAnswered(`a head above ${above} on ${port}`, async () => {
         const { head: at } = await view(port);
         return at > above ? at : undefined;
       });
@@ -388,7 +383,7 @@ it(
     await head(master.port, lagging + 5);
     await master.kill();
 
-    const after = await until('the replica to be admitted as the node', 30_000, async () => {
+    const after = await untilAnswered('the replica to be admitted as the node', async () => {
       const seen = await view(replica.port);
       return seen.admission === 'admitted' && seen.incarnation !== before.incarnation ? seen : undefined;
     });
@@ -397,7 +392,7 @@ it(
     expect(after.epoch, 'its promise never falls').toBeGreaterThanOrEqual(before.epoch);
     const told = log.split('\n').filter((line) => line.includes('"r3"'));
     expect(told.join('\n')).toMatch(/restarted/);
-    await until('identical nodes', 10_000, async () => {
+    await untilAnswered('identical nodes', async () => {
       const streams = new Map(
         await Promise.all(
           (

@@ -3,12 +3,12 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { surroundings } from '../../src/cli/cluster/settings.js';
 import { unknownVariables } from '../../src/cli/config/variables.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { startLab, type Lab } from '../support/lab.js';
+import { eventually, STANDSTILL_MS } from '../support/patience.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { bin, newHome, runSeq } from '../support/spawn-seq.js';
 
@@ -322,10 +322,10 @@ while True:
 `;
 
 describe('notify', () => {
-  let lab: PrivateCluster;
+  let lab: Lab;
   const listeners: ChildProcess[] = [];
   beforeAll(async () => {
-    lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 500, blockTimeMs: 100 });
+    lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 500, blockTimeMs: 100 });
   }, STANDSTILL_MS);
   afterAll(async () => {
     for (const listener of listeners) listener.kill();
@@ -338,7 +338,7 @@ describe('notify', () => {
     listeners.push(listener);
     let text = '';
     listener.stdout.on('data', (data: Buffer) => (text += data.toString()));
-    await vi.waitFor(() => expect(text).toContain('bound'), { timeout: STANDSTILL_MS, interval: 20 });
+    await eventually(() => expect(text).toContain('bound'));
     return { socket, heard: () => text.split('\n').filter((line) => /^(READY|WATCHDOG|STOPPING)=/.test(line)) };
   }
   const args = (id: string) => [
@@ -358,14 +358,11 @@ describe('notify', () => {
   test('notify: ready when it serves, alive while its loop turns, stopping at SIGTERM', async () => {
     const { socket, heard } = await listen('one.sock');
     const one = startSequencer(home, args('seq-n'), { env: { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '600000' } });
-    await vi.waitFor(() => expect(heard()[0]).toBe('READY=1'), { timeout: STANDSTILL_MS, interval: 20 });
+    await eventually(() => expect(heard()[0]).toBe('READY=1'));
     expect((await fetch(`${await one.url()}/livez`)).status).toBe(200);
-    await vi.waitFor(() => expect(heard().filter((line) => line === 'WATCHDOG=1').length).toBeGreaterThan(3), {
-      timeout: STANDSTILL_MS,
-      interval: 50,
-    });
+    await eventually(() => expect(heard().filter((line) => line === 'WATCHDOG=1').length).toBeGreaterThan(3));
     expect(await one.stop()).toBe(0);
-    await vi.waitFor(() => expect(heard()).toContain('STOPPING=1'), { timeout: STANDSTILL_MS, interval: 20 });
+    await eventually(() => expect(heard()).toContain('STOPPING=1'));
     const order = heard().filter((line, at, all) => all.indexOf(line) === at);
     expect(order).toEqual(['READY=1', 'WATCHDOG=1', 'STOPPING=1']);
   });
@@ -383,9 +380,9 @@ describe('notify', () => {
     const { socket, heard } = await listen('three.sock');
     const env = { NOTIFY_SOCKET: socket, WATCHDOG_USEC: '100', WATCHDOG_PID: '1' };
     const one = startSequencer(home, args('seq-p'), { env });
-    await vi.waitFor(() => expect(heard()).toContain('READY=1'), { timeout: STANDSTILL_MS, interval: 20 });
+    await eventually(() => expect(heard()).toContain('READY=1'));
     expect(await one.stop()).toBe(0);
-    await vi.waitFor(() => expect(heard()).toContain('STOPPING=1'), { timeout: STANDSTILL_MS, interval: 20 });
+    await eventually(() => expect(heard()).toContain('STOPPING=1'));
     expect(heard()).toEqual(['READY=1', 'STOPPING=1']);
   });
 });

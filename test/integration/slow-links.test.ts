@@ -1,17 +1,17 @@
 // A follower whose link to the nodes is slow, on real processes: the link is one for all its connections. It catches up
 // at the rate of the link, keeps up below it, may lead, and says what it cannot do.
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
 import { SlowLink } from '../../src/lab/tcp-proxy.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { meddle } from '../support/node-hands.js';
 import { logLines } from '../support/traffic.js';
 
 const BLOCK_BYTES = 200_000;
-let lab: PrivateCluster;
+let lab: Lab;
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({
+  lab = await startLab({
     nodes: 3,
     sequencers: 2,
     ttlMs: 2000,

@@ -2,7 +2,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { endAllAfterEach, flagsOf, until } from '../support/live-sequencers.js';
+import { endAllAfterEach, flagsOf } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { ask as askOnly, Replicas } from '../support/replicas.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome } from '../support/spawn-seq.js';

@@ -1,6 +1,6 @@
 // The child of `seq run --apply` as a real process: what it is told, and what becomes of its results and answers.
 import { fileURLToPath } from 'node:url';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { applyProducer } from '../../src/core/produce/apply.js';
 import { childSpawner } from '../../src/core/adapters/produce/child-process.js';
 import { ChildHost } from '../../src/core/produce/child-host.js';
@@ -11,13 +11,12 @@ import { makeBlock } from '../../src/core/format/block.js';
 import { encodeExec, encodeItems } from '../../src/core/format/items.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { MemoryStore } from '../support/memory-store.js';
+import { eventually } from '../support/patience.js';
 
 const CHILD = fileURLToPath(new URL('../support/apply-child.mjs', import.meta.url));
 const LIMIT_MS = 120_000;
 const producers: Producer[] = [];
 afterEach(() => Promise.all(producers.splice(0).map((producer) => producer.close())));
-
-const until = (check: () => void) => vi.waitFor(check, { timeout: LIMIT_MS, interval: 5 });
 
 function hostOf(plan: object = {}, manyLanes = false): ChildHost {
   const child = { command: process.execPath, args: [CHILD, JSON.stringify(plan)], killAfterMs: 100, log: () => {} };
@@ -60,7 +59,7 @@ async function start(host = hostOf(), options: Partial<MachineOptions> = {}, bef
     machine,
     failures,
     warnings,
-    ready: () => until(() => expect(machine.ready()).toEqual({ ready: true })),
+    ready: () => eventually(() => expect(machine.ready()).toEqual({ ready: true })),
     ask: (query: unknown) => machine.query(JSON.stringify(query), store.head().height, LIMIT_MS),
     resultAt: async (height: number) => (await machine.results([{ height, index: 0 }], LIMIT_MS))[0],
     /** Does not wait for the child. */
@@ -154,7 +153,7 @@ test('apply: the child is killed and gives another result the second time → th
   await lane.ready();
   const { results } = await lane.commit('pid');
   process.kill(answerOf(results[0]!) as number, 'SIGKILL');
-  await until(() => expect(lane.failures).toHaveLength(1));
+  await eventually(() => expect(lane.failures).toHaveLength(1));
   // This one waits for the next child.
   expect((await lane.commit('a')).results).toEqual([{ json: '{"count":2,"item":"a"}' }]);
   expect(await lane.resultAt(1)).toEqual(results[0]);
@@ -279,11 +278,11 @@ test.each([
   ['a block of a producing child', hostOf(), {}, /block 1 was not built by the batch producer/],
 ])('apply: %s → it is told so', async (_, host, options, why) => {
   const lane = await start(host, options, [encodeExec([], Buffer.from('x'))]);
-  await until(() => expect(lane.failures[0]).toMatch(why));
+  await eventually(() => expect(lane.failures[0]).toMatch(why));
 });
 
 test('apply: it does not flush, and is started again → the status says so meanwhile', async () => {
   const lane = await start(hostOf({ silent: true }), { helloMs: 300 });
   const why = expect.stringMatching(/has not said hello yet.*must flush/) as string;
-  await until(() => expect(lane.machine.ready()).toEqual({ ready: false, why }));
+  await eventually(() => expect(lane.machine.ready()).toEqual({ ready: false, why }));
 });

@@ -6,9 +6,9 @@ import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schema.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 /** Longer than a busy machine takes to start every command of a case. A server that answers is not waited for. */
@@ -41,7 +41,7 @@ afterEach(async () => {
 const probe = (limitMs = 1000) => inspectCluster({ nodes, limitMs, clock: systemClock });
 async function json(...args: string[]) {
   const limit = args.includes('--node-timeout') ? [] : patient;
-  const answer = await runSeq([...args, ...flags, ...limit, '-o', 'json']);
+  const answer = await runSeq(newHome(), [...args, ...flags, ...limit, '-o', 'json']);
   const document = JSON.parse(answer.stdout);
   if (document.ok) expect(schemaProblems(document)).toBe('');
   return { ...answer, document };
@@ -105,10 +105,10 @@ describe('status: real servers', () => {
         })),
         sequencers: [{ id: 'seq-a', role: 'leader', height: '3', lag: 0, pid: 42 }],
       });
-      const table = await runSeq(['status', ...flags, ...patient, '-o', 'table']);
+      const table = await runSeq(newHome(), ['status', ...flags, ...patient, '-o', 'table']);
       expect(table.stdout.split('\n')[0]).toMatch(/^OK {2}seq-a leads in epoch 1, height 3 is committed/);
       const twice = ['--watch', '--interval', '10ms', '--count', '2'];
-      const watched = await runSeq(['status', ...flags, ...patient, ...twice, '-o', 'json']);
+      const watched = await runSeq(newHome(), ['status', ...flags, ...patient, ...twice, '-o', 'json']);
       expect(
         watched.stdout
           .trim()
@@ -133,7 +133,9 @@ describe('status: real servers', () => {
         },
         1000,
       );
-      expect((await runSeq(['status', ...flags, ...patient, '-o', 'table'])).stdout).toMatch(/seq-z\W+leader\?/);
+      expect((await runSeq(newHome(), ['status', ...flags, ...patient, '-o', 'table'])).stdout).toMatch(
+        /seq-z\W+leader\?/,
+      );
       const list = await json('node', 'list', '--on', 'r2');
       expect(list.document.data.nodes.map((n: { id: string }) => n.id)).toEqual(['r2']);
     },
@@ -174,7 +176,7 @@ describe('status: real servers', () => {
     await servers[0]!.kill();
     const none = await json('status');
     expect([none.code, none.document.ok, none.document.error.code]).toEqual([69, false, 'NO_ANSWER']);
-    const text = await runSeq(['status', ...flags]);
+    const text = await runSeq(newHome(), ['status', ...flags]);
     expect([text.code, text.stdout.match(/DOWN/g)?.length]).toEqual([69, 3]);
   });
 
@@ -201,7 +203,14 @@ describe('status: real servers', () => {
     await servers[2]!.kill();
     const back = `redis-cli -u ${servers[2]!.url} ping`;
     for (const words of ['status', 'epoch show', 'history', 'repair plan', 'cluster recover --dry-run']) {
-      const { stdout } = await runSeq([...words.split(' '), ...flags, '--node-timeout', '500ms', '-o', 'plain']);
+      const { stdout } = await runSeq(newHome(), [
+        ...words.split(' '),
+        ...flags,
+        '--node-timeout',
+        '500ms',
+        '-o',
+        'plain',
+      ]);
       const next = [...stdout.matchAll(/^next\t(.+)$/gm)].map(([, line]) => line);
       expect(next[0], `${words}: ${stdout}`).toBe(back);
       expect(next.slice(1).join(), words).not.toContain('cluster recover --dry-run');
@@ -233,8 +242,10 @@ describe('status: real servers', () => {
     await begin(['--requirepass', 's3cret']);
     const { code, document } = await json('status');
     expect([code, document.error.code]).toEqual([77, 'NODE_DENIED']);
-    const let_in = await runSeq(['status', ...flags, ...patient, '-o', 'json', '-v'], {
-      SEQ_PASSWORD: 's3cret',
+    const let_in = await runSeq(newHome(), ['status', ...flags, ...patient, '-o', 'json', '-v'], {
+      env: {
+        SEQ_PASSWORD: 's3cret',
+      },
     });
     expect([let_in.code, JSON.parse(let_in.stdout).data.reasonCode]).toEqual([0, 'NOT_INITIALISED']);
     expect(let_in.stdout + let_in.stderr).not.toContain('s3cret');

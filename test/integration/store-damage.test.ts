@@ -3,15 +3,15 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { clusterOf, probe, untilAdmitted, untilIdentical } from '../support/node-hands.js';
 import { logLines } from '../support/traffic.js';
 
 const RETAINED = 30;
-let lab: PrivateCluster;
+let lab: Lab;
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({
+  lab = await startLab({
     nodes: 3,
     sequencers: 2,
     ttlMs: 500,

@@ -13,8 +13,8 @@ import { downgrade } from '../../src/core/adapters/store/migrate.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { openStore } from '../support/open-store.js';
-import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schemas.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 let base: string;
 let dir: string;
@@ -115,7 +115,7 @@ test('migration: kill -9 at each step, there and back → the chain is whole for
 test('store downgrade: a lane, again, and one that is not there → moved, nothing to do, 66', async () => {
   await write(dir, 4);
   const ask = async (...more: string[]) => {
-    const { code, stdout } = await runSeq(['store', 'downgrade', '--store', dir, '-o', 'json', ...more]);
+    const { code, stdout } = await runSeq(newHome(), ['store', 'downgrade', '--store', dir, '-o', 'json', ...more]);
     expect(schemaProblems(JSON.parse(stdout))).toEqual([]);
     return { code, ...JSON.parse(stdout) };
   };
@@ -173,7 +173,7 @@ test('downgrade: a lane of a fleet that release 0.2.0 has moved → it is moved 
 // The command also takes a journal in, so it must not tell the operator that the other hosts can do without it.
 test('store downgrade: the store of a fleet → ready now, and nothing moved', async () => {
   await writeLanes(['', 'a'], true);
-  const { stdout } = await runSeq(['store', 'downgrade', '--store', dir]);
+  const { stdout } = await runSeq(newHome(), ['store', 'downgrade', '--store', dir]);
   expect(stdout).toContain(
     'release 0.1.0 can open the store now, if it runs with --lanes; the store needed no conversion',
   );

@@ -9,8 +9,8 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 import { openStore } from '../support/open-store.js';
-import { PROGRAM, seqEnvironment } from '../support/run-seq.js';
 import { inflateStore } from '../support/sparse-store.js';
+import { bin, environment, newHome } from '../support/spawn-seq.js';
 
 let dir: string;
 let child: ChildProcess | undefined;
@@ -52,8 +52,8 @@ test('store: a reader stands still → it is named once; it is killed → its pa
 });
 
 function seq(before: readonly string[], ...args: string[]): { status: number | null; answer: Record<string, never> } {
-  const [program, ...rest] = [...before, process.execPath, PROGRAM, ...args, '--store', dir, '-o', 'json'];
-  const { status, stdout } = spawnSync(program!, rest, { env: seqEnvironment(), encoding: 'utf8' });
+  const [program, ...rest] = [...before, process.execPath, bin, ...args, '--store', dir, '-o', 'json'];
+  const { status, stdout } = spawnSync(program!, rest, { env: environment(newHome()), encoding: 'utf8' });
   return { status, answer: JSON.parse(stdout) };
 }
 

@@ -9,9 +9,9 @@ import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { runSeq } from '../support/run-seq.js';
 import { schemaProblems } from '../support/schema.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const HOUR = 3_600_000;
@@ -43,7 +43,7 @@ afterEach(async () => {
 const flags = () => [...servers.flatMap((server, i) => ['--node', `r${i + 1}=${server.url}`]), '--node-timeout', '1s'];
 
 async function seq(...args: string[]) {
-  const ran = await runSeq([...args, ...flags(), '-o', 'json']);
+  const ran = await runSeq(newHome(), [...args, ...flags(), '-o', 'json']);
   const document = JSON.parse(ran.stdout);
   if (document.ok) expect(schemaProblems(document)).toBe('');
   return { code: ran.code, data: document.data, error: document.error };
@@ -107,7 +107,7 @@ describe('stuck locks', () => {
     await seq('hold', '--for', '10m', '--reason', 'maintenance');
     await stretch(0, 1, 2);
     expect((await seq('status')).data.next[1]).toMatch(/^seq resume /);
-    const { stdout } = await runSeq(['stepdown', '--revoke', '--yes', ...flags(), '-o', 'plain']);
+    const { stdout } = await runSeq(newHome(), ['stepdown', '--revoke', '--yes', ...flags(), '-o', 'plain']);
     expect(/^next\t(.+)/m.exec(stdout)?.[1]).toMatch(/^seq resume /);
   }, 120_000);
 

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { SubmitOutcome } from '../../src/core/base/ports.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
+import { until } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq, type RunOptions } from '../support/spawn-seq.js';
 
@@ -128,7 +129,7 @@ describe('seq submit', () => {
       };
       const cut = await submit([path], {
         during: async (child) => {
-          await until(() => stuck, 'the second batch');
+          await until('the second batch', () => stuck);
           child.kill('SIGINT');
         },
       });
@@ -167,7 +168,7 @@ describe('seq submit', () => {
       };
       await submit([path], {
         during: async (child) => {
-          await until(() => taken, 'the batch');
+          await until('the batch', () => taken);
           child.kill('SIGKILL');
         },
       });
@@ -185,7 +186,7 @@ describe('seq submit', () => {
       const calls = api.calls.length;
       await submit([other], {
         during: async (child) => {
-          await until(() => api.calls.length > calls, 'the batch');
+          await until('the batch', () => api.calls.length > calls);
           child.kill('SIGKILL');
         },
       });

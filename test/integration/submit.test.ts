@@ -13,7 +13,8 @@ import type { Checkpoint } from '../../src/core/submit/checkpoint.js';
 import { submitItems, type SubmitOptions, type SubmitPlan } from '../../src/core/submit/submit.js';
 import type { SubmitOutcome } from '../../src/core/base/ports.js';
 import { startHttpServer, type HttpServer } from '../support/http-server.js';
-import { FakeSequencer, until } from '../support/fake-sequencer.js';
+import { FakeSequencer } from '../support/fake-sequencer.js';
+import { until } from '../support/patience.js';
 
 const closers: (() => unknown)[] = [];
 let dir = '';
@@ -174,7 +175,7 @@ describe('submitting', () => {
       for (const line of ['a\n', 'b\n', 'c\n']) {
         const before = api.items.length;
         yield Buffer.from(line);
-        await until(() => api.items.length > before, `the item ${line}`);
+        await until(`the item ${line}`, () => api.items.length > before);
       }
     }
     expect((await submit([(await serve(api)).url], slow())).items).toBe(3);
@@ -405,7 +406,7 @@ describe('submitting', () => {
     api.intercept = () => new Promise(() => {});
     const stop = new AbortController();
     const running = submit([(await serve(api)).url], chunks('a\n'), { signal: stop.signal });
-    await until(() => api.calls.length === 1, 'the batch');
+    await until('the batch', () => api.calls.length === 1);
     stop.abort();
     await expect(running).rejects.toMatchObject({ code: 'INTERRUPTED', exit: 130 });
   });

@@ -21,7 +21,7 @@ import { FakeSequencer } from '../support/fake-sequencer.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { openStore } from '../support/open-store.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { PROGRAM, runSeq, seqEnvironment } from '../support/run-seq.js';
+import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 const CLUSTER = 'c0ffee00c0ffee00.1';
 const closers: (() => unknown)[] = [];
@@ -454,7 +454,7 @@ describe('tail: real servers, from the shell', () => {
     await writer.write([{ key: 'k1', data: text('first') }, { data: new Uint8Array([0, 255]) }]);
     await writer.write();
     await writer.write([{ data: text('third "x"') }]);
-    const tail = (...args: string[]) => runSeq(['stream', 'tail', ...args, ...flags]);
+    const tail = (...args: string[]) => runSeq(newHome(), ['stream', 'tail', ...args, ...flags]);
     expect((await tail('--items', '-o', 'plain')).stdout).toBe('1\t0\tfirst\n1\t1\tbase64:AP8=\n3\t0\tthird "x"\n');
     expect((await tail('--raw')).stdout).toBe(`first\n${Buffer.from([0, 255]).toString()}\nthird "x"\n`);
     expect((await tail('--items', '-o', 'csv', '--from', '3')).stdout).toBe('height,index,item\n3,0,"third ""x"""\n');
@@ -475,8 +475,8 @@ describe('tail: real servers, from the shell', () => {
     expect((await tail('--from', '9')).code).toBe(66);
     expect((await tail('--from', '1e3')).code).toBe(64);
     servers[0]!.pause();
-    const child = spawn(process.execPath, [PROGRAM, 'stream', 'tail', '--follow', '--items', '-o', 'plain', ...flags], {
-      env: seqEnvironment(),
+    const child = spawn(process.execPath, [bin, 'stream', 'tail', '--follow', '--items', '-o', 'plain', ...flags], {
+      env: environment(newHome()),
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     closers.push(() => child.kill('SIGKILL'));
@@ -498,9 +498,9 @@ describe('tail: real servers, from the shell', () => {
       '/bin/bash',
       [
         '-c',
-        `"${process.execPath}" "${PROGRAM}" stream tail -f --items -o plain ${flags.join(' ')} | head -1; echo \${PIPESTATUS[0]}`,
+        `"${process.execPath}" "${bin}" stream tail -f --items -o plain ${flags.join(' ')} | head -1; echo \${PIPESTATUS[0]}`,
       ],
-      { env: seqEnvironment(), stdio: ['ignore', 'pipe', 'inherit'] },
+      { env: environment(newHome()), stdio: ['ignore', 'pipe', 'inherit'] },
     );
     closers.push(() => pipe.kill('SIGKILL'));
     let out = '';
@@ -524,8 +524,8 @@ describe('tail: real servers, from the shell', () => {
         expect(block.data.length).toBeLessThan(1024 * 1024);
       }
       const startedAt = performance.now();
-      const child = spawn(process.execPath, [PROGRAM, 'stream', 'tail', '--raw', '--from', '1', ...flags], {
-        env: seqEnvironment(),
+      const child = spawn(process.execPath, [bin, 'stream', 'tail', '--raw', '--from', '1', ...flags], {
+        env: environment(newHome()),
         stdio: ['ignore', 'pipe', 'inherit'],
       });
       const got = createHash('sha256');
@@ -548,8 +548,8 @@ describe('tail: real servers, from the shell', () => {
         process.stderr.write(`tail: 1,000,000 items in ${Math.round(ms)} ms, ${Math.round(peak)} MB\n`);
       const head = spawn(
         '/bin/sh',
-        ['-c', `"${process.execPath}" "${PROGRAM}" stream tail --items -o plain ${flags.join(' ')} | head -1`],
-        { env: seqEnvironment(), stdio: ['ignore', 'pipe', 'pipe'] },
+        ['-c', `"${process.execPath}" "${bin}" stream tail --items -o plain ${flags.join(' ')} | head -1`],
+        { env: environment(newHome()), stdio: ['ignore', 'pipe', 'pipe'] },
       );
       let out = '';
       let err = '';

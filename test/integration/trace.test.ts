@@ -1,7 +1,8 @@
 // `seq trace`: what happened to one item, from real sequencers. It says where the item is, and never says that it is
 // nowhere while somebody who may know is silent.
 import { expect, test } from 'vitest';
-import { endAllAfterEach, flagsOf, initialise, redis, start, until } from '../support/live-sequencers.js';
+import { endAllAfterEach, flagsOf, initialise, redis, start } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();

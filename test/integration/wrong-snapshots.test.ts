@@ -2,7 +2,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { endAllAfterEach, flagsOf, until, type LiveSequencer } from '../support/live-sequencers.js';
+import { endAllAfterEach, flagsOf, type LiveSequencer } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { ask, Replicas } from '../support/replicas.js';
 import { newHome } from '../support/spawn-seq.js';
 

@@ -15,7 +15,7 @@ import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { configurationAt, damagesIn, watcher } from '../support/backups.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
-import { PROGRAM, seqEnvironment } from '../support/run-seq.js';
+import { bin, environment, newHome } from '../support/spawn-seq.js';
 
 const KILLS = Number(process.env['SEQ_TEST_KILLS'] ?? 20);
 const LIMIT_MS = 120_000 + KILLS * 30_000;
@@ -87,7 +87,7 @@ async function growStore(level: number): Promise<void> {
 }
 
 function start(...words: string[]) {
-  const child = spawn(process.execPath, [PROGRAM, 'backup', ...words], { env: seqEnvironment() });
+  const child = spawn(process.execPath, [bin, 'backup', ...words], { env: environment(newHome()) });
   running.add(child);
   child.once('close', () => running.delete(child));
   return child;

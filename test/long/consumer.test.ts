@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import { freePort } from '../../src/lab/free-port.js';
-import { endAllAfterEach, flagsOf, initialise, redis, until, type Nodes } from '../support/live-sequencers.js';
+import { endAllAfterEach, flagsOf, initialise, redis, type Nodes } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 

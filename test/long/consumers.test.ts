@@ -5,8 +5,8 @@ import { get } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
-import { until } from '../support/fake-sequencer.js';
+import { startLab } from '../support/lab.js';
+import { until } from '../support/patience.js';
 
 const CONSUMERS = 1000;
 const ITEMS_PER_SECOND = 20;
@@ -35,7 +35,7 @@ test(
   'consumers: 1,000 each get every item once, the term goes on, and memory grows by at most 150 MB',
   { timeout: 1_800_000 },
   async () => {
-    const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 1, eager: true });
+    const cluster = await startLab({ nodes: 3, sequencers: 1, eager: true });
     onTestFinished(() => cluster.close());
     await cluster.waitForLeader();
     const url = cluster.url('seq-a');
@@ -69,9 +69,8 @@ test(
     const consumers: Awaited<ReturnType<typeof consume>>[] = [];
     for (let at = 0; at < CONSUMERS; at++) consumers.push(await consume(`${url}/v1/items?from=${last.height + 1}`));
     const receipts = await submit('with', ITEMS);
-    await until(
-      () => consumers.every(({ count, isInOrder }) => count >= ITEMS || !isInOrder),
-      'the last item everywhere',
+    await until('the last item everywhere', () =>
+      consumers.every(({ count, isInOrder }) => count >= ITEMS || !isInOrder),
     );
     expect(consumers.filter(({ count, isInOrder }) => count !== ITEMS || !isInOrder)).toEqual([]);
     expect(receipts.at(-1)!.epoch).toBe(last.epoch);

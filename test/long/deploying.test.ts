@@ -2,10 +2,10 @@
 // their own, with TLS. What came out is asked from outside.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Agents, httpCall } from '../../src/core/base/http-call.js';
 import { DebianHosts, mayDeploy, output } from '../support/debian-hosts.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { bin, environment, newHome, root } from '../support/spawn-seq.js';
 
 interface Block {
@@ -42,7 +42,6 @@ const bare = 'From a bare Debian host to a member of a TLS cluster';
 describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and ROTATION.md', () => {
   let hosts: DebianHosts;
   const files = join(home, 'seq-files');
-  const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 100 });
   const secret = (name: string) => readFileSync(join(files, name), 'utf8').trim();
   const urlOf = (number: number) => hosts.located(`https://10.0.0.${number}:7070`);
 

@@ -9,9 +9,9 @@ import {
   flagsOf,
   initialise,
   redis,
-  until,
   type Nodes,
 } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer } from '../support/sequencer-process.js';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { childDataOf, SequencerClient } from '../../src/index.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 import { Terminal } from '../support/tmux.js';
@@ -24,7 +24,7 @@ async function seq(line: string) {
 }
 /** On a busy machine a lease may be late at any moment, so the command is repeated until it says this. */
 const says = (line: string, expected: object) =>
-  vi.waitFor(async () => expect(await seq(line)).toMatchObject(expected), { timeout: STANDSTILL_MS });
+  eventually(async () => expect(await seq(line)).toMatchObject(expected));
 const having = (fields: object) => expect.arrayContaining([expect.objectContaining(fields)]);
 const text = (part: string) => expect.stringContaining(part);
 
@@ -142,11 +142,11 @@ test('a changed block in one lane → verify and plan find that lane, and its ne
     end`;
   await redis.eval(rewrite, 1, 'seq:tile-0002:block:stream').finally(() => redis.disconnect());
   await says('stream verify --lanes tile-*', { code: 1, lanes: [{ name: 'tile-0002' }, { exit: 0 }, { exit: 0 }] });
-  await vi.waitFor(async () => {
+  await eventually(async () => {
     const [apply = ''] = (await seq('repair plan --lanes tile-*')).next;
     if (apply.startsWith('seq repair apply --lane tile-0002 ')) await runSeq(home, apply.split(' ').slice(1), { env });
     expect(await seq('stream verify --lanes tile-*')).toMatchObject({ code: 0 });
-  }, STANDSTILL_MS);
+  });
 });
 
 test('no quorum, then no node → CRITICAL as for one lane, and wait says no', async () => {

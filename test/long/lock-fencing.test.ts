@@ -1,8 +1,9 @@
 // Holders of one lock follow each other through faults, and write without a pause to two tables of PostgreSQL. One
 // table checks the fence. The other is the control: it shows what the fence prevents. SEQ_ROUNDS=100 raises the count.
 import { expect, test } from 'vitest';
-import { afterTest, endAllAfterEach, flagsOf, initialise, Link, redis, until } from '../support/live-sequencers.js';
+import { afterTest, endAllAfterEach, flagsOf, initialise, Link, redis } from '../support/live-sequencers.js';
 import { LockRun } from '../support/locks.js';
+import { until } from '../support/patience.js';
 import { hasPostgres, startPostgres } from '../support/postgres.js';
 
 endAllAfterEach();

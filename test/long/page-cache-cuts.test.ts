@@ -9,20 +9,20 @@ import { journalPath } from '../../src/core/adapters/store/journal/checkpoint.js
 import { openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import { keysOf } from '../../src/core/format/items.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 
 const ONLY = 'seq-a';
 const LIMIT_MS = 60_000;
 const mayCut = spawnSync('losetup', ['--find']).status === 0 && mayHang();
 
 /** The journal's syncs succeed, and do nothing. */
-async function skipSyncs(lab: PrivateCluster): Promise<void> {
+async function skipSyncs(lab: Lab): Promise<void> {
   const skip = ['-P', journalPath(lab.dataDirectory(ONLY)), '-e', 'trace=fdatasync', '-e', 'inject=fdatasync:retval=0'];
   await once(spawn('strace', ['-f', '-o', '/dev/null', '-p', String(lab.pid(ONLY)), ...skip]).stderr, 'data');
 }
 
-async function cutPower(cuts: number, afterStart?: (lab: PrivateCluster) => Promise<void>) {
-  const lab = await PrivateCluster.start({ sequencers: 1, eager: true, ttlMs: 1500, blockTimeMs: 200 });
+async function cutPower(cuts: number, afterStart?: (lab: Lab) => Promise<void>) {
+  const lab = await startLab({ sequencers: 1, eager: true, ttlMs: 1500, blockTimeMs: 200 });
   const dir = lab.dataDirectory(ONLY);
   const image = join(lab.directory, 'disk.img');
   const mount = () => execFileSync('mount', ['-o', 'loop,commit=300', image, dir]);

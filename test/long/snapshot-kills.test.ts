@@ -3,7 +3,8 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { endAllAfterEach, until } from '../support/live-sequencers.js';
+import { endAllAfterEach } from '../support/live-sequencers.js';
+import { until } from '../support/patience.js';
 import { Replicas } from '../support/replicas.js';
 
 endAllAfterEach();

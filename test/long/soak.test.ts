@@ -7,7 +7,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import { inOwnNetwork } from '../support/own-network.js';
 import { CHANGES, rejoinTimesMs } from '../support/rotating/changes.js';
-import { eventually, Site } from '../support/rotating/site.js';
+import { Site } from '../support/rotating/site.js';
+import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 
 const MINUTES = Number(process.env['SEQ_SOAK_MINUTES'] ?? 5);

@@ -3,9 +3,9 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import type * as Client from '../../src/index.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { blocksOf, receiptsOf, type ApplicationData } from './data.js';
 import { dumpNode } from './node-dump.js';
 import { answerOf, PATIENT, routesOf, TALLY, type Stage } from './stage.js';
@@ -56,7 +56,7 @@ export async function writeApplication(stage: Stage, program: string, isFleet: b
     }
     const to = submissions.at(-1)!.receipts[0]!.height;
     const first = async () => JSON.parse(await answerOf(`${routes}/status`)).firstHeight;
-    await vi.waitFor(async () => expect(await first()).toBeGreaterThan(1), { timeout: STANDSTILL_MS, interval: 100 });
+    await eventually(async () => expect(await first()).toBeGreaterThan(1));
     lanes.push({
       name,
       route,

@@ -1,8 +1,8 @@
 // Clients that submit keyed items all the time to whichever sequencer answers, and the check of their receipts.
 import { setTimeout as pause } from 'node:timers/promises';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { decodeBlockData } from '../../src/core/format/items.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { answerOf, ndjson, routesOf, type Receipt } from './stage.js';
 
 export class KeyedLoad {
@@ -30,7 +30,7 @@ export class KeyedLoad {
   /** Waits for some more receipts. */
   async goesOn(): Promise<void> {
     const goal = this.receipts.size + 10;
-    await vi.waitFor(() => expect(this.receipts.size).toBeGreaterThan(goal), { timeout: STANDSTILL_MS });
+    await eventually(() => expect(this.receipts.size).toBeGreaterThan(goal));
   }
 
   /** Every item is in the chain once, where its receipt says, and a repeat gets that receipt. Returns their number. */

@@ -3,9 +3,9 @@
 // acknowledged item is in the chain once, where its receipt said.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { builtRelease, FOURTH, SECOND, THIRD } from '../../scripts/releases.mjs';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, receiptsOf } from './data.js';
 import { answerOf, ndjson, onStage, PATIENT, routesOf, type Receipt, type Stage } from './stage.js';
@@ -52,7 +52,7 @@ class Load {
   /** Waits for receipts of requests that begin after this call. */
   async goesOn(): Promise<void> {
     const wanted = this.places.size + 3 * CLIENTS_PER_LANE;
-    await vi.waitFor(() => expect(this.places.size).toBeGreaterThan(wanted), { timeout: STANDSTILL_MS });
+    await eventually(() => expect(this.places.size).toBeGreaterThan(wanted));
   }
 
   async stop(): Promise<void> {

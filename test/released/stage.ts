@@ -1,8 +1,8 @@
 // Three Redis servers and a home folder, on which any version of the program can be run. Everything goes through the
 // command line and HTTP, as a user's script does, so nothing here depends on how the source is laid out.
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { expect } from 'vitest';
+import { eventually } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
@@ -91,5 +91,5 @@ export function answerOf(url: string, request: RequestInit = {}): Promise<string
     expect(response.status, `${url}: ${body}`).toBe(200);
     return body;
   };
-  return vi.waitFor(ask, { timeout: STANDSTILL_MS, interval: 100 });
+  return eventually(ask);
 }

@@ -6,7 +6,7 @@ import { builtRelease, FIRST, SECOND } from '../../scripts/releases.mjs';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { plainClient } from '../lua/fixture.js';
 import { view } from '../support/live-sequencers.js';
-import { STANDSTILL_MS } from '../support/patience.js';
+import { eventually, STANDSTILL_MS } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
 import { startSequencer } from '../support/sequencer-process.js';
 import { root } from '../support/spawn-seq.js';
@@ -17,7 +17,6 @@ vi.setConfig({ testTimeout: 900_000 });
 const TODAY = root;
 const NOTICE = 'format level 3 needs seq 0.3.0 or later';
 const TIMING = ['--eager', '--ttl', '4s', '--block-time', '1s', '--node-timeout', '1s'];
-const eventually = <T>(check: () => Promise<T>) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 100 });
 
 /** The sequencers of one cluster, each with its store, whichever program runs there. */
 class Hosts {

@@ -7,7 +7,7 @@ import { existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { freePorts } from '../../src/lab/free-port.js';
-import { soon } from './live-sequencers.js';
+import { soon } from './patience.js';
 import { newHome, root } from './spawn-seq.js';
 
 export const PACKAGE = '@ethereumjs/client@0.10.5';

@@ -152,12 +152,3 @@ export class FakeSequencer implements SequencerApi {
     }
   }
 }
-
-/** Resolves when `holds` is true. Fails with the name of what it waited for. */
-export async function until(holds: () => boolean | Promise<boolean>, what: string, limitMs = 120_000): Promise<void> {
-  const end = Date.now() + limitMs;
-  while (!(await holds())) {
-    if (Date.now() > end) throw new Error(`never came: ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}

@@ -2,7 +2,8 @@
 // schema. All processes end after the test.
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { afterTest, flagsOf, initialise, redis, until } from './live-sequencers.js';
+import { afterTest, flagsOf, initialise, redis } from './live-sequencers.js';
+import { until } from './patience.js';
 import type { RedisServer } from './redis-server.js';
 import { schemaProblems } from './schemas.js';
 import { startSequencer } from './sequencer-process.js';

@@ -3,7 +3,9 @@
 // has the last lines of their logs.
 import type { Entry } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { isPortTaken } from '../../src/lab/answering.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
+import { StagingError } from './staging.js';
 
 export type Lab = PrivateCluster;
 export type LabOptions = PrivateClusterOptions;
@@ -11,11 +13,27 @@ export type LabOptions = PrivateClusterOptions;
 /** Short timing: a failover takes well under a second. */
 export const QUICK: LabOptions = { nodes: 3, sequencers: 2, ttlMs: 500, blockTimeMs: 100 };
 
+function throwIfStaging(error: unknown): void {
+  if (error instanceof StagingError) throw error;
+  if (isPortTaken(error)) throw new StagingError(`${error.message}: its port is in use`, { cause: error });
+}
+
+/** A cluster that the caller closes, for tests that share one. */
+export async function startLab(options: LabOptions): Promise<Lab> {
+  try {
+    return await PrivateCluster.start(options);
+  } catch (error) {
+    throwIfStaging(error);
+    throw error;
+  }
+}
+
 export async function withLab<T>(options: LabOptions, body: (lab: Lab) => Promise<T>): Promise<T> {
-  const lab = await PrivateCluster.start({ ...QUICK, ...options });
+  const lab = await startLab({ ...QUICK, ...options });
   try {
     return await body(lab);
   } catch (error) {
+    throwIfStaging(error);
     const logs = lab.places.flatMap(({ name }) => [`--- ${name} (${lab.state(name)})`, ...lab.log(name, 15)]);
     throw new Error(`${error instanceof Error ? error.message : String(error)}\n${logs.join('\n')}`, { cause: error });
   } finally {

@@ -1,7 +1,6 @@
 // Sequencers as processes on real servers, for tests of what they agree on. A test starts them, asks them over HTTP,
 // and can cut one of them off from one server. All of them end after the test.
-import { spawn, type ChildProcess } from 'node:child_process';
-import { createServer, connect, type AddressInfo, type Server, type Socket } from 'node:net';
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterEach } from 'vitest';
@@ -9,8 +8,11 @@ import type { NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { LIMIT, plainClient } from '../lua/fixture.js';
+import { until } from './patience.js';
 import { startRedis, type RedisServer } from './redis-server.js';
-import { bin, environment, newHome, runSeq } from './spawn-seq.js';
+import { startSequencer } from './sequencer-process.js';
+import { newHome, runSeq } from './spawn-seq.js';
+import { startTcpProxy, type TcpProxy } from './tcp-proxy.js';
 
 const closers: (() => unknown)[] = [];
 const running: LiveSequencer[] = [];
@@ -33,56 +35,28 @@ export function afterTest(close: () => unknown): void {
 
 /** A connection of one process to one server through its own port. A test can cut it. */
 export class Link {
-  private readonly open = new Set<Socket>();
-  private cutOff = false;
-  private constructor(
-    private target: number,
-    private readonly server: Server,
-  ) {}
+  private constructor(private readonly proxy: TcpProxy) {}
 
   static async to({ port }: RedisServer): Promise<Link> {
-    const server = createServer({ noDelay: true });
-    const link = new Link(port, server);
-    server.on('connection', (client) => link.join(client));
-    await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
-    closers.push(() => {
-      link.cut();
-      server.close();
-    });
-    return link;
+    const proxy = await startTcpProxy(port);
+    closers.push(() => proxy.close());
+    return new Link(proxy);
   }
 
   get url(): string {
-    return `redis://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
+    return this.proxy.url;
   }
   cut(): void {
-    this.cutOff = true;
-    for (const socket of this.open) socket.destroy();
+    this.proxy.onConnect('refuse');
+    this.proxy.cut();
   }
   /** The address leads to another server from now on. Open connections break. */
   leadTo({ port }: RedisServer): void {
-    this.target = port;
-    for (const socket of this.open) socket.destroy();
+    this.proxy.redirect(port);
+    this.proxy.cut();
   }
   heal(): void {
-    this.cutOff = false;
-  }
-
-  private join(client: Socket): void {
-    if (this.cutOff) return void client.resetAndDestroy();
-    const server = connect({ port: this.target, host: '127.0.0.1', noDelay: true });
-    for (const [one, other] of [
-      [client, server],
-      [server, client],
-    ] as const) {
-      this.open.add(one);
-      one.on('error', () => one.destroy());
-      one.on('close', () => {
-        this.open.delete(one);
-        other.destroy();
-      });
-      one.pipe(other);
-    }
+    this.proxy.heal();
   }
 }
 
@@ -116,17 +90,13 @@ export async function start(id: string, nodes: Nodes, more: string[] = [], store
   const timing = ['--ttl', '1200ms', '--block-time', '250ms', '--node-timeout', '300ms', '--eager'];
   // A link that is cut would be no fault if the sequencer went round it.
   if (Object.values(nodes).some((node) => node instanceof Link)) timing.push('--listed-addresses');
-  const child = spawn(
-    process.execPath,
-    [bin, 'run', ...flagsOf(nodes), '--id', id, '--store', store ?? join(home, 'store'), '--http', `127.0.0.1:${port}`]
-      .concat(timing)
-      .concat(more),
-    { env: environment(home), cwd: home, stdio: ['ignore', 'pipe', 'pipe'] },
-  );
+  const own = ['--id', id, '--store', store ?? join(home, 'store'), '--http', `127.0.0.1:${port}`];
+  const { child, requirePort } = startSequencer(home, [...flagsOf(nodes), ...own, ...timing, ...more]);
   const log: string[] = [];
-  for (const stream of [child.stdout, child.stderr])
+  for (const stream of [child.stdout!, child.stderr!])
     stream.setEncoding('utf8').on('data', (text: string) => log.push(...text.trimEnd().split('\n')));
   const ask = async <T>(path: string, init: RequestInit = {}): Promise<T | undefined> => {
+    requirePort();
     try {
       const signal = AbortSignal.timeout(2000);
       const answer = await fetch(`http://127.0.0.1:${port}${path}`, { ...init, signal });
@@ -148,22 +118,6 @@ export async function start(id: string, nodes: Nodes, more: string[] = [], store
   };
   running.push(sequencer);
   return sequencer;
-}
-
-/** Asks until there is an answer. undefined: none within the limit. */
-export async function soon<T>(limitMs: number, find: () => Promise<T | undefined>): Promise<T | undefined> {
-  for (const end = Date.now() + limitMs; ;) {
-    const found = await find();
-    if (found !== undefined || Date.now() > end) return found;
-    await new Promise((done) => setTimeout(done, 20));
-  }
-}
-
-/** Asks until there is an answer. The test fails if there is none within a minute. */
-export async function until<T>(what: string, find: () => Promise<T | undefined>): Promise<T> {
-  const found = await soon(60_000, find);
-  if (found === undefined) throw new Error(`not within a minute: ${what}`);
-  return found;
 }
 
 export async function redis(args: string[] = []): Promise<RedisServer> {

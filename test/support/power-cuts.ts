@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import { laneNames } from '../../src/lab/plan.js';
 import type { Lab } from './lab.js';
-import { until } from './live-sequencers.js';
+import { until } from './patience.js';
 
 /** One client that submits keyed items to one lane all the time, and reads them back. */
 export class LaneLoad {

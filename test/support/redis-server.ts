@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../src/lab/free-port.js';
 import { findRedisServer } from '../../src/lab/redis-server.js';
+import { StagingError } from './staging.js';
 
 export interface RedisOptions {
   /** none: memory only. everysec / always: append-only file in `dir`, kept across restart(). */
@@ -115,7 +116,7 @@ export async function launchServer(args: string[], ready: RegExp, program = find
     const failed = (): void => {
       clearTimeout(timer);
       child.kill('SIGKILL');
-      reject(new Error(`redis-server ${args.slice(0, 2).join(' ')} did not come up:\n${log}`));
+      reject(new StagingError(`redis-server ${args.slice(0, 2).join(' ')} did not come up:\n${log}`));
     };
     const timer = setTimeout(failed, READY_LIMIT_MS);
     const keep = (chunk: Buffer): void => {

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { flagsOf, initialise, redis, start, until, type LiveSequencer, type Nodes } from './live-sequencers.js';
-import { runSeq } from './run-seq.js';
-import { newHome } from './spawn-seq.js';
+import { flagsOf, initialise, redis, start, type LiveSequencer, type Nodes } from './live-sequencers.js';
+import { until } from './patience.js';
+import { newHome, runSeq } from './spawn-seq.js';
 
 /** The JSON answer of a command. */
-export const ask = async (...args: string[]) => JSON.parse((await runSeq([...args, '-o', 'json'])).stdout);
+export const ask = async (...args: string[]) => JSON.parse((await runSeq(newHome(), [...args, '-o', 'json'])).stdout);
 
 export class Replicas {
   token = '';

@@ -1,9 +1,11 @@
-// Runs one `seq run` with its own environment, log reader and folder, for tests of where a sequencer runs.
+// Runs one `seq run` with its own environment, log reader and folder.
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { expect, vi } from 'vitest';
-import { STANDSTILL_MS } from './patience.js';
+import { expect } from 'vitest';
+import { showsPortTaken } from '../../src/lab/answering.js';
+import { eventually } from './patience.js';
 import { bin, environment } from './spawn-seq.js';
+import { StagingError } from './staging.js';
 
 export interface SequencerProcess {
   child: ChildProcess;
@@ -11,6 +13,8 @@ export interface SequencerProcess {
   /** Lines of its log so far, parsed. */
   lines(): Record<string, unknown>[];
   stderr(): string;
+  /** Throws a StagingError if another process had taken the sequencer's port. */
+  requirePort(): void;
   /** Waits for the first line whose message or code matches. */
   line(pattern: RegExp): Promise<Record<string, unknown>>;
   /** Its address. Waits until it listens. */
@@ -49,11 +53,15 @@ export function startSequencer(home: string, args: string[], options: SequencerO
       .split('\n')
       .slice(0, -1)
       .map((line) => JSON.parse(line) as Record<string, unknown>);
+  const requirePort = (): void => {
+    if (showsPortTaken('sequencer', err.split('\n'))) throw new StagingError(err);
+  };
   const line = async (pattern: RegExp): Promise<Record<string, unknown>> => {
     const found = () => lines().find(({ message, code }) => pattern.test(`${String(message)} ${String(code ?? '')}`));
-    await vi.waitFor(() => expect(found(), `${out.slice(-4000)}\n${err}`).toBeDefined(), {
-      timeout: STANDSTILL_MS,
-      interval: 20,
+    await eventually(() => {
+      if (found() !== undefined) return;
+      requirePort();
+      expect.fail(`no log line matches ${pattern}:\n${out.slice(-4000)}\n${err}`);
     });
     return found()!;
   };
@@ -64,6 +72,7 @@ export function startSequencer(home: string, args: string[], options: SequencerO
     lines,
     line,
     ended,
+    requirePort,
     stderr: () => err,
     url: async () => String((await line(/^listening on /))['url']),
     stop: () => {

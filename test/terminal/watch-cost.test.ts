@@ -2,15 +2,15 @@
 // with the stream.
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { bin, environment, newHome } from '../support/spawn-seq.js';
 import { Terminal } from '../support/tmux.js';
 
-let lab: PrivateCluster;
+let lab: Lab;
 let redis: Redis[] = [];
 let terminal: Terminal | undefined;
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 1, ttlMs: 1500, blockTimeMs: 100 });
+  lab = await startLab({ nodes: 3, sequencers: 1, ttlMs: 1500, blockTimeMs: 100 });
   await lab.waitForHeight('seq-a', 30);
   await lab.kill('seq-a', 'SIGTERM'); // nobody but the watch asks anything from here on
   redis = lab.nodeFlags.map((flag) => new Redis(flag.replace(/^\w+=/, '')));

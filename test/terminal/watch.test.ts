@@ -3,17 +3,17 @@
 import { readFileSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { PrivateCluster } from '../../src/lab/private-cluster.js';
+import { startLab, type Lab } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 import { Terminal } from '../support/tmux.js';
 
-let lab: PrivateCluster;
+let lab: Lab;
 const home = newHome();
 let terminal: Terminal | undefined;
 
 beforeAll(async () => {
-  lab = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 1500, blockTimeMs: 300 });
+  lab = await startLab({ nodes: 3, sequencers: 2, ttlMs: 1500, blockTimeMs: 300 });
 });
 afterAll(async () => {
   terminal?.close();

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { SeqEvent } from '../../src/core/base/events.js';
 import { Collapser, sameness } from '../../src/core/adapters/log/collapse.js';
 import { lineOf } from '../../src/core/adapters/log/lines.js';
@@ -13,6 +13,7 @@ import { redactor } from '../../src/core/base/redact.js';
 import { compileProgram } from '../support/compile.js';
 import { mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
 import { refusalText } from '../../src/core/protocol/refusals.js';
+import { eventually } from '../support/patience.js';
 
 async function memoryLog(options: Partial<LogOptions> = {}) {
   const lines: Record<string, unknown>[] = [];
@@ -282,7 +283,7 @@ describe('log', () => {
     const child = spawn(process.execPath, [program, 'stuck']);
     let err = '';
     child.stderr.on('data', (chunk) => (err += chunk));
-    await vi.waitFor(() => expect(err).toMatch(/^through \d+$/m), { timeout: 60_000 });
+    await eventually(() => expect(err).toMatch(/^through \d+$/m));
     return { child, said: () => err, lost: Number(/^through (\d+)$/m.exec(err)![1]) };
   };
 
@@ -306,10 +307,10 @@ describe('log', () => {
       let err = '';
       child.stderr!.on('data', (chunk) => (err += chunk));
       try {
-        await vi.waitFor(() => expect(err).toMatch(/^through \d+$/m), { timeout: 60_000 });
+        await eventually(() => expect(err).toMatch(/^through \d+$/m));
         expect(Number(/^through (\d+)$/m.exec(err)![1])).toBeGreaterThan(1000);
         child.stdin!.end();
-        await vi.waitFor(() => expect(err).toMatch(/^closed false$/m), { timeout: 60_000 });
+        await eventually(() => expect(err).toMatch(/^closed false$/m));
       } finally {
         child.kill('SIGKILL');
         closeSync(fd);
@@ -336,7 +337,7 @@ describe('log', () => {
     const { child, lost } = await stuck();
     let out = '';
     child.stdout.on('data', (chunk) => (out += chunk));
-    await vi.waitFor(() => expect(out).toMatch(/LOG_LINES_LOST/), { timeout: 60_000 });
+    await eventually(() => expect(out).toMatch(/LOG_LINES_LOST/));
     child.stdin.end();
     const [code] = await once(child, 'close');
     expect(code).toBe(0);

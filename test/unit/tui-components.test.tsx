@@ -11,6 +11,7 @@ import { Budget } from '../../src/tui/poll.js';
 import { Screen } from '../../src/tui/screen.js';
 import { widthOf } from '../../src/tui/text.js';
 import { WatchStore } from '../../src/tui/store.js';
+import { until } from '../support/patience.js';
 import { observe, probe, start } from '../support/watch-states.js';
 
 afterEach(() => cleanup());
@@ -25,8 +26,6 @@ function open(words = 'x9@3 x9@3 x5@3') {
   };
   return { store, effects, ...render(<App store={store} onKey={onKey} />) };
 }
-
-const until = (what: string, holds: () => boolean) => expect.poll(holds, { message: what, interval: 5 }).toBe(true);
 
 describe('tui: components', () => {
   test('app: the frame of the model, row for row', async () => {

@@ -4,7 +4,8 @@ import { X509Certificate } from 'node:crypto';
 import { expect } from 'vitest';
 import { keysOf } from '../../../src/core/adapters/redis/keys.js';
 import { Authority, type KeyPair } from './pki.js';
-import { end, eventually, NAMES, NODES, URLS, USERS, type NodeId, type Site } from './site.js';
+import { end, NAMES, NODES, URLS, USERS, type NodeId, type Site } from './site.js';
+import { eventually } from '../patience.js';
 
 /** How long each moved node took to vote again, ms. */
 export const rejoinTimesMs: number[] = [];

@@ -5,11 +5,11 @@ import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, vi } from 'vitest';
+import { expect } from 'vitest';
 import { httpCall } from '../../../src/core/base/http-call.js';
 import { SequencerClient } from '../../../src/index.js';
 import { startNameServers, type NameServers } from '../own-network.js';
-import { STANDSTILL_MS } from '../patience.js';
+import { eventually, STANDSTILL_MS } from '../patience.js';
 import { launchServer } from '../redis-server.js';
 import { startSequencer, type SequencerProcess } from '../sequencer-process.js';
 import { bin, environment, newHome, root, runSeq } from '../spawn-seq.js';
@@ -28,8 +28,6 @@ export interface Server {
   child: ChildProcess;
   cli(...words: string[]): string;
 }
-
-export const eventually = (check: () => unknown) => vi.waitFor(check, { timeout: STANDSTILL_MS, interval: 200 });
 
 export class Site {
   readonly home = newHome();
