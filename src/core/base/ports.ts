@@ -82,6 +82,11 @@ export interface NodePort {
   /** One orphan with its payload, by its id in that stream. Its hash is checked. */
   readOrphan?(id: string, limitMs: number): Promise<NodeReply<Block>>;
   /**
+   * Opens the connection for calls, or also those for blocks, ahead of requests whose timeout is `limitMs`. False: a
+   * connection has failed. Without this, the first request connects within its own timeout.
+   */
+  connect?(which: 'calls' | 'all', limitMs: number): Promise<boolean>;
+  /**
    * Prepares what a promotion will use on this node (scripts, connections). It changes nothing that the node remembers.
    */
   prepare?(limitMs: number): Promise<void>;

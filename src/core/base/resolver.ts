@@ -11,6 +11,8 @@ const FRESH_ANSWER_MS = 100;
 const SLOW_MS = 1000;
 /** Above the 5 s that glibc waits for a silent name server, and leaves a command time to report within its 10 s. */
 const FIRST_LOOKUP_TIMEOUT_MS = 6000;
+/** How long a lookup is awaited when the last known address is of no use. */
+const PATIENT_ANSWER_MS = 500;
 const MAX_NAMES = 1024;
 
 export type LookUp = (host: string) => Promise<LookupAddress[]>;
@@ -18,6 +20,7 @@ export type LookUp = (host: string) => Promise<LookupAddress[]>;
 interface Entry {
   /** The last answer. It is kept when later lookups fail. */
   addresses?: LookupAddress[];
+  answeredAt?: number;
   /** The error code of the last lookup, if that one failed. */
   errorCode?: string | undefined;
   lastLookupMs: number;
@@ -46,8 +49,8 @@ export class Resolver {
     const { addresses, errorCode, lastLookupMs, running } = this.#entryOf(host);
     if (addresses === undefined) return answer;
     const fresh = answer.catch(() => addresses);
-    const isUnhealthy = errorCode !== undefined || lastLookupMs >= SLOW_MS;
-    const waitMs = isUnhealthy ? 0 : running!.startedAt + FRESH_ANSWER_MS - performance.now();
+    const isWaitFutile = errorCode !== undefined || lastLookupMs >= FRESH_ANSWER_MS;
+    const waitMs = isWaitFutile ? 0 : running!.startedAt + FRESH_ANSWER_MS - performance.now();
     return waitMs <= 0 ? Promise.resolve(addresses) : within(waitMs, fresh).then((found) => found ?? addresses);
   }
 
@@ -62,13 +65,14 @@ export class Resolver {
       this.problemCount += 1;
       const what = errorCode === undefined ? `took ${Math.round(entry.lastLookupMs)} ms` : `failed (${errorCode})`;
       const fallback = entry.addresses
-        ? `; new connections use its last known address, ${entry.addresses[0]!.address}`
+        ? `; new connections try its last known address, ${entry.addresses[0]!.address}`
         : '';
       this.onProblem?.(host, `the DNS lookup of ${host} ${what}${fallback}`);
     };
     const answer = this.lookUp(host).then(
       (addresses) => {
         entry.addresses = addresses;
+        entry.answeredAt = performance.now();
         finish();
         return addresses;
       },
@@ -98,7 +102,37 @@ export class Resolver {
     });
     await within(FIRST_LOOKUP_TIMEOUT_MS, majority, signal);
     const tookMs = performance.now() - startedAt;
-    await within(Math.min(tookMs + SLOW_MS / 2, FIRST_LOOKUP_TIMEOUT_MS - tookMs), Promise.all(lookups), signal);
+    await within(Math.min(tookMs + PATIENT_ANSWER_MS, FIRST_LOOKUP_TIMEOUT_MS - tookMs), Promise.all(lookups), signal);
+  }
+
+  /** The addresses of the last answer, if it came at or after this time (by `performance.now()`). */
+  answerSince(host: string, since: number): string[] | undefined {
+    const { addresses, answeredAt = -Infinity } = this.#entries.get(host) ?? {};
+    return answeredAt >= since ? addresses?.map(({ address }) => address) : undefined;
+  }
+
+  /**
+   * Whether DNS vouches for the address of a connection that began at `startedAt`. An answer from just before counts,
+   * because a slow name server could otherwise never confirm an address within the timeout of a connect.
+   */
+  isConfirmed(host: string, address: string, startedAt: number): boolean {
+    const { errorCode, lastLookupMs = 0 } = this.#entries.get(host) ?? {};
+    const maxAgeMs = errorCode === undefined ? SLOW_MS + lastLookupMs : 0;
+    return this.answerSince(host, startedAt - maxAgeMs)?.includes(address) ?? false;
+  }
+
+  /** Waits briefly for the lookup that is running, whatever its outcome. */
+  async awaitLookup(host: string): Promise<void> {
+    const running = this.#entries.get(host)?.running;
+    if (running === undefined) return;
+    const ended = running.answer.catch(() => undefined);
+    await within(running.startedAt + PATIENT_ANSWER_MS - performance.now(), ended);
+  }
+
+  /** Whether the name has never been resolved, although `prepare` has had time to wait for it. */
+  isStalled(host: string): boolean {
+    const { addresses, errorCode } = this.#entries.get(host) ?? {};
+    return addresses === undefined && (errorCode !== undefined || this.unanswered(PATIENT_ANSWER_MS).includes(host));
   }
 
   /** Says why DNS may be the cause of a failed connection to this host. Undefined: it is not. */

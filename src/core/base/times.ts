@@ -13,6 +13,9 @@ const TAKEOVER_MS = 6 * ROUND_TRIP_MS;
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 
+/** The time for opening a connection to a node, with TLS and the login. */
+export const CONNECT_TIMEOUT_MS: number = 2 * SECOND;
+
 /** The times that no setting changes. */
 export const TIMES = {
   /** The pause between two attempts or probes while somebody waits for the result. */

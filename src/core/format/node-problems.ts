@@ -2,7 +2,7 @@
 // leader cannot, so only the leader can report this. Nodes without a problem are not listed. Pure.
 
 const KINDS = [
-  /** The leader's calls get no response. `code`: TIMEOUT or CONNECTION_FAILED. */
+  /** The leader's calls get no response. `code`: TIMEOUT, CONNECTION_FAILED or ADDRESS_UNCONFIRMED. */
   'unreachable',
   /** The server rejects the leader's calls. `code`: its reason, such as NOAUTH, NOPERM, OOM or WRONG_CLUSTER. */
   'refused',

@@ -445,6 +445,8 @@ export interface Unknown {
   late?: 'once' | 'twice' | 'opening';
   /** It was not asked now: an attempt just before failed, and the next one begins in this many ms. */
   retryInMs?: number;
+  /** The server is at `maxclients`, or is an unknown server at an address that DNS has not confirmed. */
+  kind?: 'client-limit' | 'unconfirmed-address';
   alarm?: boolean;
 }
 export type NodeReply<T> = Accepted<T> | Refused | Unknown;

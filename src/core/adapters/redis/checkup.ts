@@ -20,15 +20,18 @@ const SETTINGS = [
   'client-output-buffer-limit',
 ];
 const PINGS = 20;
+/** A distant server gets fewer pings. */
+const MAX_PING_TIME_MS = 1000;
 
 export async function checkUp(client: Wire, asked: RightsAsked): Promise<NodeCheckup> {
   const { keys, channel, db } = asked;
   const roundTripsMs: number[] = [];
-  for (let i = 0; i < PINGS; i++) {
+  const pingUntil = performance.now() + MAX_PING_TIME_MS;
+  do {
     const at = performance.now();
     await orNull(send(client, 'ping', []));
     roundTripsMs.push(performance.now() - at);
-  }
+  } while (roundTripsMs.length < PINGS && performance.now() < pingUntil);
   const before = Date.now();
   const time = await orNull(send(client, 'time', []));
   const after = Date.now();
@@ -55,8 +58,9 @@ export async function checkUp(client: Wire, asked: RightsAsked): Promise<NodeChe
 
 async function settings(client: Wire): Promise<Record<string, string> | null> {
   const found: Record<string, string> = {};
-  for (const setting of SETTINGS) {
-    const reply = await orNull(send(client, 'config', ['GET', setting]));
+  const replies = await Promise.all(SETTINGS.map((setting) => orNull(send(client, 'config', ['GET', setting]))));
+  for (const [index, setting] of SETTINGS.entries()) {
+    const reply = replies[index];
     if (reply === null) return null;
     const [, value] = list(reply);
     if (value !== undefined) found[setting] = text(value);

@@ -8,9 +8,11 @@ import { backoffMs, type Backoff } from '../../protocol/backoff.js';
 import type { NodeReply, Refused, Step, Unknown } from '../../protocol/types.js';
 import { Deadlines } from './deadline.js';
 import { clientOptions, type Endpoint, type TlsSettings } from './client-options.js';
-import { assertMaster, sentinelAddresses } from './sentinel.js';
+import { blameDns, connectFailure, lossCause } from './connect-errors.js';
+import { handshake, type Login } from './handshake.js';
+import { Route, type ExpectedNode } from './route.js';
 import { containSocketErrors } from './socket-errors.js';
-import { tlsCause } from '../../base/tls-causes.js';
+import { CONNECT_TIMEOUT_MS } from '../../base/times.js';
 import { installResolver, resolver } from '../../base/resolver.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { ClientWire } from './wire/client-wire.js';
@@ -18,7 +20,7 @@ import { isErrorReply, type Part, type Wire } from './wire/wire.js';
 import { readOrUnknown } from './replies.js';
 import { noAnswer } from '../../protocol/no-answer.js';
 import { TaggedWire } from './wire/tagged-wire.js';
-import { hasCode, needsNoPassword, parseErrorReply } from './error-replies.js';
+import { parseErrorReply } from './error-replies.js';
 
 export type { SentinelSettings } from './sentinel.js';
 
@@ -31,11 +33,9 @@ interface Renewed {
   sentinelPassword?: string;
 }
 
-export interface ConnectionSettings extends Endpoint {
-  username?: string;
-  password?: string;
-  /** Where the password was read, for messages. */
-  passwordFile?: string;
+export interface ConnectionSettings extends Endpoint, Login {
+  /** The node that a server must be if DNS has not confirmed its address. Absent: any server is accepted. */
+  expected?: ExpectedNode;
   /** Reads secrets and certificates again. Called before every connect, because they are rotated while this runs. */
   renew?: () => Promise<Renewed>;
   /** false: ioredis writes the commands and reads the answers (SEQ_DISABLE=own-resp). */
@@ -49,24 +49,30 @@ export interface ConnectionSettings extends Endpoint {
 }
 
 /** How a server is reached, apart from its address. User and password take precedence over those of the address. */
-export type ServerAccess = Omit<ConnectionSettings, 'address' | 'gathers' | 'leastLimitMs' | 'tagged'>;
+export type ServerAccess = Omit<ConnectionSettings, 'address' | 'expected' | 'gathers' | 'leastLimitMs' | 'tagged'>;
 
 export type Answer<T> = { answered: true; value: T } | { answered: false; reply: Refused | Unknown };
-type Work<T> = (client: Wire, at: { step: Step }) => Promise<T>;
+export interface Progress {
+  step: Step;
+  /** Further round trips that a reply has made necessary. Each extends the call by one limit. */
+  extraRoundTrips?: number;
+}
+type Work<T> = (client: Wire, at: Progress) => Promise<T>;
 type Session = { client: Wire } | { failed: Refused | Unknown };
 interface Opening {
   startedAt: number;
   step: Step;
   session: Promise<Session>;
   abort: () => void;
+  /** False while only `preconnect` has asked for this connection. */
+  hasCaller: boolean;
 }
 
-/** How long an attempt to connect may go on in the background after its first caller has given up. */
-const CONNECT_LIMIT_MS = 1000;
+/** The sentinels share this time, so it decides how long a silent sentinel delays the next one. */
+const SENTINEL_TIMEOUT_MS = 1000;
 /** Deadlines in a row after which a connection is given up. */
 const MAX_SILENCES = 2;
 const RECONNECT: Backoff = { firstMs: 50, mostMs: 1000 };
-const RESOLVE_ERRORS = new Set(['ENOTFOUND', 'EAI_AGAIN', 'EAI_FAIL', 'EAI_NODATA', 'EAI_NONAME']);
 
 /** The reply to a command that is no script. `read` gets the server's raw answer, and may throw. */
 export function readAnswer<Raw, T>(answer: Answer<Raw>, read: (raw: Raw) => T): NodeReply<T> {
@@ -129,9 +135,17 @@ export class Connection {
     this.lossListeners.add(listener);
   }
 
+  /** Opens the connection ahead of its first call, whose limit is `limitMs`. False: the attempt has failed. */
+  async preconnect(limitMs: number): Promise<boolean> {
+    if (this.client !== null) return true;
+    if (resolver.isStalled(this.settings.address.host)) return false;
+    this.opening ??= this.startOpening(limitMs);
+    return 'client' in (await this.opening.session);
+  }
+
   /**
-   * Runs `work` on a connected client. All of it, connecting included, takes at most limitMs. When `work` rejects, an
-   * error of the server becomes a reply; any other error means unknown. `at` tells which step `work` waits for.
+   * Runs `work` on a connected client. All of it, connecting included, takes at most limitMs, unless `work` extends
+   * it through `at`. When `work` rejects, an error of the server becomes a reply; any other error means unknown.
    */
   run<T>(askedMs: number, work: Work<T>): Promise<Answer<T>> {
     const limitMs = Math.max(askedMs, this.settings.leastLimitMs ?? 0);
@@ -181,15 +195,19 @@ export class Connection {
     deadline: (due: () => void) => () => void = (due) => this.deadlines.after(leftMs, due),
   ): Promise<Answer<T>> {
     return new Promise((resolve) => {
-      const at: { step: Step } = { step: 'call' };
+      const at: Progress = { step: 'call' };
       const startedAt = performance.now();
       let settled = false;
-      const cancel = deadline(() => {
+      let cancel = deadline(() => {
+        if (at.extraRoundTrips === undefined) expire();
+        else cancel = this.deadlines.after(at.extraRoundTrips * limitMs, expire);
+      });
+      const expire = (): void => {
         settled = true;
         // One late answer is no reason to lose the other calls that are under way. A second silence in a row is.
         if (this.silent(startedAt) >= MAX_SILENCES) this.drop(client);
         resolve({ answered: false, reply: noAnswer(at.step, limitMs) });
-      });
+      };
       work(client, at).then(
         (value) => {
           if (this.client === client) this.silences = 0;
@@ -252,17 +270,18 @@ export class Connection {
     if (this.opening === null) {
       const { failure } = this;
       if (failure !== null && now < failure.retryAt) return { failed: waiting(failure.reply, failure.retryAt - now) };
-      this.opening = this.startOpening(Math.max(limitMs, CONNECT_LIMIT_MS));
+      this.opening = this.startOpening(limitMs);
     } else {
       // Another call is connecting already. The wait ends limitMs after that attempt began, so that not every call
       // waits its whole limit again.
-      waitMs = this.opening.startedAt + limitMs - now;
-      if (waitMs <= 0) {
+      waitMs = Math.max(0, this.opening.startedAt + limitMs - now);
+      if (waitMs === 0 && this.opening.hasCaller) {
         const cause = `still connecting after ${Math.round(now - this.opening.startedAt)} ms`;
         return { failed: { ...unknown(this.opening.step, cause, limitMs), late: 'opening' } };
       }
     }
     const { opening } = this;
+    opening.hasCaller = true;
     return new Promise((resolve) => {
       const cancel = this.deadlines.after(waitMs, () => resolve({ failed: noAnswer(opening.step, limitMs) }));
       void opening.session.then((session) => {
@@ -272,27 +291,32 @@ export class Connection {
     });
   }
 
-  private startOpening(connectLimitMs: number): Opening {
+  private startOpening(limitMs: number): Opening {
     const opening: Opening = {
       startedAt: performance.now(),
       step: 'connect',
       abort: () => undefined,
+      hasCaller: false,
       session: Promise.resolve<Session>({ failed: unknown('connect', '') }),
     };
     const { settings } = this;
     opening.session =
       settings.renew === undefined
-        ? this.connect(opening, settings, connectLimitMs)
-        : renewed(settings).then((current) => this.connect(opening, current, connectLimitMs));
+        ? this.connect(opening, settings, limitMs)
+        : renewed(settings).then((current) => this.connect(opening, current, limitMs));
     return opening;
   }
 
-  private connect(opening: Opening, settings: ConnectionSettings, connectLimitMs: number): Promise<Session> {
+  private connect(opening: Opening, settings: ConnectionSettings, limitMs: number): Promise<Session> {
     if (this.closed) {
       if (this.opening === opening) this.opening = null;
       return Promise.resolve({ failed: unknown('connect', 'the connection is closed') });
     }
-    const redis = containSocketErrors(new Redis(clientOptions(settings, connectLimitMs, this.attempts++)));
+    // The attempt goes on in the background after its first caller has given up.
+    const connectLimitMs = Math.max(limitMs, settings.sentinel ? SENTINEL_TIMEOUT_MS : CONNECT_TIMEOUT_MS);
+    const route = new Route();
+    const redis = new Redis(clientOptions(settings, connectLimitMs, this.attempts++));
+    containSocketErrors(redis, (socket) => route.track(socket));
     let lastError: Error | null = null;
     const wire = settings.ownResp === false ? new ClientWire(redis) : new OwnWire(redis, settings.gathers);
     const client = settings.tagged ? new TaggedWire(wire) : wire;
@@ -319,6 +343,7 @@ export class Connection {
           this.silences = 0;
           this.client = client;
           openConnections.set(this, opening.startedAt);
+          route.watch(() => this.drop(client));
         }
         resolve(session);
       };
@@ -326,24 +351,19 @@ export class Connection {
         settle({ failed: noAnswer(opening.step, connectLimitMs) }),
       );
       opening.abort = () => settle({ failed: unknown(opening.step, 'the connection is closed') });
+      const fail = (error: unknown): void => settle({ failed: connectFailure(opening.step, error) });
       redis.once('end', () => {
-        settle({ failed: unknown(stepOf(opening.step, lastError), lossCause(lastError)) });
+        route.stopWatching();
+        fail(lastError);
         if (this.client === client) this.drop(client);
       });
       redis.once('ready', () => {
         opening.step = 'handshake';
-        handshake(wire, settings).then(
-          () => settle({ client }),
-          (error: unknown) =>
-            settle({
-              failed: isErrorReply(error) ? parseErrorReply(error.message) : unknown('handshake', lossCause(error)),
-            }),
-        );
+        handshake(wire, settings)
+          .then(() => settings.expected && route.verify(wire, settings.expected))
+          .then((failed) => settle(failed ? { failed } : { client }), fail);
       });
-      redis.connect().catch((error: unknown) => {
-        const cause = lastError ?? (error instanceof Error ? error : null);
-        settle({ failed: unknown(stepOf(opening.step, cause), lossCause(cause)) });
-      });
+      redis.connect().catch((error: unknown) => fail(lastError ?? error));
     });
   }
 }
@@ -359,46 +379,6 @@ function withRenewed(settings: ConnectionSettings, { sentinelPassword, ...read }
   };
 }
 
-/** AUTH, SELECT, and a PING that proves that the server answers, in one round trip. */
-async function handshake(client: Wire, settings: ConnectionSettings): Promise<void> {
-  const username = settings.username ?? settings.address.username;
-  const password = settings.password ?? settings.address.password;
-  const sent: Promise<unknown>[] = [];
-  if (password !== undefined)
-    sent.push(
-      send(client, 'auth', username === undefined ? [password] : [username, password]).catch((error: unknown) =>
-        refusePassword(error, password, settings.passwordFile),
-      ),
-    );
-  if (settings.address.db !== 0) sent.push(send(client, 'select', [settings.address.db]));
-  if (settings.sentinel !== undefined) sent.push(assertMaster(client));
-  sent.push(send(client, 'ping', []));
-  const results = await Promise.allSettled(sent);
-  for (const result of results) if (result.status === 'rejected') throw result.reason;
-  const pong = (results[results.length - 1] as PromiseFulfilledResult<unknown>).value;
-  if (!Buffer.isBuffer(pong) && typeof pong !== 'string') throw new Error('unexpected reply to PING');
-  if (pong.toString() !== 'PONG') throw new Error('unexpected reply to PING');
-}
-
-/**
- * A password for a server that has none is a configuration matter, not a reason to refuse the server. White space that
- * an editor left in a password cannot be seen, so the refusal names it.
- */
-function refusePassword(error: unknown, password: string, file: string | undefined): void {
-  if (!isErrorReply(error)) throw error;
-  if (needsNoPassword(error)) return;
-  if (hasCode(error, 'WRONGPASS') && password === '')
-    error.message =
-      file === undefined
-        ? 'WRONGPASS the password command prints nothing'
-        : `WRONGPASS the password file is empty: ${file}`;
-  if (hasCode(error, 'WRONGPASS') && /^\s|\s$|\n/.test(password))
-    error.message =
-      'WRONGPASS the password begins or ends with spaces or a byte-order mark, or has several lines' +
-      (file === undefined ? '' : `: ${file}`);
-  throw error;
-}
-
 function discard(client: Redis): void {
   client.disconnect();
   // `disconnect` waits for the peer to close; a silent peer never does.
@@ -412,30 +392,6 @@ export function socketOf(client: Wire): Socket | undefined {
 /** Bytes that came over this client's socket so far. */
 export function received(client: Wire): number {
   return socketOf(client)?.bytesRead ?? 0;
-}
-
-/** A connection that fails while its name does not resolve is a DNS failure, whatever the old address has answered. */
-function blameDns(reply: Refused | Unknown, { address, sentinel }: Endpoint): Refused | Unknown {
-  if (reply.outcome === 'refused' || reply.step !== 'connect') return reply;
-  const hosts = sentinel ? sentinelAddresses(sentinel).map(({ host }) => host) : [address.host];
-  const problems = hosts.map((host) => resolver.problem(host));
-  return problems.includes(undefined) ? reply : { ...reply, step: 'resolve', cause: `${problems[0]} (${reply.cause})` };
-}
-
-function stepOf(step: Step, error: Error | null): Step {
-  const code = (error as NodeJS.ErrnoException | null)?.code ?? '';
-  return RESOLVE_ERRORS.has(code) ? 'resolve' : step;
-}
-
-/** The cause as text, without the arguments of commands, because these may hold secrets. */
-function lossCause(error: unknown): string {
-  if (!(error instanceof Error)) return 'the connection was lost';
-  const code = (error as NodeJS.ErrnoException).code;
-  if (typeof code === 'string' && code !== '') return tlsCause(code) ?? code;
-  if (error.name === 'ParserError' || /Protocol error/.test(error.message))
-    return 'the server does not speak the Redis protocol';
-  if (/closed|writeable|aborted/i.test(error.message)) return 'the connection was lost';
-  return error.message.split('\n', 1)[0]?.slice(0, 120) ?? 'the connection was lost';
 }
 
 function waiting(reply: Refused | Unknown, leftMs: number): Refused | Unknown {

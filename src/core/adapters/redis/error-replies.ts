@@ -62,13 +62,21 @@ function refusal(reason: RefusalReason, sentence: string, why?: string): Refused
 }
 
 /** Whether the server has sent an error with this code, which is its first word. */
-export function hasCode(error: unknown, code: 'EXECABORT' | 'NOSCRIPT' | 'WRONGPASS' | 'WRONGTYPE'): boolean {
+export function hasCode(
+  error: unknown,
+  code: 'EXECABORT' | 'NOPERM' | 'NOSCRIPT' | 'WRONGPASS' | 'WRONGTYPE',
+): boolean {
   return isErrorReply(error) && error.message.startsWith(code);
 }
 
 /** The server does not have the command that was sent, or that ACL DRYRUN was asked about. */
 export function lacksCommand(error: unknown, how: 'sent' | 'tried'): boolean {
   return isErrorReply(error) && (how === 'sent' ? /unknown command/i : /Command '.*' not found/i).test(error.message);
+}
+
+/** The server is at `maxclients`. It says so unasked, so ioredis may wrap the reply in an error of its own. */
+export function isClientLimit(error: unknown): boolean {
+  return error instanceof Error && error.message.includes('ERR max number of clients');
 }
 
 /** AUTH was sent to a server that has no password. */

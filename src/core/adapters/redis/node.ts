@@ -157,6 +157,11 @@ export class RedisNode implements NodePort {
     );
   }
 
+  async connect(which: 'calls' | 'all', limitMs: number): Promise<boolean> {
+    const connections = which === 'all' ? [this.calls, this.writes, this.bulk] : [this.calls];
+    return (await Promise.all(connections.map((connection) => connection.preconnect(limitMs)))).every(Boolean);
+  }
+
   /**
    * Opens the connections of a takeover, and makes the server load its scripts and `admit`. Nothing changes on the
    * server: a script refuses the empty owner before it reads a key. A takeover reads the dead leader's last blocks over
@@ -202,6 +207,7 @@ export class RedisNode implements NodePort {
     this.reachedBy = { url, ...(watched && { sentinel: watched }) };
     const { pool, identity } = this.options;
     const settings = connectionSettings(Object.assign({}, this.options, { url, sentinel: watched }), pool);
+    settings.expected = { cluster: identity.cluster, lane: identity.lane, nodeId: this.asking.nodeId };
     const { address } = settings;
     const hintChannel = hintChannelOf(identity.lane);
     const { lock } = this.context.keys;
@@ -431,7 +437,7 @@ export class RedisNode implements NodePort {
 
   /** For `seq doctor`: settings, rights and round trips of this server, as far as this user may see them. */
   async checkup(limitMs: number): Promise<NodeReply<NodeCheckup>> {
-    const answer = await this.bulk.run(limitMs, (client) => checkUp(client, this.rightsAsked));
+    const answer = await this.bulk.stream(limitMs, (client) => checkUp(client, this.rightsAsked));
     return answer.answered ? { outcome: 'accepted', incarnation: '', value: answer.value } : answer.reply;
   }
 

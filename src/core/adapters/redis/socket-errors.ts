@@ -10,19 +10,21 @@ interface Connector {
 
 /**
  * Makes every error of the client's socket end that socket and nothing else; also for the short connections with which
- * it asks sentinels. Call it in the turn of the event loop that made the client.
+ * it asks sentinels. Call it in the turn of the event loop that made the client. `onSocket` gets each socket.
  */
-export function containSocketErrors(redis: Redis): Redis {
+export function containSocketErrors(redis: Redis, onSocket: (socket: Socket) => void): Redis {
   // No event tells of the socket before its handshake is over, so the assignment is watched.
   let stream: Socket | undefined;
   Object.defineProperty(redis, 'stream', {
     get: () => stream,
     set: (socket: Socket) => {
       stream = socket.on('error', () => socket.destroy());
+      onSocket(socket);
     },
   });
   const { connector } = redis as unknown as { connector: Connector };
   const toSentinel = connector.connectToSentinel?.bind(connector);
-  if (toSentinel !== undefined) connector.connectToSentinel = (...args) => containSocketErrors(toSentinel(...args));
+  if (toSentinel !== undefined)
+    connector.connectToSentinel = (...args) => containSocketErrors(toSentinel(...args), onSocket);
   return redis;
 }

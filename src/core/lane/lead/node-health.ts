@@ -56,7 +56,8 @@ export class NodeHealth {
     const { failure, missed, view } = this.contactOf(node);
     const progress = state.nodes[node]!;
     if (failure?.outcome === 'unknown' && missed >= MIN_MISSED_CALLS) {
-      const code = failure.late === undefined ? 'CONNECTION_FAILED' : 'TIMEOUT';
+      const failed = failure.kind === 'unconfirmed-address' ? 'ADDRESS_UNCONFIRMED' : 'CONNECTION_FAILED';
+      const code = failure.late === undefined ? failed : 'TIMEOUT';
       return { kind: 'unreachable', code, detail: describeUnknown(failure) };
     }
     if (failure?.outcome === 'refused' && REPORTED_REFUSALS.includes(failure.reason))

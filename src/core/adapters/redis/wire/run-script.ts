@@ -1,6 +1,5 @@
 // Runs a script by its digest, and loads it where the server does not have it.
-import type { Step } from '../../../protocol/types.js';
-import { send } from '../connection.js';
+import { send, type Progress } from '../connection.js';
 import { text } from '../replies.js';
 import type { ScriptText } from '../script-texts.js';
 import type { ScriptParts } from '../scripts.js';
@@ -8,17 +7,13 @@ import type { Part, Wire } from './wire.js';
 import { hasCode } from '../error-replies.js';
 
 /** NOSCRIPT proves that nothing ran, so the call is made once more. `at` tells which step it waits for. */
-export async function runScript(
-  client: Wire,
-  at: { step: Step },
-  script: ScriptText,
-  parts: ScriptParts,
-): Promise<unknown> {
+export async function runScript(client: Wire, at: Progress, script: ScriptText, parts: ScriptParts): Promise<unknown> {
   try {
     return await evalScript(client, script, parts);
   } catch (error) {
     if (!isNoScript(error)) throw error;
     at.step = 'load';
+    at.extraRoundTrips = 2;
     await loadScript(client, script);
     at.step = 'call';
     return evalScript(client, script, parts);
