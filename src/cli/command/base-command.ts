@@ -108,6 +108,7 @@ export abstract class SeqCommand extends Command {
     given: () => this.given,
     machine: () => this.machine,
     signal: this.signal,
+    timeoutMs: async () => (this.own.ownTimeoutMs === undefined ? this.timeoutMs() : (await this.ownTimeout()).value),
     step: (doing) => this.step(doing),
     warning: (text) => this.warning(text),
     onClose: (closer) => this.onClose(closer),

@@ -27,6 +27,7 @@ export interface CommandSide {
   given(): Record<string, unknown>;
   machine(): Machine | undefined;
   signal: AbortSignal;
+  timeoutMs(): Promise<number | null>;
   step(doing: string): void;
   warning(text: string): void;
   onClose(closer: () => Promise<void>): void;
@@ -142,6 +143,7 @@ export class CommandNodes {
       machine: this.command.machine(),
       ...(id.startsWith('cluster') ? {} : { purpose }),
       signal,
+      timeoutMs: await this.command.timeoutMs(),
     });
   }
 

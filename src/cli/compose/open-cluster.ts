@@ -5,6 +5,7 @@ import { quorumOf } from '../../core/base/config.js';
 import type { BenchServer, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
 import { refuseNewerNodes } from '../../core/format/newer.js';
 import type { FuelPort } from '../../core/fuel/types.js';
+import { ConnectBudget } from '../../core/nodes/connect-budget.js';
 import { Discovery, type DiscoveryPorts, type Entry } from '../../core/nodes/discovery.js';
 import { acceptedViews, type LaneOpener, type OpenCluster } from '../../core/nodes/found-cluster.js';
 import { nameNodes, type Purpose } from '../../core/nodes/identity.js';
@@ -46,6 +47,8 @@ export interface OpenOptions {
   /** `as-listed`: for making a cluster of exactly these nodes. */
   members?: 'of-the-cluster' | 'as-listed';
   signal?: AbortSignal;
+  /** The timeout of the command, if it has one. */
+  timeoutMs?: number | null;
   /** False (`--listed-addresses`): a node that is silent at its listed address is sought only if it was moved. */
   seeksNodes?: boolean;
   /** Absent (a sequencer, the lab): one round of questions, and any result is accepted. */
@@ -63,9 +66,16 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
   const { env } = around.sources;
   const { machine = thisMachine } = options;
   const asks = options.identity !== 'as-configured';
+  const budget = new ConnectBudget({
+    clock: machine.clock,
+    nodeTimeoutMs: settings.nodeTimeoutMs,
+    commandTimeoutMs: options.timeoutMs ?? Infinity,
+    needsAllNodes: options.members === 'as-listed',
+  });
   const ports: DiscoveryPorts<NodeAddress> = {
     addressOf: ({ id, url }) => addressOf({ id, url, ...settings.unlisted }, id, env),
     open: (address, identity, guessed) => openNode(machine, address, identity, guessed),
+    connect: (nodes) => budget.connect(nodes),
   };
   const discovery = new Discovery(settings, ports, options.seeksNodes);
   let pool: LinePool | undefined;
@@ -76,12 +86,12 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     }),
   );
   try {
-    await discovery.open(listed);
     // Slow DNS must not use up the short timeouts of the first requests.
     await machine.network?.resolveNames(
       listed.map(({ address }) => knownUrl(address)),
       options.signal,
     );
+    await discovery.open(listed);
     const known = asks ? await discovery.identify(listed, options.purpose) : null;
     const { configuration, members, strangers, readdressed } =
       known === null || options.members === 'as-listed'
@@ -92,6 +102,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     const asked = chosen(nodes, settings.on);
     const { identity, views, heard } = discovery;
     refuseNewerNodes(acceptedViews({ nodes, views }), nodes.length);
+    if (budget.isSlow) await budget.connect(nodes);
     return {
       settings: { ...settings, cluster: discovery.settings.cluster },
       identity,
@@ -119,13 +130,21 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
           machine.nodeOpener(),
           import('../../core/adapters/redis/shared/lines.js'),
         ]);
+        const isNewPool = pool === undefined;
         const shared = (pool ??= new LinePool());
-        return laneOpener(identity.cluster, addresses, ports, (address, of) =>
+        const opener = laneOpener(identity.cluster, addresses, ports, (address, of) =>
           open({ identity: of, pool: shared, ...address, url: knownUrl(address) }),
         );
+        if (isNewPool && budget.isSlow) await budget.connect(opener.open(identity.lane));
+        return opener;
       },
-      reopen: (cluster) =>
-        Promise.all(members.map((entry) => discovery.openAs({ ...entry, guessed: false }, { ...identity, cluster }))),
+      reopen: async (cluster) => {
+        const reopened = await Promise.all(
+          members.map((entry) => discovery.openAs({ ...entry, guessed: false }, { ...identity, cluster })),
+        );
+        await budget.connect(reopened);
+        return reopened;
+      },
       close: () => {
         pool?.close();
         return discovery.close();

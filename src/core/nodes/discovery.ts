@@ -18,6 +18,8 @@ export interface DiscoveryPorts<Address> {
   addressOf(member: NodeAt): Promise<Address>;
   /** `guessed`: the node's name is a guess. The node connects when it is first asked. */
   open(address: Address, identity: ClusterIdentity, guessed: boolean): Promise<NodePort>;
+  /** Waits for the connections of nodes that were just opened. */
+  connect(nodes: readonly NodePort[]): Promise<void>;
 }
 
 /** One node and how it is to be opened. */
@@ -62,6 +64,7 @@ export class Discovery<Address extends NodeAt> {
       this.opened.set(entry.address, await this.openAs(entry, this.identity));
       await former?.close().catch(() => undefined);
     }
+    await this.ports.connect(entries.map((entry) => this.port(entry)));
   }
 
   async openAs({ address, guessed }: Entry<Address>, identity: ClusterIdentity): Promise<NodePort> {
