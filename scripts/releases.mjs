@@ -9,8 +9,9 @@ export const FIRST = '6f991fa';
 export const SECOND = '39b4285';
 export const THIRD = 'c399fe75';
 export const FOURTH = 'a1badc78';
+export const FIFTH = 'b4dcdb47';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
-export const RELEASES = [FIRST, SECOND, THIRD, FOURTH];
+export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
 
 /**
  * The folder of a release. The first call builds it, which takes about half a minute.

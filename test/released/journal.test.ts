@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FOURTH, SECOND, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, FIFTH, FOURTH, SECOND, THIRD } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { answerOf, onStage, PATIENT, routesOf, type Receipt } from './stage.js';
 
@@ -54,13 +54,13 @@ test.each([
   }),
 );
 
-test('the cluster and the store of a killed sequencer → 0.3.0 leads them without a downgrade', () =>
+test.each([FOURTH, FIFTH])('the cluster and the store of a killed sequencer → %s leads them as they are', (commit) =>
   onStage(async (stage) => {
     const nodes = [...stage.nodeFlags, ...PATIENT];
     await stage.succeed(root, ['cluster', 'init', '--auto-recover', ...nodes]);
     const flags = [...stage.nodeFlags, ...TIMING, '--store', join(stage.home, 'store')];
     const receipts = [];
-    for (const [at, program] of [root, builtRelease(FOURTH), root].entries()) {
+    for (const [at, program] of [root, builtRelease(commit), root].entries()) {
       const sequencer = await stage.start(program, 'a', flags);
       const routes = routesOf(sequencer.address, null);
       receipts.push(await positionOf(routes, `key-${at}`));
@@ -68,4 +68,5 @@ test('the cluster and the store of a killed sequencer → 0.3.0 leads them witho
       sequencer.child.kill('SIGKILL');
       await sequencer.ended;
     }
-  }));
+  }),
+);
