@@ -4,6 +4,7 @@
 import { appendFileSync } from 'node:fs';
 import { relative } from 'node:path';
 import { root } from './paths.mjs';
+import { isStagingFailure } from './second-attempt.mjs';
 
 const path = process.env.SEQ_TEST_LINES ?? '/dev/null';
 const write = (line) => appendFileSync(path, `${JSON.stringify(line)}\n`);
@@ -29,13 +30,13 @@ export default class HeartbeatReporter {
   }
   onTestCaseResult(test) {
     const { state, errors = [] } = test.result();
-    write({ is: state, file: fileOf(test.module), name: nameOf(test), why: errors.map(describe).join('\n') });
+    const why = errors.map(describe).join('\n');
+    write({ is: state, file: fileOf(test.module), name: nameOf(test), why, staging: isStagingFailure(errors) });
   }
   onTestModuleEnd(module) {
-    const errors = module.errors();
-    const suites = [...module.children.allSuites()].flatMap((suite) => suite.errors());
+    const errors = [module, ...module.children.allSuites()].flatMap((suite) => suite.errors());
     const { duration: ms } = module.diagnostic();
-    write({ is: 'end', file: fileOf(module), ms, why: messagesOf([...errors, ...suites]) });
+    write({ is: 'end', file: fileOf(module), ms, why: messagesOf(errors), staging: isStagingFailure(errors) });
   }
   onTestRunEnd(_, errors) {
     // An error that nothing handled fails the file in which it was seen, although all its tests may have passed.

@@ -1,46 +1,49 @@
-// Which failures get a second attempt, and what counts after it. Only a suite that starts servers or programs gets one:
-// a busy machine can cost such a test its lease. Anywhere else a failure is a fault, and counts at once.
+// Which failures get a second attempt. Only a staging failure does, which means that the machine could not provide a
+// port or a server. Any other failure counts immediately, because a second attempt may miss a fork that the first found.
 
 /**
- * @typedef {{ file?: string, name?: string, why: string, hung?: boolean }} Failure
- * @typedef {{ passed: string[], failed: Failure[] }} Attempt
+ * @typedef {{ file?: string, name?: string }} Test
+ * @typedef {Test & { why: string, staging?: boolean }} Failure
+ * @typedef {{ passed: Test[], skipped: Test[], failed: Failure[] }} Attempt
  */
 
-/** When more files fail, something is broken. A second attempt of all of them would only take time. */
-const MOST_REPEATED = 5;
-
-/** @param {{ file?: string, name?: string }} test */
+/** @param {Test} test */
 export const label = ({ file, name }) => [file, name].filter(Boolean).join(' > ') || 'the run';
 
 /**
- * The files to run again, whole: a test may need the ones before it.
- * @param {{ secondAttempt?: boolean }} suite
- * @param {string[]} files
- * @param {Failure[]} failed
+ * Evaluates the errors of one test or hook. A TypeError may follow the staging error, because the clean-up of a fixture
+ * that never started throws one.
+ * @param {readonly { name?: string, code?: unknown }[]} errors
  */
-export function filesToRepeat(suite, files, failed) {
-  if (!suite.secondAttempt || failed.some(({ hung }) => hung)) return [];
-  const again = [...new Set(failed.flatMap(({ file }) => (file ? [file] : files)))];
-  return failed.every(({ file }) => file) && again.length > MOST_REPEATED ? [] : again;
+export function isStagingFailure(errors) {
+  const isStaging = ({ name = '', code = undefined }) => name === 'StagingError' || code === 'EADDRINUSE';
+  return errors.length > 0 && errors.every((error, at) => isStaging(error) || (at > 0 && error.name === 'TypeError'));
 }
 
 /**
- * A test has failed when it passed in neither attempt. `notes` has a line for every failure of either attempt.
+ * The files that had only staging failures. The complete file runs again, because a test may need the ones before it.
+ * @param {Failure[]} failed
+ */
+export function filesToRepeat(failed) {
+  const files = new Set(failed.flatMap(({ file }) => file ?? []));
+  return [...files].filter((file) => failed.every((failure) => failure.file !== file || failure.staging));
+}
+
+/**
+ * Replaces the results of the repeated files with those of their second attempt.
  * @param {Attempt} first
  * @param {Attempt} second
  * @returns {Attempt & { notes: string[] }}
  */
-export function afterBoth(first, second) {
-  const passedBefore = new Set(first.passed);
-  const failedBefore = new Set(first.failed.map(label));
-  const passed = [...first.passed, ...second.passed.filter((test) => !passedBefore.has(test))];
-  // Rows of a table may share their name, so a name that failed twice has failed, whatever else passed under it.
-  const failed = second.failed.filter((one) => failedBefore.has(label(one)) || !passedBefore.has(label(one)));
-  const note = (one, outcome) => `second attempt: ${label(one)}: ${outcome}: ${one.why.split('\n')[0].slice(0, 200)}`;
-  const failedAgain = new Set(second.failed.map(label));
-  const notes = [
-    ...first.failed.map((one) => note(one, failedAgain.has(label(one)) ? 'failed twice' : 'failed in the first')),
-    ...second.failed.filter((one) => !failedBefore.has(label(one))).map((one) => note(one, 'failed in the second')),
-  ];
-  return { passed, failed, notes };
+export function mergeAttempts(first, second) {
+  const repeated = filesToRepeat(first.failed);
+  const isFinal = (/** @type {Test} */ { file = '' }) => !repeated.includes(file);
+  return {
+    passed: [...first.passed.filter(isFinal), ...second.passed],
+    skipped: [...first.skipped.filter(isFinal), ...second.skipped],
+    failed: [...first.failed.filter(isFinal), ...second.failed],
+    notes: first.failed
+      .filter((failure) => !isFinal(failure))
+      .map((failure) => `second attempt: ${label(failure)}: ${failure.why.split('\n')[0].slice(0, 200)}`),
+  };
 }

@@ -2,21 +2,20 @@
 // every file that LONG does not name.
 // `beside`: two suites of the same word run side by side, the longest first. `processor`: they start no servers.
 // `workers`: how many files run at a time, for suites that mostly start programs and wait for them.
-// `secondAttempt`: a failed file runs once more. Only for suites whose servers and programs feel the machine's load.
 // Every folder of test/ must be named here. test/unit/suites.test.ts checks this, and that LONG names files that exist.
 export const suites = [
   { name: 'model', beside: 'processor', paths: ['test/model'] },
   { name: 'sim', beside: 'processor', paths: ['test/sim', 'test/scenarios', 'test/rehearsal'] },
   { name: 'unit', beside: 'processor', paths: ['test/unit'] },
   { name: 'property', beside: 'processor', paths: ['test/property'] },
-  { name: 'lua', beside: 'servers', workers: 2, paths: ['test/lua'], secondAttempt: true },
-  { name: 'contract', beside: 'servers', workers: 2, paths: ['test/contract'], secondAttempt: true },
-  { name: 'integration', workers: 3, paths: ['test/integration'], secondAttempt: true },
-  { name: 'released', workers: 2, paths: ['test/released'], secondAttempt: true },
-  { name: 'cli', beside: 'programs', workers: 2, paths: ['test/cli'], secondAttempt: true },
-  { name: 'terminal', beside: 'programs', workers: 2, paths: ['test/terminal'], secondAttempt: true },
-  { name: 'chaos', beside: 'programs', workers: 2, paths: ['test/chaos'], secondAttempt: true },
-  { name: 'long', workers: 1, paths: ['test/long'], ci: false, secondAttempt: true },
+  { name: 'lua', beside: 'servers', workers: 2, paths: ['test/lua'] },
+  { name: 'contract', beside: 'servers', workers: 2, paths: ['test/contract'] },
+  { name: 'integration', workers: 3, paths: ['test/integration'] },
+  { name: 'released', workers: 2, paths: ['test/released'] },
+  { name: 'cli', beside: 'programs', workers: 2, paths: ['test/cli'] },
+  { name: 'terminal', beside: 'programs', workers: 2, paths: ['test/terminal'] },
+  { name: 'chaos', beside: 'programs', workers: 2, paths: ['test/chaos'] },
+  { name: 'long', workers: 1, paths: ['test/long'], ci: false },
 ];
 
 /** Folders of test/ that hold helpers, not tests. */

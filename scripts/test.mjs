@@ -1,11 +1,11 @@
 // `npm test`: bootstrap, then every suite without the files that scripts/suites.mjs assigns to the long run. The last
-// line is the total: `N passed, N failed`.
+// line is the total: `N passed, N failed`, followed by `, N skipped` if any test was skipped.
 //   node scripts/test.mjs unit cli        only these suites
 //   node scripts/test.mjs --long          what `npm test` leaves out
 //   node scripts/test.mjs --all           both, the short part first
 //   … --ci                                without test/long
 // A slow test is never ended. A suite in which no test starts or ends for STILL_MINUTES counts as hung: it is ended,
-// and the test that hung is named. In a suite with servers or programs a file with a failed test is run once more
+// and the test that hung is named. A file that had only staging failures is run once more
 // (second-attempt.mjs), and the lines above the total name it.
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 import { builtRelease, RELEASES } from './releases.mjs';
 import { newRunFolder, removeRunFolder } from './run-folder.mjs';
-import { afterBoth, filesToRepeat, label } from './second-attempt.mjs';
+import { filesToRepeat, label, mergeAttempts } from './second-attempt.mjs';
 import { DEEPER, isLong, suites } from './suites.mjs';
 
 /** Slower files are named, so that whoever slows `npm test` down sees it. */
@@ -68,8 +68,8 @@ async function runTests(suite, files, workers) {
       'run',
       ...files,
       '--no-isolate',
-      // Where a failure counts at once, slowness must be none. A test that hangs is still found, below.
-      ...(suite.secondAttempt ? [] : ['--testTimeout=0']),
+      // A search takes as long as the machine needs. A test that hangs is still found, below.
+      ...(suite.beside === 'processor' ? ['--testTimeout=0'] : []),
       `--maxWorkers=${workers}`,
       ...(workers > 1 ? ['--fileParallelism'] : []),
       `--reporter=${join(root, 'scripts', 'heartbeat-reporter.mjs')}`,
@@ -132,19 +132,20 @@ async function runTests(suite, files, workers) {
   /** @type {import('./second-attempt.mjs').Failure[]} */
   const failed = lines
     .filter(({ is, why }) => is === 'failed' || (is === 'end' && why))
-    .map(({ file, name, why }) => ({ file, name, why }));
+    .map(({ file, name, why, staging }) => ({ file, name, why, staging }));
   const tail = () => (output.trim() ? `its last output:\n${output.trim().slice(-2000)}` : 'it wrote nothing');
   if (hung) {
     const open = unfinished(lines);
     const why = `stood still: no test started or ended for ${still} minutes; ${tail()}`;
-    failed.push(...(open.length > 0 ? open : [{}]).map(({ file, name }) => ({ file, name, why, hung })));
+    failed.push(...(open.length > 0 ? open : [{}]).map(({ file, name }) => ({ file, name, why })));
   } else if (code !== 0 && failed.length === 0) {
     failed.push({ file: undefined, name: undefined, why: `the runner ended with ${code}; ${tail()}` });
   } else if (code === 0 && lines.at(-1)?.is !== 'done') {
     failed.push({ file: undefined, name: undefined, why: `the runner did not come to its end; ${tail()}` });
   }
   const slow = lines.filter(({ is, ms }) => is === 'end' && ms > SLOW_FILE_MS).sort((a, b) => b.ms - a.ms);
-  return { passed: lines.filter(({ is }) => is === 'passed').map(label), failed, slow };
+  const [passed, skipped] = ['passed', 'skipped'].map((state) => lines.filter(({ is }) => is === state));
+  return { passed, skipped, failed, slow };
 }
 
 function readLines(path) {
@@ -174,14 +175,16 @@ const howToRun = ({ file, name }) =>
 const show = (heading, failure) =>
   [`${heading} ${label(failure)}`, firstLines(failure.why), howToRun(failure)].filter(Boolean).forEach(say);
 
-const totals = { passed: 0, failed: 0 };
+const totals = { passed: 0, failed: 0, skipped: 0 };
+const countsText = ({ passed, failed, skipped }) =>
+  `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 const secondAttempts = [];
 
-async function secondAttempt(suite, files, first) {
-  const again = filesToRepeat(suite, files, first.failed);
+async function secondAttempt(suite, first) {
+  const again = filesToRepeat(first.failed);
   if (again.length === 0) return first;
   for (const failure of first.failed) show('first attempt:', failure);
-  const both = afterBoth(first, await runTests(suite, again, 1));
+  const both = mergeAttempts(first, await runTests(suite, again, 1));
   secondAttempts.push(...both.notes);
   return both;
 }
@@ -189,17 +192,21 @@ async function secondAttempt(suite, files, first) {
 async function runPart(suite, files, workers) {
   const from = performance.now();
   const first = await runTests(suite, files, workers);
-  const result = await secondAttempt(suite, files, first);
+  const result = await secondAttempt(suite, first);
   const passed = result.passed.length;
+  const skipped = result.skipped.length;
   const { failed } = result;
   if (passed + failed.length === 0)
     failed.push({ file: undefined, name: undefined, why: `${files.join(', ')}: no test ran` });
   for (const failure of failed) show('FAILED', failure);
   totals.passed += passed;
   totals.failed += failed.length;
+  totals.skipped += skipped;
+  for (const test of result.skipped) say(`skipped ${label(test)}`);
+  const counts = countsText({ passed, failed: failed.length, skipped });
   const title = files.length === 1 ? files[0] : `${suite.name} (${plural(files.length, 'file')})`;
   const seconds = ((performance.now() - from) / 1000).toFixed(1);
-  say(`${failed.length === 0 ? 'ok  ' : 'FAIL'} ${title}: ${passed} passed, ${failed.length} failed, ${seconds} s`);
+  say(`${failed.length === 0 ? 'ok  ' : 'FAIL'} ${title}: ${counts}, ${seconds} s`);
   if (files.length > 1 && first.slow.length > 0)
     say(`     slowest: ${first.slow.map(({ file, ms }) => `${basename(file)} ${Math.round(ms / 1000)} s`).join(', ')}`);
 }
@@ -259,4 +266,4 @@ if (onlyLong || all) {
 if (totals.passed + totals.failed === 0) totals.failed = 1;
 process.exitCode = totals.failed === 0 ? 0 : 1;
 secondAttempts.forEach(say);
-say(`${totals.passed} passed, ${totals.failed} failed`);
+say(countsText(totals));

@@ -16,9 +16,13 @@ jobs:
   test:
     runs-on: ubuntu-latest
     timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
     container:
       # .ci/run installs Debian packages as root.
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       # The tests create network, mount and PID namespaces, and leave orphans for init to reap.
       options: --privileged --init
     steps:

@@ -1,39 +1,62 @@
-// A failure counts: which suites get a second attempt, what counts after one, and that `.ci/run` names it at its end.
+// A failure counts: which failures get a second attempt, what counts after one, and that `.ci/run` names it at its end.
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { afterBoth, filesToRepeat } from '../../scripts/second-attempt.mjs';
-import { suites } from '../../scripts/suites.mjs';
+import { filesToRepeat, mergeAttempts } from '../../scripts/second-attempt.mjs';
 
-const FILES = ['a', 'b', 'c', 'd', 'e', 'f'];
-const failure = (file?: string, name = 'x') => ({ file, name, why: 'wrong\nand more' });
+const root = resolve(import.meta.dirname, '../..');
+const failure = (file?: string) => ({ file, name: 'x', why: 'wrong\nand more' });
+const staging = (file: string) => ({ ...failure(file), staging: true });
 
 test.each([
-  ['unit', [failure('a')], []],
-  ['property', [failure('a')], []],
-  ['model', [failure('a')], []],
-  ['sim', [failure('a')], []],
-  ['integration', [failure('a'), failure('a', 'y'), failure('c')], ['a', 'c']],
-  ['integration', [failure()], FILES],
-  ['integration', FILES.map((file) => failure(file)), []],
-  ['integration', [{ ...failure('a'), hung: true }], []],
-])('second attempt: failures in %s → the files that run again (%#)', (name, failed, again) => {
-  const suite = suites.find((one) => one.name === name)!;
-  expect(filesToRepeat(suite, FILES, failed)).toEqual(again);
+  ['an assertion', [failure('a')], []],
+  ['a crashed runner', [failure()], []],
+  ['staging', [staging('a'), staging('a'), staging('c')], ['a', 'c']],
+  ['staging and an assertion in one file', [staging('a'), failure('a')], []],
+  ['staging and an assertion in two files', [staging('a'), failure('b')], ['a']],
+])('second attempt: %s → the files that run again', (_, failed, again) => {
+  expect(filesToRepeat(failed)).toEqual(again);
 });
 
 test.each([
-  ['passes', ['a > x', 'a > y'], [], 0, ['a > x: failed in the first']],
-  ['fails again', ['a > y'], ['x'], 1, ['a > x: failed twice']],
-  ['passes, and another fails', ['a > x'], ['y'], 0, ['a > x: failed in the first', 'a > y: failed in the second']],
-  ['passes, and a new one fails', ['a > x'], ['z'], 1, ['a > x: failed in the first', 'a > z: failed in the second']],
-])('second attempt: the test %s → counted and named', (_, passed, failed, count, notes) => {
-  const first = { passed: ['a > y'], failed: [failure('a')] };
-  const both = afterBoth(first, { passed, failed: failed.map((name) => failure('a', name)) });
-  expect(both.failed).toHaveLength(count);
-  expect(both.notes).toEqual(notes.map((note) => `second attempt: ${note}: wrong`));
+  ['passes', []],
+  ['cannot be staged again', [staging('a')]],
+  ['fails a test that passed before', [{ ...failure('a'), name: 'y' }]],
+])("second attempt: the file %s → that counts, and so does another file's failure", (_, failed) => {
+  const passed = [{ file: 'a', name: 'y' }];
+  const first = { passed, skipped: [{ file: 'a' }, { file: 'b' }], failed: [staging('a'), failure('b')] };
+  expect(mergeAttempts(first, { passed, skipped: [], failed })).toEqual({
+    passed,
+    skipped: [{ file: 'b' }],
+    failed: [failure('b'), ...failed],
+    notes: ['second attempt: a > x: wrong'],
+  });
+});
+
+test('second attempt: failures as vitest reports them → only the type of the error decides', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'seq-attempts-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const files = {
+    anomaly: `test('x', () => { throw new Error('StagingError: a fork, EADDRINUSE'); });`,
+    assertion: `test('x', () => { expect.soft(1).toBe(2); throw new StagingError('no port'); });`,
+    hook: `let lab; beforeAll(() => { throw new StagingError('no port'); }); afterAll(() => lab.close()); test('x', () => {});`,
+    listen: `test('x', () => { throw Object.assign(new Error('listen'), { code: 'EADDRINUSE' }); });`,
+  };
+  const header = `import { StagingError } from ${JSON.stringify(join(root, 'test/support/staging.ts'))};`;
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, `${name}.test.js`), header + text);
+  const report = join(folder, 'report');
+  const flags = ['--globals', '--no-isolate', '--maxWorkers=1', `--reporter=${root}/scripts/heartbeat-reporter.mjs`];
+  spawnSync(process.execPath, [join(root, 'node_modules/vitest/vitest.mjs'), 'run', ...flags], {
+    cwd: folder,
+    env: { SEQ_TEST_LINES: report },
+  });
+  const lines = readFileSync(report, 'utf8').trim().split('\n');
+  const failed = lines.map((line) => JSON.parse(line)).filter(({ why }) => why);
+  expect(failed).toHaveLength(4);
+  const repeated = filesToRepeat(failed).map((file) => basename(file, '.test.js'));
+  expect(repeated.sort()).toEqual(['hook', 'listen']);
 });
 
 test('second attempt: .ci/run names those of every step right above its last line', () => {
@@ -43,8 +66,8 @@ test('second attempt: .ci/run names those of every step right above its last lin
     writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   program('node', '');
   program('npx', '');
-  program('npm', '[ "$2" = lint ] || printf "second attempt: in %s\\n3 passed, 0 failed\\n" "$1"');
-  const { stdout, status } = spawnSync(resolve(import.meta.dirname, '../../.ci/run'), {
+  program('npm', '[ "$2" = lint ] || printf "second attempt: in %s\\n3 passed, 0 failed, 1 skipped\\n" "$1"');
+  const { stdout, status } = spawnSync(join(root, '.ci/run'), {
     encoding: 'utf8',
     env: { PATH: `${programs}:${process.env['PATH']}` },
   });
@@ -52,7 +75,7 @@ test('second attempt: .ci/run names those of every step right above its last lin
     '== second attempts: 2',
     'second attempt: in test',
     'second attempt: in run',
-    '8 passed, 0 failed',
+    '8 passed, 0 failed, 2 skipped',
   ]);
   expect(status).toBe(0);
 });
