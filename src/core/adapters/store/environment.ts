@@ -9,6 +9,7 @@ import { syncDirectory, type ChainFile, type FileOnDisk, type Table, type TableK
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
 import { PageReader } from './page-reader.js';
+import { STORE_FILE_MODE } from './permissions.js';
 import { lmdbSays, unreadable } from './store-errors.js';
 import { MOST_PAGES } from './tree-pages.js';
 
@@ -80,6 +81,8 @@ function openTables(dir: string, path: string): Tables {
       overlappingSync: false,
       maxDbs: 8,
       mapSize: room.bytes,
+      // lmdb reads this option, but its types do not declare it.
+      ...{ permissionsMode: STORE_FILE_MODE },
       ...BINARY,
     });
     try {

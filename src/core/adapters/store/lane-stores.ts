@@ -3,7 +3,6 @@
 // own window of keys, and its own check when it is opened.
 import { existsSync } from 'node:fs';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { makeFolder } from '../../base/home.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { genesisHash } from '../../format/block.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -18,12 +17,13 @@ import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { RecentRecords } from './recent-records.js';
 import { noteOwner } from './owner-record.js';
+import { createStoreDirectory } from './permissions.js';
 import { readProof, writeProof } from './proof-record.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { readRosterRecord, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
-import { cannotBeMade, closed as storeClosed, readFailed } from './store-errors.js';
+import { closed as storeClosed, readFailed } from './store-errors.js';
 import { settleRecords } from './stored-history.js';
 import { takeWriterLock } from './writer-lock.js';
 
@@ -68,11 +68,7 @@ export class LaneStores {
    * STORE_WRITE_FAILED (74), or the reason of `watcher.signal`.
    */
   static async open(dir: string, watcher: StoreOpening = {}): Promise<LaneStores> {
-    try {
-      makeFolder(dir);
-    } catch (error) {
-      throw cannotBeMade(dir, error);
-    }
+    createStoreDirectory(dir);
     const lock = takeWriterLock(dir);
     const { afterCrash } = lock;
     let environment: Environment | undefined;

@@ -5,7 +5,6 @@ import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } f
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { amended, EXIT, SeqError } from '../../base/errors.js';
-import { makeFolder } from '../../base/home.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import { keyNamesOf } from '../../format/items.js';
@@ -20,7 +19,8 @@ import { chainPath, markFirstChain, openFirstChain } from './first-layout.js';
 import { LaneStores } from './lane-stores.js';
 import type { LmdbStore } from './lmdb-store.js';
 import { ResidentPages } from './resident-pages.js';
-import { cannotBeMade, notEmpty } from './store-errors.js';
+import { createStoreDirectory } from './permissions.js';
+import { notEmpty } from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 
 /** Each key that a transaction adds or removes may touch a page of its own, and the kernel maps its neighbours, too. */
@@ -56,11 +56,7 @@ export interface Restoring {
 
 /** Throws STORE_NOT_EMPTY (76), what `LaneStores.open` throws, and what the source throws. */
 export async function restoreStore(dir: string, restoring: Restoring): Promise<void> {
-  try {
-    makeFolder(dir);
-  } catch (error) {
-    throw cannotBeMade(dir, error);
-  }
+  createStoreDirectory(dir);
   const lock = lockForRestore(dir);
   const draft = join(dir, 'restore.draft');
   const discard = (): void => rmSync(draft, { recursive: true, force: true });
