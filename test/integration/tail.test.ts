@@ -182,6 +182,7 @@ describe('tail: what is handed out', () => {
         })(),
       ).rejects.toMatchObject({ code: 'BLOCK_UNREADABLE' });
       expect(found).toEqual([1, 2, 3]);
+      expect(await heights({ nodes, archives: async () => [archiveOf(writer.blocks)] })).toEqual(upTo(9));
     },
   );
 
@@ -238,14 +239,16 @@ describe('tail: below the floor', () => {
         }),
         'other chain',
       );
-      const short = archiveOf(writer.blocks.slice(0, 12), 'short');
+      const short = archiveOf(writer.blocks.slice(0, 8), 'short');
+      const longer = archiveOf(writer.blocks.slice(0, 12), 'longer');
+      expect(await heights({ nodes, from: 1, archives: async () => [forged, other, longer] })).toEqual(upTo(21));
       expect(await heights({ nodes })).toEqual(upTo(21, 16));
       expect(await heights({ nodes, from: 1, archives: async () => [forged, other, short, good] })).toEqual(upTo(21));
       expect(await heights({ nodes, from: 3, to: 7, archives: async () => [good] })).toEqual(upTo(7, 3));
       const error = await failing({ nodes, from: 1, archives: async () => [forged, other, short] });
       expect(error).toMatchObject({ code: 'BELOW_FLOOR', exit: 66, message: expect.stringContaining('16 and above') });
       expect(error.why).toMatch(
-        /forged: its block 1 .* hash.*other chain: its block 15 .* committed block on the nodes.*short: the source ends at height 12/,
+        /forged: its block 9 .* hash.*other chain: its block 15 .* committed block.*short: the source ends at height 8/,
       );
     },
   );

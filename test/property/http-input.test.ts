@@ -232,8 +232,7 @@ describe('fuzz: a peer’s feed', () => {
           fc.option(bend),
           fc.option(fc.tuple(fc.nat(6), junk)),
           fc.integer({ min: 1, max: 4000 }),
-          fc.boolean(),
-          async (status, bent, odd, cut, anchored) => {
+          async (status, bent, odd, cut) => {
             const sent = [...lines];
             if (bent) {
               const value = { ...(JSON.parse(lines[bent.at]!) as object), [bent.field]: bent.to };
@@ -258,14 +257,12 @@ describe('fuzz: a peer’s feed', () => {
                 to: 6,
                 signal: AbortSignal.timeout(5000),
                 idleMs: 2000,
-                ...(anchored ? { anchor: blocks[5]!.hash } : {}),
               }))
                 got.push(block.hash);
               expect(got.length).toBe(6);
             } catch (error) {
               expect(error).toBeInstanceOf(SeqError);
               expect((error as SeqError).message.length).toBeLessThan(600);
-              if (anchored) expect(got).toEqual([]);
             }
             expect(got).toEqual(blocks.slice(0, got.length).map(({ hash }) => hash));
           },

@@ -19,7 +19,8 @@ export default class StreamTail extends SeqCommand {
   static override description = [
     'Blocks are read from a quorum of nodes, so nothing is printed before it is committed. Blocks ' +
       'that the nodes no longer retain come from --store, --backup, --peer or the running sequencers, ' +
-      'once their hash chain is verified up to a block that is committed on the nodes.',
+      'once their hash chain is verified up to a block that is committed on the nodes. If one of these ' +
+      'sources is damaged or stops, the command names it on stderr and continues with the next one.',
     'With --items, each line has the height, the index and the item, separated by tabs. Printable ' +
       'UTF-8 is printed unchanged, and anything else as base64:…. --raw prints only the bytes of each ' +
       'item and a newline. A block built by a child process (--producer exec) is printed as a single ' +
@@ -109,10 +110,11 @@ export default class StreamTail extends SeqCommand {
       limit: flags.limit ?? Infinity,
     });
     this.step('reading committed blocks');
+    const onFailover = (message: string): void => this.note(`warning: ${message}`);
     const tail = (options: TailOptions) => (cursor ? tailFromCursor(cursor, options) : tailBlocks(options));
     const blocks =
       cluster === null
-        ? readOffline({ ...local, from, to: flags.to, cursor })
+        ? readOffline({ ...local, from, to: flags.to, cursor, onFailover })
         : tail({
             nodes: cluster.nodes,
             limitMs: cluster.nodeTimeoutMs,
@@ -124,6 +126,7 @@ export default class StreamTail extends SeqCommand {
             open: cluster.openMember,
             recovered: nodesAfterRecovery(cluster, () => this.cluster()),
             onWait: (reason) => this.note(`waiting: ${reason}`),
+            onFailover,
             archives: (view) =>
               openArchives({
                 followsMoves: true,

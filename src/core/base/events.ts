@@ -73,6 +73,8 @@ export type SeqEvent =
     }
   /** The local store has begun anew, at this block. */
   | { type: 'store-begun'; height: Height; why: string }
+  /** A peer or the backup could not supply a block, and another copy was used. */
+  | { type: 'copy-skipped'; source: string; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }
   | { type: 'alarm'; code: AlarmCode; reason: string; node?: string; height?: Height }
   /**

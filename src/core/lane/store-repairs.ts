@@ -1,12 +1,15 @@
 // Repairs damaged blocks of the local store while the sequencer runs (docs/PROTOCOL.md section 7). The store gives a
-// damaged block to nobody. Here the right bytes are fetched, first from the nodes, then from the feeds of peers. The
+// damaged block to nobody. Here the right bytes are fetched, from the nodes, the peers or the backup. The
 // store checks them against the hashes that it has, so no source has to be trusted.
 import type { PeerPort } from '../base/peer-port.js';
 import type { EmitEvent } from '../base/events.js';
 import { feedOf, type SequencerFacts } from '../format/presence.js';
+import type { BackedBlocks } from '../base/trimmed.js';
+import { backupCopy, nodeCopy, peerCopy } from '../nodes/block-copies.js';
+import { BlockSource, type BlockCopy } from '../nodes/block-source.js';
 import { pause } from '../nodes/pause.js';
 import type { ProbeResult } from '../nodes/probe.js';
-import type { ChainStore, Clock, CommittedBlock, DamagedBlock, NodePort, Random } from '../base/ports.js';
+import type { ChainStore, Clock, DamagedBlock, NodePort, Random } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
@@ -24,6 +27,7 @@ export interface StoreRepairsOptions {
   url: string;
   peers: readonly string[];
   peerPort: PeerPort;
+  backup?: BackedBlocks | undefined;
 }
 
 export class StoreRepairs {
@@ -92,7 +96,7 @@ export class StoreRepairs {
       type: 'store',
       state: 'damaged',
       height,
-      why: `${why}; the block is not served until a valid copy is fetched from the nodes or a peer`,
+      why: `${why}; the block is not served until a valid copy is fetched from the nodes, a peer or the backup`,
     });
     if (this.running) return;
     this.running = true;
@@ -104,21 +108,20 @@ export class StoreRepairs {
     // The current reader of the store must finish first: a repaired block must not appear in the middle of its read.
     await Promise.resolve();
     while (store.damaged !== undefined && store.damaged.size > 0 && !this.signal.aborted) {
-      for (const height of [...store.damaged.keys()]) await this.repair(height);
+      const source = new BlockSource(await this.copies(), { signal: this.signal });
+      for (const height of [...store.damaged.keys()]) await this.repair(height, source);
       if (store.damaged.size > 0) await pause(clock, TIMES.storeRepairMs);
     }
     this.running = false;
   }
 
-  private async repair(height: Height): Promise<void> {
+  private async repair(height: Height, source: BlockSource): Promise<void> {
     const { store, emit } = this.options;
     try {
-      for await (const { block, from } of this.copies(height)) {
-        if (this.signal.aborted) return;
-        if (!(await store.repair!(block))) continue;
-        emit({ type: 'store', state: 'repaired', height, why: `a valid copy of the block was fetched from ${from}` });
-        return;
-      }
+      const found = await source.find(height, (block) => store.repair!(block));
+      if (found === undefined) return;
+      const why = `a valid copy of the block was fetched from ${found.copy.name}`;
+      emit({ type: 'store', state: 'repaired', height, why });
     } catch (error) {
       if (this.signal.aborted) return;
       const why = error instanceof Error ? error.message : String(error);
@@ -126,28 +129,17 @@ export class StoreRepairs {
     }
   }
 
-  /** The block as the nodes have it, then as the peers have it. */
-  private async *copies(height: Height): AsyncGenerator<{ block: CommittedBlock; from: string }> {
-    for (const node of this.nodes()) {
-      const read = await node.read({ from: height, to: height, limit: 1, data: true }, TIMES.storeRepairMs);
-      const entry = read.outcome === 'accepted' ? read.value.entries[0] : undefined;
-      if (entry?.height !== height || entry.data === undefined) continue;
-      const { hash, parent, timestamp, epoch, data } = entry;
-      yield { block: { height, hash, parent, timestamp, epoch, data }, from: node.id };
-    }
-    const { url, peers, peerPort } = this.options;
+  private async copies(): Promise<BlockCopy[]> {
+    const { url, peers, peerPort, backup } = this.options;
     const seen = await this.probeNodes();
     const shown = seen.replies.flatMap((reply) =>
       reply?.outcome === 'accepted' ? reply.value.sequencers.map(feedOf) : [],
     );
-    for (const peer of new Set([...peers, ...shown])) {
-      if (peer === '' || peer === url) continue;
-      try {
-        // The store proves the block by its own hashes.
-        for await (const block of peerPort.blocks(peer, height, height, this.signal)) yield { block, from: peer };
-      } catch {
-        // Another peer may have it.
-      }
-    }
+    const others = [...new Set([...peers, ...shown])].filter((peer) => peer !== '' && peer !== url);
+    return [
+      ...this.nodes().map((node) => nodeCopy(node, TIMES.storeRepairMs)),
+      ...others.map((peer) => peerCopy(peer, peerPort, this.signal)),
+      ...(backup ? [backupCopy(backup)] : []),
+    ];
   }
 }

@@ -1,8 +1,7 @@
 // Reads committed blocks below the nodes' retained range from another sequencer's feed (docs/PROTOCOL.md section 7).
 // The feed is verified, never trusted. Every block's hash is recomputed, and its parent link is followed from a block
-// that the caller has (`after`). The caller may know the last block of the range from the nodes (`anchor`). Then no
-// block is handed out before the chain has reached it. Without an end (`to`) the feed is live: it ends when the peer
-// ends it. No hash covers the epoch: that is only the peer's claim.
+// that the caller has (`after`). A BlockSource anchors the range to a trusted hash. Without an end (`to`) the feed is
+// live: it ends when the peer ends it. No hash covers the epoch: that is only the peer's claim.
 import type { IncomingMessage } from 'node:http';
 import { advice } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
@@ -14,7 +13,6 @@ import type { CommittedBlock } from '../base/ports.js';
 import { resolver } from '../base/resolver.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
-import { provenRange } from './proven-range.js';
 
 export interface PeerRange {
   /** Base URL of the peer's HTTP server. */
@@ -26,8 +24,6 @@ export interface PeerRange {
   after: { height: Height; hash: Hash | null };
   /** Last wanted height. The peer must have it. Without it the feed is live, and blocks come as they are committed. */
   to?: Height;
-  /** The proven hash of block `to`. Without it the links are checked, but a peer could have made up the whole range. */
-  anchor?: Hash;
   token?: string;
   tls?: ClientTls;
   /** The reader is a sequencer or a backup. The peer keeps feeds free for those. */
@@ -35,8 +31,6 @@ export interface PeerRange {
   signal: AbortSignal;
   /** The longest time in which nothing arrives. */
   idleMs?: number;
-  /** Payload bytes kept while proving. A longer range is fetched a second time and compared with the proven hashes. */
-  keepBytes?: number;
   /** Called with the peer's error when it refuses or ends the feed, before the error is thrown. */
   onRefusal?(error: SequencerError): void;
   /** Called when the feed has begun, which may be long before its first block. */
@@ -84,26 +78,8 @@ export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<Committed
       changed: 'nothing',
       next: [advice('--peer http://HOST:PORT')],
     });
-  const { to } = range;
-  if (to === undefined || range.anchor === undefined) {
-    if (to === undefined || to > range.after.height) yield* linked(range, range.after, to);
-    return;
-  }
-  yield* provenRange((from, last) => linked(range, { height: from - 1, hash: null }, last), {
-    after: range.after,
-    to,
-    anchor: range.anchor,
-    pieceBytes: range.keepBytes,
-    mismatch: (what, why) => peerError(range.url, 'CHAIN_MISMATCH', what, why),
-  });
-}
-
-/** Reads the feed once. Every block must have the right height, the right parent and the right hash. */
-async function* linked(
-  range: PeerRange,
-  after: PeerRange['after'],
-  to: Height | undefined,
-): AsyncGenerator<CommittedBlock> {
+  const { after, to } = range;
+  if (to !== undefined && to <= after.height) return;
   let { height, hash } = after;
   for await (const line of feedLines(range, after.height + 1, to)) {
     const block = blockOf(line);

@@ -4,11 +4,12 @@ import type { CommittedBlock } from '../base/public-types.js';
 import { advice } from '../base/steps.js';
 import type { Cursor } from '../format/cursor.js';
 import type { Height } from '../protocol/types.js';
-import { together, type Archive } from './tail-archive.js';
+import { BlockSource, BlockUnavailable, type BlockSourceOptions } from '../nodes/block-source.js';
+import type { Archive } from './tail-archive.js';
 
 export type LocalArchive = Archive & { first(): Height; head(): Height };
 
-export interface OfflineRange {
+export interface OfflineRange extends Pick<BlockSourceOptions, 'onFailover'> {
   from: Height | 'floor' | 'head';
   to: Height | undefined;
   cursor?: Cursor | undefined;
@@ -30,14 +31,54 @@ export async function* readLocal(
   const first = Math.max(1, from === 'floor' ? floor : from === 'head' ? head : from);
   if (cursor && cursor.height > head) throw notInArchive(newest, cursor);
   let parent: string | undefined;
-  const archive = first < newest.first() ? together(archives) : newest;
-  for await (const block of archive.read(first, Math.min(to, head), options.signal)) {
-    if (block.height === cursor?.height && block.hash !== cursor.hash) throw notInArchive(archive, cursor);
+  const last = Math.min(to, head);
+  const blocks = other
+    ? readBoth(newest, other, { ...options, first, last }, unlinked)
+    : newest.read(first, last, options.signal);
+  for await (const block of blocks) {
+    if (block.height === cursor?.height && block.hash !== cursor.hash)
+      throw notInArchive(block.height < newest.first() ? (other ?? newest) : newest, cursor);
     options.signal?.throwIfAborted();
     if (block.parent !== (parent ?? block.parent))
       throw unlinked(`block ${block.height} does not follow the block below it`);
     parent = block.hash;
     yield block;
+  }
+}
+
+/** Without nodes, the archive with the highest head defines the chain. The other one supplies what that one lacks. */
+async function* readBoth(
+  newest: LocalArchive,
+  other: LocalArchive,
+  options: BlockSourceOptions & { first: Height; last: Height },
+  unlinked: (why: string) => SeqError,
+): AsyncGenerator<CommittedBlock> {
+  const { first, last, signal } = options;
+  let next = first;
+  // Older history is not anchored first, because that would read a whole backup in order to print one block.
+  if (next < newest.first() && next >= other.first() && next <= other.head())
+    for await (const block of other.read(next, Math.min(last, other.head(), newest.first() - 1), signal)) {
+      yield block;
+      next += 1;
+    }
+  try {
+    if (next > last) return;
+    for await (const block of newest.read(next, last, signal)) {
+      yield block;
+      next += 1;
+    }
+  } catch (cause) {
+    // The other archive may hold an abandoned chain, so a replacement must link up to the head.
+    const source = new BlockSource([newest, other], options);
+    const top = await source.find(newest.head(), () => true);
+    if (top === undefined) throw cause;
+    try {
+      yield* source.readAnchored({ from: next, to: top.block.height, anchor: top.block.hash, last });
+    } catch (error) {
+      if (!(error instanceof BlockUnavailable)) throw error;
+      if (error.faults.some(({ kind }) => kind === 'conflict')) throw unlinked(error.message);
+      throw error.faults.find(({ kind }) => kind === 'failed')?.error ?? error.trimmed ?? cause;
+    }
   }
 }
 

@@ -6,7 +6,8 @@ import type { CommittedBlock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import { movedTo } from '../nodes/forwarding-addresses.js';
 import { fetchFromPeer, refuseTrimmed, type PeerRange } from '../nodes/peer-feed.js';
-import { NotReached, type Archive } from './tail-archive.js';
+import { NotReached } from '../nodes/block-source.js';
+import type { Archive } from './tail-archive.js';
 
 export interface PeerAccess {
   token?: string;

@@ -3,6 +3,7 @@
 // be proven or read ends the stream with a reason. docs/PROTOCOL.md sections 7 and 9.
 import { advice, seq } from '../base/steps.js';
 import { pause } from '../nodes/pause.js';
+import { isErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
 import { cursorLost, type Cursor } from '../format/cursor.js';
@@ -12,12 +13,14 @@ import type { ClusterView } from '../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../nodes/node-probe.js';
 import { membershipOf } from '../nodes/membership.js';
 import type { TailContext } from './tail-context.js';
-import { readArchives, type Archive, type Range } from './tail-archive.js';
+import type { AnchoredRange, BlockSourceOptions, BlockUnavailable } from '../nodes/block-source.js';
+import { belowFloor, readArchives, type Archive } from './tail-archive.js';
 import { followHead, type Followed } from './tail-follow.js';
 import { TailNodes } from './tail-nodes.js';
 import { readRetained, type RetainedNode } from './tail-retained.js';
 
-export interface TailOptions extends Omit<TailContext, 'configured' | 'configuration'> {
+export interface TailOptions
+  extends Omit<TailContext, 'configured' | 'configuration'>, Pick<BlockSourceOptions, 'onFailover'> {
   /** A height, the lowest that the nodes retain, or the newest committed one. */
   from: Height | 'floor' | 'head';
   /** Ends after this height. */
@@ -30,7 +33,7 @@ export interface TailOptions extends Omit<TailContext, 'configured' | 'configura
   recovered?: () => Promise<Reopened | null>;
   /** Called once for each reason while following waits for a quorum. */
   onWait?: (reason: string) => void;
-  /** Called only when the range starts below what the nodes retain. */
+  /** Called only for blocks that the nodes have trimmed or cannot return. */
   archives?: (view: ClusterView) => Promise<Archive[]>;
 }
 
@@ -88,6 +91,19 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
   const end = Math.min(options.to ?? Infinity, options.follow ? Infinity : probe.committed.height);
   let fruitless = 0;
 
+  async function* fromArchives(
+    ranges: readonly AnchoredRange[],
+    toError: (failure: BlockUnavailable) => SeqError,
+  ): AsyncGenerator<CommittedBlock> {
+    fruitless = 0;
+    for await (const block of readArchives((await options.archives?.(probe.view)) ?? [], ranges, toError, options)) {
+      if (parent !== null && block.parent !== parent) throw broken(block.height);
+      yield block;
+      parent = block.hash;
+      next = block.height + 1;
+    }
+  }
+
   while (next <= end && !signal?.aborted) {
     const { nodes, committed } = probe;
     const context = {
@@ -97,6 +113,8 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
       configured: probe.view.configured,
     };
     const to = Math.min(end, committed.height);
+    const toHead =
+      committed.hash === null ? [] : [{ from: next, to: committed.height, anchor: committed.hash, last: to }];
     // Nodes that hold the next block come first, the ones furthest ahead before the others.
     const holders = nodes
       .filter((n) => n.view.floor < next && n.view.head >= next)
@@ -105,21 +123,10 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
     const trimmed = nodes.filter((n) => n.view.floor >= next).sort((a, b) => a.view.floor - b.view.floor)[0];
     if (next <= to && trimmed !== undefined && (holders.length === 0 || fruitless > 1)) {
       const { floor, floorHash } = trimmed.view;
-      const archives = (await options.archives?.(probe.view)) ?? [];
       const toFloor = { from: next, to: floor, anchor: floorHash, last: Math.min(to, floor) };
       // The floor has passed this reader, and would do so again. So it reads up to the head, if an archive has that.
-      const toHead: Range | undefined =
-        parent !== null && committed.hash !== null && to > floor
-          ? { from: next, to: committed.height, anchor: committed.hash, last: to }
-          : undefined;
-      fruitless = 0;
-      for await (const block of readArchives(archives, toFloor, signal, toHead)) {
-        if (parent !== null && block.parent !== parent) throw broken(block.height);
-        yield block;
-        parent = block.hash;
-        next = block.height + 1;
-      }
-      if (signal?.aborted) return;
+      const ranges = parent !== null && to > floor ? [...toHead, toFloor] : [toFloor];
+      yield* fromArchives(ranges, (failure) => belowFloor(toFloor, failure));
       continue;
     }
     const before = next;
@@ -143,7 +150,12 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
     } else {
       // The range was trimmed under the reader, or nodes went away. Probe again. Without progress, end with a reason.
       fruitless = next === before ? fruitless + 1 : 0;
-      if (fruitless > (options.follow ? FRUITLESS_PROBES : 2)) throw unreadable(next, probe.view);
+      if (fruitless > (options.follow ? FRUITLESS_PROBES : 2)) {
+        const error = unreadable(next, probe.view);
+        if (toHead.length === 0) throw error;
+        yield* fromArchives(toHead, () => error);
+        continue;
+      }
       const waited = await (options.follow ? probePatiently : probeOrThrow)(options, members);
       if (!('view' in waited)) return yield* goOn(waited, next, parent);
       probe = waited;
@@ -178,7 +190,7 @@ async function probeOrThrow(options: TailOptions, members: TailNodes): Promise<P
     ({ view, probes } = await inspectWithProbes({ ...options, nodes: members.nodes }));
   const nodes = admittedNodes(probes, view, members.nodes);
   if (nodes.length < view.quorum || view.committed === null) {
-    const code = view.verdict === 'CRIT' && view.reasonCode !== 'OK' ? view.reasonCode : 'NO_QUORUM';
+    const code = view.verdict === 'CRIT' && isErrorCode(view.reasonCode) ? view.reasonCode : 'NO_QUORUM';
     throw new SeqError({
       code,
       exit: EXIT.noQuorum,

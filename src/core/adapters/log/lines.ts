@@ -132,6 +132,8 @@ export function lineOf(event: SeqEvent): LogLine {
         same: sameness(type, event.code, event.node ?? '', event.reason),
         ...(event.node !== undefined && { topic: { subject: `node ${event.node}` } }),
       };
+    case 'copy-skipped':
+      return { level: 'warn', message: event.why, fields, same: sameness(type, event.source) };
     case 'store-begun':
       return { level: 'info', message: `the store now starts at block ${event.height}: ${event.why}`, fields };
     case 'window':

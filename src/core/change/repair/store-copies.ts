@@ -9,7 +9,8 @@ import { SeqError } from '../../base/errors.js';
 import type { AbsentSequencer } from '../../inspect/view/presence.js';
 import { inWords } from '../../inspect/view/lease.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { NotReached, type Archive } from '../../read/tail-archive.js';
+import { NotReached } from '../../nodes/block-source.js';
+import type { Archive } from '../../read/tail-archive.js';
 
 export interface StoreCopy {
   store: string;

@@ -83,6 +83,7 @@ export class BringUp {
         anew: mayBeginAnew ? this.anew() : undefined,
         peerPort,
         signal: this.signal,
+        onFailover: (why, fault) => emit({ type: 'copy-skipped', source: fault.copy.name, height: fault.height, why }),
         apply: (block) => {
           if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile
           if (block.height === store.head().height + 1) return this.taker.follow(block, block.epoch);

@@ -1,19 +1,26 @@
 // Fetches blocks that the nodes have trimmed from other sequencers and from the backup (docs/PROTOCOL.md section 7). It
-// fetches only up to a hash that the nodes prove. It asks one source after the other. When a source fails, the blocks
-// that it has delivered stay. A store that may begin anew begins no higher than a source's de-duplication window, so
-// that it remembers the same keys.
+// fetches only up to a hash that the nodes prove. When no copy has the next block, the blocks that were delivered
+// stay. A store that may begin anew begins no higher than a source's de-duplication window, so that it remembers the
+// same keys.
 import { advice } from '../../base/steps.js';
 import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
+import type { BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { joined, lowestTrimmed, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
+import { backupCopy, peerCopy } from '../../nodes/block-copies.js';
+import {
+  BlockSource,
+  BlockUnavailable,
+  type BlockCopy,
+  type BlockSourceOptions,
+  type CopyFault,
+} from '../../nodes/block-source.js';
 
 /** A cause may quote a peer. */
 const MAX_CAUSE_CHARACTERS = 300;
 
-export interface CatchUpOptions {
+export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
   head(): { height: Height; hash: Hash };
   /** Proven by a node: the block at its floor. */
   to: { height: Height; hash: Hash };
@@ -35,9 +42,7 @@ export interface BeginAnew {
   takes: 'all' | 'stored' | 'needed';
 }
 
-interface Source {
-  name: string;
-  read: ReadBlocks;
+interface CatchUpCopy extends BlockCopy {
   /** Its lowest block, and the lowest one of its de-duplication window. */
   begins(): Promise<{ stored: Height; needed: Height }>;
 }
@@ -47,45 +52,54 @@ export class OtherChain extends Error {}
 
 /** Resolves when the store has reached `to`. Throws OtherChain, or SeqError NO_PEER when nobody supplies them. */
 export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
-  const { head, to, anew } = options;
-  const unread = new Map<string, unknown>();
-  const sources = sourcesOf(options, unread);
-  const failures = new Map<Source, unknown>();
-  const attempt = async (source: Source, start: () => Height | Promise<Height>): Promise<boolean> => {
+  const copies = copiesOf(options);
+  const source = new BlockSource(copies, options);
+  let start = await chooseStart(copies, options);
+  while (!options.signal.aborted) {
     try {
-      await fetchFrom(source, await start(), options);
+      return await fetchFrom(source, start, options);
     } catch (error) {
-      if (error instanceof OtherChain) throw error;
-      failures.set(source, error);
+      if (options.signal.aborted) return;
+      if (!(error instanceof BlockUnavailable)) throw error;
+      // The nodes may have supplied the blocks in the meantime.
+      if (options.head().height >= options.to.height) return;
+      const first = error.trimmed?.firstHeight ?? 0;
+      if (first <= start || !mayBeginAt(first, options)) throw notSupplied(options, error);
+      start = first;
     }
-    return head().height >= to.height || options.signal.aborted;
-  };
-  const chosen = async ({ begins }: Source): Promise<Height> =>
-    anew === undefined || anew.takes === 'all' ? 1 : Math.min((await begins())[anew.takes], anew.needed, to.height);
-  for (const source of sources) if (await attempt(source, () => chosen(source))) return;
-  // Nobody has all that is wanted. The source that reaches furthest back comes first.
-  const firstOf = (source: Source): Height => lowestTrimmed([failures.get(source)])?.firstHeight ?? Infinity;
-  for (const source of sources.sort((a, b) => firstOf(a) - firstOf(b))) {
-    const first = firstOf(source);
-    if (mayBeginAt(first, options) && (await attempt(source, () => first))) return;
   }
-  throw notSupplied(options, failures, unread);
+}
+
+/** The first copy that responds determines where a new store begins. */
+async function chooseStart(copies: readonly CatchUpCopy[], options: CatchUpOptions): Promise<Height> {
+  const { anew, to, head, signal } = options;
+  if (anew === undefined || anew.takes === 'all') return 1;
+  const height = head().height + 1;
+  const faults: CopyFault[] = [];
+  for (const copy of copies) {
+    try {
+      return Math.min((await copy.begins())[anew.takes], anew.needed, to.height);
+    } catch (error) {
+      if (signal.aborted) return 1;
+      faults.push({ copy, height, kind: 'failed', error: error as Error });
+    }
+  }
+  throw notSupplied(options, new BlockUnavailable(height, faults));
 }
 
 function mayBeginAt(first: Height, { anew, to }: CatchUpOptions): boolean {
   return anew !== undefined && first <= Math.min(anew.needed, to.height);
 }
 
-async function fetchFrom({ read }: Source, start: Height, options: CatchUpOptions): Promise<void> {
+async function fetchFrom(source: BlockSource, start: Height, options: CatchUpOptions): Promise<void> {
   const { to, apply, signal } = options;
   const head = options.head();
-  for await (const block of provenRange(read, {
+  for await (const block of source.readAnchored({
     // The link to the head is checked after the proof: before it, either side may be the one with another chain.
-    after: { height: Math.max(head.height, start - 1), hash: null },
+    from: Math.max(head.height + 1, start),
     to: to.height,
     anchor: to.hash,
     maySkipTo: (first) => mayBeginAt(first, options),
-    mismatch: (what, why) => new Error(`${what}: ${why}`),
   })) {
     if (signal.aborted) return;
     if (block.height === head.height + 1 && block.parent !== head.hash)
@@ -98,56 +112,31 @@ async function fetchFrom({ read }: Source, start: Height, options: CatchUpOption
   }
 }
 
-/**
- * The backup fills in below each peer's first block. It is asked alone, too, for when no peer runs. `unread` gets the
- * error of each source that has failed without saying which blocks it has.
- */
-function sourcesOf({ peers, backup, peerPort, signal }: CatchUpOptions, unread: Map<string, unknown>): Source[] {
-  const noteFailure = (name: string, error: unknown): never => {
-    const isLacking =
-      error instanceof BlockTrimmed || (error instanceof SeqError && error.code === 'PEER_LACKS_BLOCKS');
-    if (isLacking) unread.delete(name);
-    else unread.set(name, error);
-    throw error;
-  };
-  const noting = (name: string, read: ReadBlocks): ReadBlocks =>
-    async function* (from, to) {
-      try {
-        yield* read(from, to);
-      } catch (error) {
-        noteFailure(name, error);
-      }
-    };
-  const backed = backup ? [noting('the backup', (from, to) => backup.read(from, to))] : [];
-  const sources = peers.map((url): Source => {
-    const feed = noting(url, (from, to) => peerPort.blocks(url, from, to, signal));
-    const begins: Source['begins'] = async () => {
-      const { firstHeight, keysFrom } = await peerPort
-        .lowestHeights(url, signal)
-        .catch((error: unknown) => noteFailure(url, error));
+function copiesOf({ peers, backup, peerPort, signal }: CatchUpOptions): CatchUpCopy[] {
+  const copies = peers.map((url): CatchUpCopy => ({
+    ...peerCopy(url, peerPort, signal),
+    async begins() {
+      const { firstHeight, keysFrom } = await peerPort.lowestHeights(url, signal);
       return { stored: firstHeight, needed: keysFrom };
-    };
-    return { name: url, read: joined([feed, ...backed]), begins };
-  });
-  if (!backup) return sources;
-  const begins: Source['begins'] = async () => {
-    const keysFrom = (await backup.keysFrom().catch((error: unknown) => noteFailure('the backup', error))) ?? 1;
+    },
+  }));
+  if (!backup) return copies;
+  const begins: CatchUpCopy['begins'] = async () => {
+    const keysFrom = (await backup.keysFrom()) ?? 1;
     return { stored: keysFrom, needed: keysFrom };
   };
-  return [...sources, { name: 'the backup', read: backed[0]!, begins }];
+  return [...copies, { ...backupCopy(backup), begins }];
 }
 
-function notSupplied(
-  { head, to, peers }: CatchUpOptions,
-  failures: ReadonlyMap<Source, unknown>,
-  unread: ReadonlyMap<string, unknown>,
-): SeqError {
-  const trimmed = lowestTrimmed([...failures.values()]);
-  const causes = [...failures].map(([{ name }, error]) => `${name}: ${describe(unread.get(name) ?? error)}`);
+function notSupplied({ head, to, peers }: CatchUpOptions, { faults, trimmed }: BlockUnavailable): SeqError {
+  const unread = faults.filter(
+    ({ kind, error }) => kind === 'failed' && !(error instanceof SeqError && error.code === 'PEER_LACKS_BLOCKS'),
+  );
+  const causes = faults.map(({ copy, error }) => `${copy.name}: ${describe(error)}`);
   const stuck = (): string => {
-    const [name, error] = [...unread][0] ?? [];
-    const others = unread.size > 1 ? ` and ${unread.size - 1} more` : '';
-    if (name !== undefined) return `${name}${others} may have them, but could not be read: ${describe(error)}`;
+    const [first] = unread;
+    const others = unread.length > 1 ? ` and ${unread.length - 1} more` : '';
+    if (first) return `${first.copy.name}${others} may have them, but could not be read: ${describe(first.error)}`;
     if (trimmed) return `the oldest available block is ${trimmed.firstHeight}`;
     return peers.length === 0 ? 'no peer is known that could supply them' : 'no peer has these blocks';
   };
@@ -157,7 +146,7 @@ function notSupplied(
     why: causes.join('; ') || 'no --peer was given, and no other sequencer advertises a URL',
     changed: 'nothing',
     next:
-      unread.size > 0
+      unread.length > 0
         ? [advice('check the token, the certificates and the address with which this sequencer reaches that source')]
         : [
             advice('start another sequencer that holds these blocks, with --http'),

@@ -3,16 +3,17 @@
 // peer are proven by the parent of the store's first block.
 import { BlockTrimmed } from '../../base/trimmed.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import { joined, provenRange, type ReadBlocks } from '../../nodes/proven-range.js';
+import { backupCopy, peerCopy } from '../../nodes/block-copies.js';
+import { BlockSource, BlockUnavailable, type BlockCopy } from '../../nodes/block-source.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { lowestBacked } from '../older-blocks.js';
 import type { SequencerOptions } from '../options.js';
 
-type LowerChainOptions = Pick<SequencerOptions, 'store' | 'backup' | 'peerPort'>;
+type LowerChainOptions = Pick<SequencerOptions, 'store' | 'backup' | 'peerPort' | 'emit'>;
 
 export class LowerChain {
   /** Those that reached up to the store at the last search. */
-  private sources: ReadBlocks[] = [];
+  private sources: BlockCopy[] = [];
   /** The lowest block that the backup gives by itself. */
   private backedFrom: Height = Infinity;
 
@@ -23,21 +24,22 @@ export class LowerChain {
 
   /** The lowest block from which the child can be led up to the store. A source that gives no answer is left out. */
   async search(peers: readonly string[]): Promise<Height> {
-    const { store, backup } = this.options;
-    const feeds = peers.map((url) => this.feedOf(url));
+    const { store, backup, peerPort } = this.options;
+    const feeds = peers.map((url) => peerCopy(url, peerPort, this.stopping));
     const [backedFrom, firsts] = await Promise.all([
       lowestBacked(this.options).catch(() => store.first()),
-      Promise.all(feeds.map((read) => this.firstOf(read).catch(() => Infinity))),
+      Promise.all(feeds.map((feed) => this.firstOf(feed).catch(() => Infinity))),
     ]);
     this.backedFrom = backedFrom;
     this.sources = feeds.filter((_, at) => firsts[at] !== Infinity);
-    if (backup && backedFrom < store.first()) this.sources.push((from, to) => backup.read(from, to));
+    if (backup && backedFrom < store.first()) this.sources.push(backupCopy(backup));
     return Math.min(backedFrom, ...firsts);
   }
 
   /** The hash of a block below the store, as the block after it names it. `blocks` proves that link. */
   async hashAt(height: Height): Promise<Hash> {
-    for await (const { parent } of joined(this.sources)(height + 1, height + 1)) return parent;
+    const found = await new BlockSource(this.sources).find(height + 1, () => true);
+    if (found) return found.block.parent;
     throw new Error(`neither a peer nor the backup returned block ${height + 1}`);
   }
 
@@ -46,16 +48,24 @@ export class LowerChain {
     const { store } = this.options;
     const anchor = store.header(store.first())?.parent;
     if (anchor === undefined || from >= this.backedFrom || this.sources.length === 0) return undefined;
-    return provenRange(joined(this.sources), {
-      after: { height: from - 1, hash: null },
-      to: store.first() - 1,
-      anchor,
-      mismatch: (what, why) => new Error(`${what}: ${why}`),
+    return this.read(from, store.first() - 1, anchor);
+  }
+
+  private async *read(from: Height, to: Height, anchor: Hash): AsyncGenerator<CommittedBlock> {
+    const source = new BlockSource(this.sources, {
+      signal: this.stopping,
+      onFailover: (why, { copy, height }) =>
+        this.options.emit({ type: 'copy-skipped', source: copy.name, height, why }),
     });
+    try {
+      yield* source.readAnchored({ from, to, anchor });
+    } catch (error) {
+      throw (error instanceof BlockUnavailable && error.trimmed) || error;
+    }
   }
 
   /** Infinity: it does not have the block with which the store's chain goes on downwards. */
-  private async firstOf(read: ReadBlocks): Promise<Height> {
+  private async firstOf({ read }: BlockCopy): Promise<Height> {
     const { store } = this.options;
     const last = store.first() - 1;
     const parent = store.header(last + 1)?.parent;
@@ -68,9 +78,5 @@ export class LowerChain {
       if (error instanceof BlockTrimmed) return error.firstHeight;
     }
     return Infinity;
-  }
-
-  private feedOf(url: string): ReadBlocks {
-    return (from, to) => this.options.peerPort.blocks(url, from, to, this.stopping);
   }
 }
