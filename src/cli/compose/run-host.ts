@@ -88,9 +88,12 @@ async function runOnce(
     let rotation: Rotation | undefined;
     closers.push(() => rotation?.stop());
     const certificates = () => rotation?.certificates() ?? [];
+    const eventLoop = machine.monitorEventLoop?.();
+    closers.push(() => eventLoop?.stop());
     const ports: HostPorts = {
       clock: machine.clock,
       random: machine.random,
+      eventLoop,
       log,
       facts,
       cluster: await hostCluster(cluster, agreed, settings),

@@ -3,6 +3,7 @@ import { commitReason } from '../../core/adapters/store/chain-file.js';
 import { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
+import { EventLoopMonitor } from '../run/event-loop-monitor.js';
 import { thisMachine, type Machine } from './machine.js';
 import { startRunServer } from './run-server.js';
 
@@ -11,6 +12,8 @@ export interface RunMachine extends Machine {
   serve: typeof startRunServer;
   /** See `HostPorts.utilization`. */
   utilization(): number;
+  /** Absent in virtual time, where timers are never late. */
+  monitorEventLoop?(): EventLoopMonitor;
   onUnexpected: typeof onUnexpected;
   onHangup(listener: () => void): void;
 }
@@ -21,6 +24,7 @@ export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
     openStores: (dir, watcher) => LaneStores.open(dir, watcher),
     serve: startRunServer,
     utilization: loopUtilization(),
+    monitorEventLoop: () => new EventLoopMonitor(thisMachine.clock),
     onUnexpected,
     onHangup,
   };

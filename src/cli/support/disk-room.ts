@@ -1,15 +1,21 @@
 // How much space is left on a local disk? For a sequencer's presence record that is the store's disk. For `seq doctor`
 // it is the disk of a node on this machine.
 import { statfs } from 'node:fs/promises';
+import { MIB } from '../../core/base/config.js';
 import type { HostFacts } from '../../core/format/presence.js';
 
-const EVERY_MS = 10_000;
+const EVERY_MS = 5000;
+
+interface DiskSpace {
+  freeBytes: number;
+  totalBytes: number;
+}
 
 /** null where it cannot be determined. */
-async function freeBytes(dir: string): Promise<number | null> {
+async function readDiskSpace(dir: string): Promise<DiskSpace | null> {
   try {
-    const { bavail, bsize } = await statfs(dir);
-    return bavail * bsize;
+    const { bavail, blocks, bsize } = await statfs(dir);
+    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
   } catch {
     return null;
   }
@@ -19,14 +25,21 @@ async function freeBytes(dir: string): Promise<number | null> {
 export async function nodeFreeBytes(url: string, dir: string | undefined): Promise<number | null> {
   const local =
     url.startsWith('unix:') || /^rediss?:\/\/(?:[^@/]*@)?(?:127\.\d+\.\d+\.\d+|localhost|\[::1\])(?::|\/|$)/.test(url);
-  return local && dir !== undefined && dir !== '' ? freeBytes(dir) : null;
+  return local && dir !== undefined && dir !== '' ? ((await readDiskSpace(dir))?.freeBytes ?? null) : null;
 }
 
-/** Keeps `facts.storeFreeBytes` up to date. Returns a function that stops it. */
+/** The share keeps a small disk that is mostly empty from counting as almost full. */
+export function isDiskLow({ freeBytes, totalBytes }: DiskSpace): boolean {
+  return freeBytes < Math.min(256 * MIB, totalBytes / 5);
+}
+
+/** Keeps `facts.storeFreeBytes` and `facts.diskLow` up to date. Returns a function that stops it. */
 export async function watchDisk(dir: string, facts: HostFacts): Promise<() => void> {
   const measure = async (): Promise<void> => {
-    const free = await freeBytes(dir);
-    if (free !== null) facts.storeFreeBytes = free;
+    const space = await readDiskSpace(dir);
+    if (space === null) return;
+    facts.storeFreeBytes = space.freeBytes;
+    facts.diskLow = isDiskLow(space) || undefined;
   };
   await measure();
   const timer = setInterval(() => void measure(), EVERY_MS);

@@ -14,6 +14,7 @@ import type {
   ReplyTo,
   WriteMode,
 } from '../protocol/types.js';
+import type { LoadApi } from './load.js';
 import type { SnapshotApi } from './snapshots.js';
 import type { StateHistory } from './state-history.js';
 import type { StateMachine } from './state-machine.js';
@@ -373,6 +374,7 @@ export interface SequencerApi {
   readonly snapshots?: SnapshotApi | undefined;
   /** Absent: it runs without a child. */
   readonly machine?: StateMachine | undefined;
+  readonly load?: LoadApi | undefined;
   status(): SequencerStatus;
   /** Resolves when the outcome of every item is settled. Outcomes come in the order of the items. */
   submit(items: Item[]): Promise<SubmitOutcome[]>;

@@ -5,6 +5,7 @@
 import type { Presence } from '../protocol/types.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
+import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
 import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
 
@@ -39,6 +40,7 @@ const level: Fact<number> = {
 };
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
+const load: Fact<PublishedLoad> = { write: writeLoad, read: readLoad };
 const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
 
 function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
@@ -69,6 +71,8 @@ const HOST = {
   /** The producer of its blocks, as lanes agree on it. */
   producer: text,
   storeFreeBytes: number,
+  /** Present while the disk of the store is almost full. */
+  diskLow: yesOrNo,
   /** What the store holds, and its growth once that is measured. */
   storeBytes: number,
   storeBytesPerDay: number,
@@ -119,6 +123,8 @@ const SEQUENCER = {
   states: stateRecord,
   /** Present whenever it runs a child: its version, and what is wrong with it. */
   child: childReport,
+  /** Its recent load and latency. Absent in the records of releases before 0.5.0. */
+  load,
 };
 
 /** What a leader adds about the nodes and its newest blocks. */

@@ -182,6 +182,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,
+    eventLoop: ports.eventLoop,
     peers: path === null ? [] : settings.peers.map((peer) => below(peer, path)),
     ...(comparesProducer && { agreedProducer: { own: settings.producer, adopts: settings.adoptProducer } }),
     ...(instance !== undefined && { instance }),

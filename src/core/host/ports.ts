@@ -16,6 +16,7 @@ import type { FolderAtHand } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../base/trimmed.js';
 import type { LaneDirectory } from './directory.js';
 import type { Bound } from './keep-plan.js';
+import type { EventLoopDelays } from '../base/load.js';
 import type { HostLog } from '../base/log.js';
 
 /** What all lanes of a host have alike. */
@@ -73,6 +74,8 @@ export interface HostCluster extends Pick<LaneAccess, 'openLaneNode' | 'limitMs'
 export interface LanePorts {
   clock: Clock;
   random: Random;
+  /** Absent: the delays of the event loop are not measured. */
+  eventLoop?: EventLoopDelays | undefined;
   /** Absent: no peer can be reached. */
   peerPort?: PeerPort;
   makeProducer(lane: {

@@ -10,6 +10,7 @@ import { CommitPipeline } from './commit-pipeline.js';
 import type { DiskWatch } from './disk-watch.js';
 import type { Failure } from './fatal-error.js';
 import type { ClusterState } from './follow/cluster-state.js';
+import type { LoadMeter } from './load/load-meter.js';
 import type { SequencerOptions } from './options.js';
 import type { Presences } from './presence.js';
 import type { Role } from './role.js';
@@ -18,6 +19,7 @@ export interface CommitsParts {
   clusterState: ClusterState;
   disk: DiskWatch;
   failure: Failure;
+  load: LoadMeter;
   presences: Presences;
   role: Role;
 }
@@ -57,6 +59,7 @@ export class Commits {
     this.parts.clusterState.reached(height);
     if (epoch > this.notedEpoch) this.noteLeader(height, epoch, by);
     const items = itemCountOf(data);
+    this.parts.load.committed(block, items, by);
     this.options.emit({ type: 'committed', height, hash, epoch, by, items, bytes: data.byteLength, commitMs });
   }
 
@@ -92,11 +95,14 @@ export class Commits {
   private deliver(block: CommittedBlock): Promise<void> {
     const { inbox, emit, producer } = this.options;
     this.times.synced(block.height);
+    this.parts.load.acknowledged(block.height);
     inbox.settle(block);
     this.pipeline.reached(block);
     this.parts.presences.checkSoon();
     emit({ type: 'stored', height: block.height });
     this.feed.wake();
-    return producer.committed(block);
+    const applied = producer.committed(block);
+    this.parts.load.applying(applied);
+    return applied;
   }
 }

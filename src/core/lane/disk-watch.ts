@@ -15,6 +15,8 @@ export interface DiskWatchOptions {
   over(): boolean;
   /** Called once when the disk stalls, and once when it recovers. */
   changed(): void;
+  /** `tookMs` excludes the wait for earlier syncs. */
+  synced(height: Height, tookMs: number): void;
 }
 
 export class DiskWatch {
@@ -69,18 +71,15 @@ export class DiskWatch {
     );
   }
 
-  private done(block: { since: number }): void {
+  private done({ height, since }: { height: Height; since: number }): void {
     this.waiting.shift();
-    this.judge(block.since);
-  }
-
-  private judge(since: number): void {
     const { clock, boundMs } = this.options;
     const now = clock.now();
     // Time is counted from the last completed sync at the earliest, so that a queue that moves is not taken for a
     // stall.
     const tookMs = now - Math.max(since, this.lastDone);
     this.lastDone = now;
+    this.options.synced(height, tookMs);
     if (tookMs > boundMs) this.late = { tookMs };
     else if (now - since <= boundMs) this.late = null;
     this.tell();
@@ -88,7 +87,7 @@ export class DiskWatch {
   }
 
   /** How long a block has waited without any sync completing, in ms. */
-  private stillMs(): number {
+  stillMs(): number {
     const first = this.waiting[0];
     return first === undefined ? 0 : this.options.clock.now() - Math.max(first.since, this.lastDone);
   }

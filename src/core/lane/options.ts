@@ -2,6 +2,7 @@
 import type { PeerPort } from '../base/peer-port.js';
 import type { Limits, Timing } from '../base/config.js';
 import type { EmitEvent } from '../base/events.js';
+import type { EventLoopDelays } from '../base/load.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
 import type { HostFacts, SequencerFacts } from '../format/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
@@ -49,6 +50,7 @@ export interface SequencerOptions {
   trustsState?: boolean | undefined;
   clock: Clock;
   random: Random;
+  eventLoop?: EventLoopDelays | undefined;
   timing: Timing;
   limits: Limits;
   /** Bytes of items that fit into one block of this producer. */

@@ -29,6 +29,7 @@ import { Retention } from './lead/retention.js';
 import { Renewals } from './lead/term-renewal.js';
 import { LeaderRequests } from './leader-requests.js';
 import { Leader } from './leader.js';
+import { LoadMeter } from './load/load-meter.js';
 import { localChain } from './local-chain.js';
 import type { SequencerOptions } from './options.js';
 import { OwnPresence } from './own-presence.js';
@@ -62,6 +63,7 @@ export class Parts {
   readonly window: AgreedWindow;
   readonly commits: Commits;
   readonly disk: DiskWatch;
+  readonly load: LoadMeter;
   readonly storeRepairs: StoreRepairs;
   readonly child: LaneChild;
   readonly contradictions: Contradictions;
@@ -98,6 +100,7 @@ export class Parts {
     this.window = new AgreedWindow(store, chosen);
     this.commits = new Commits(options, this);
     this.disk = makeDiskWatch(options, this);
+    this.load = makeLoadMeter(options, this.disk, this.presences);
     this.storeRepairs = makeStoreRepairs(options, this.membership, this.role);
     this.child = new LaneChild(options, this);
 
@@ -191,7 +194,25 @@ function makeDiskWatch(options: SequencerOptions, parts: Parts): DiskWatch {
     ...(store.checkDisk && { check: () => store.checkDisk!() }),
     over: () => parts.role.stopping.aborted,
     changed: () => parts.leader.diskChanged(),
+    synced: (height, tookMs) => parts.load.synced(height, tookMs),
   });
+}
+
+function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Presences): LoadMeter {
+  const { clock, timing, eager, inbox, eventLoop, producer, schedule } = options;
+  const meter = new LoadMeter({
+    clock,
+    timing,
+    eager,
+    inbox,
+    eventLoop,
+    hasChild: producer.machine !== undefined,
+    isInFleet: schedule.times.rewriteMs > 0,
+    pendingSyncMs: () => disk.stillMs(),
+    changed: () => presences.checkSoon(),
+  });
+  inbox.onProposal((proposal) => meter.proposed(proposal));
+  return meter;
 }
 
 function makeStoreRepairs(options: SequencerOptions, membership: Membership, role: Role): StoreRepairs {

@@ -43,6 +43,10 @@ export class Sequencer implements SequencerApi {
     return this.options.producer.machine;
   }
 
+  get load(): SequencerApi['load'] {
+    return this.parts.load;
+  }
+
   get disk(): DiskWatch {
     return this.parts.disk;
   }

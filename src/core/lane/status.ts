@@ -15,6 +15,7 @@ import type { BlockBuilder } from './lead/block-builder.js';
 import type { Leadership } from './lead/leadership.js';
 import type { Membership } from './lead/membership.js';
 import type { Retention } from './lead/retention.js';
+import type { LoadMeter } from './load/load-meter.js';
 import type { SequencerOptions } from './options.js';
 import { nodeListDigest, type OwnPresence } from './own-presence.js';
 import type { ProbeReview } from './probe-review.js';
@@ -31,6 +32,7 @@ export interface StatusParts {
   disk: DiskWatch;
   eligibility: Eligibility;
   leadership: Leadership;
+  load: LoadMeter;
   membership: Membership;
   own: OwnPresence;
   retention: Retention;
@@ -108,6 +110,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       seenAtMs: clock.wall(),
       states: parts.child.states?.record(),
       child: parts.child.report(),
+      load: parts.load.published(),
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
       ...parts.clocks.facts(),
       ...parts.duplicates.facts(),
@@ -132,6 +135,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     eligibility.margin,
     parts.child.states?.news,
     parts.child.news,
+    parts.load.news,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,
     nodeProblemsOf(parts)
@@ -142,6 +146,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.unreached?.join(),
     options.hostFacts?.backupBehind,
     options.hostFacts?.overBound,
+    options.hostFacts?.diskLow,
     options.hostFacts?.certificateExpired,
     options.hostFacts?.certificateExpiring,
   ];

@@ -97,7 +97,9 @@ async function resultsOf(
   const blocks = new Map<Height, Map<number, ItemResult | undefined>>();
   for (const { height, index } of open) blocks.set(height, (blocks.get(height) ?? new Map()).set(index, undefined));
   const newestFirst = [...blocks.keys()].sort((one, other) => other - one);
+  const startedAt = performance.now();
   await machine.results([open.find(({ height }) => height === newestFirst[0])!], RESULT_MS);
+  api.load?.recordWait('result', performance.now() - startedAt);
   for (const height of newestFirst) {
     // An await without a turn would let all those requests find time left before the first one has used it.
     const turn = open.length > 1 ? pace.turn() : undefined;

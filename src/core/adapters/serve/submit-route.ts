@@ -6,11 +6,14 @@
 // forwards the request once, or keeps it until somebody leads (submission-routing.ts). Unknown is answered 504
 // OUTCOME_UNKNOWN, never as a failure.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { ErrorCode } from '../../base/error-codes.js';
+import type { LoadApi } from '../../base/load.js';
 import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
 import type { BodyReader } from './body.js';
 import {
   envelope,
+  failureFrom,
   failureOf,
   HttpError,
   malformed,
@@ -97,11 +100,13 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     // Nobody can accept it: say so before megabytes are read for nothing. A small body is read first, so that a
     // malformed item is reported as malformed.
     if (isLarge(request)) refuseInVain(api.status(), hopped);
-    return bodies.hold(request.raw, routing, async (sent) => {
+    // A request that is refused before its body is read counts as one item.
+    let count = 1;
+    const handle = async (sent: Buffer): Promise<unknown> => {
       // A slow body may have outlived its token.
       options.authorize(request);
       if (!batch) refuseUndeclaredBatch(sent, type);
-      const count = batch ? countLines(sent, limits) : 1;
+      if (batch) count = countLines(sent, limits);
       if (!submissions.items.hasRoom(routing.lane, count, MOST_HELD_ITEMS))
         throw unavailable(
           'BUSY',
@@ -127,17 +132,20 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       submissions.shares.add(routing.lane, 1);
       submissions.items.add(routing.lane, count);
       try {
+        const startedAt = performance.now();
         const routed = await routeSubmission(
           { items, body, keysInHeader, order, headers: passedHeaders(request, results), hopped, caller },
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
+        // With results, the leader's answer also includes the time of its child.
+        if (routed.by === 'leader' && !results) api.load?.recordWait('forward', performance.now() - startedAt);
         // Many batches may be settled at one moment, and each item gets a line.
         const turn = count > LINES_AT_ONCE ? resultPace.turn() : undefined;
         if (turn !== undefined) await turn;
         const answered =
           routed.by === 'self'
-            ? answer(reply, items, routed.outcomes, batch, metrics)
+            ? answer(reply, items, routed.outcomes, batch, { metrics, load: api.load })
             : handBack(reply, routed, api.status().id);
         return results ? escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace)) : answered;
       } catch (error) {
@@ -149,7 +157,14 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         if (!hopped) submissions.answeredAt = performance.now();
         reply.raw.off('close', gone);
       }
-    });
+    };
+    try {
+      return await bodies.hold(request.raw, routing, handle);
+    } catch (error) {
+      // A caller that has disconnected gets no answer.
+      if (!reply.raw.destroyed) api.load?.recordFailure(failureFrom(error).code, count);
+      throw error;
+    }
   }
 }
 
@@ -192,14 +207,15 @@ function answer(
   items: Item[],
   outcomes: SubmitOutcome[],
   batch: boolean,
-  metrics: ProcessMetrics,
+  { metrics, load }: { metrics: ProcessMetrics; load: LoadApi | undefined },
 ): string {
   let committed = 0;
   let duplicates = 0;
   let first: HttpFailure | undefined;
   let text = '';
   // When a term ends or an inbox is full, thousands of items in a row are refused with the same words.
-  let last: { refusal: Refusal; code: string; line: string } | undefined;
+  let last: { refusal: Refusal; code: ErrorCode; line: string } | undefined;
+  let failed: Map<ErrorCode, number> | undefined;
   for (const [at, outcome] of outcomes.entries()) {
     if (outcome.outcome === 'committed') {
       const { height, index, epoch, fence } = outcome.receipt;
@@ -213,12 +229,15 @@ function answer(
       first ??= failure;
       last = { refusal: outcome, code: failure.code, line: `${jsonLine(envelope(failure))}\n` };
     }
-    metrics.submitted(last.code, 1);
+    failed ??= new Map();
+    failed.set(last.code, (failed.get(last.code) ?? 0) + 1);
     text += last.line;
   }
   if (committed > duplicates) metrics.submitted('committed', committed - duplicates);
   if (duplicates > 0) metrics.submitted('duplicate', duplicates);
+  failed?.forEach((count, code) => metrics.submitted(code, count));
   if (!batch && first) throw new HttpError(first);
+  failed?.forEach((count, code) => load?.recordFailure(code, count));
   reply.header('seq-duplicates', duplicates);
   if (first && committed === 0) {
     const wait = retryAfter(first);

@@ -3,6 +3,8 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
+import type { LoadSummary } from '../../base/load.js';
+import { currentLoad } from '../../format/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import type { NodeProblem } from '../../format/node-problems.js';
 import { factOf, runsManyLanes } from '../../format/presence.js';
@@ -43,6 +45,12 @@ export interface SequencerRow {
   dispute?: Dispute;
   /** Present when it runs a child. */
   child?: ChildReport;
+  /** Its recent load and latency. Absent for an older release. */
+  load?: LoadSummary;
+  /** The free space on the disk of its store. Absent when that is unknown. */
+  storeFreeBytes?: number;
+  /** Present while that disk is almost full. */
+  diskLow?: true;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
   /** False when it runs with --no-readmit. Absent for an older release. */
@@ -118,6 +126,8 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const stranded = factOf(presence, 'stranded');
       const dispute = factOf(presence, 'states')?.dispute;
       const child = factOf(presence, 'child');
+      const load = factOf(presence, 'load');
+      const storeFreeBytes = factOf(presence, 'storeFreeBytes');
       const unreached = factOf(presence, 'unreached');
       const readmit = factOf(presence, 'readmit');
       const nodeProblems = factOf(presence, 'nodeProblems');
@@ -143,6 +153,9 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(stranded ? { stranded } : {}),
         ...(dispute ? { dispute } : {}),
         ...(child ? { child } : {}),
+        ...(load ? { load: currentLoad(load, saidAt) } : {}),
+        ...(storeFreeBytes === undefined ? {} : { storeFreeBytes }),
+        ...(factOf(presence, 'diskLow') ? { diskLow: true as const } : {}),
         ...(unreached ? { unreached } : {}),
         ...(readmit === undefined ? {} : { readmit }),
         ...(nodeProblems ? { nodeProblems } : {}),

@@ -4,6 +4,7 @@
 import { encodedItemSize, itemDigest, keyProblem } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
 import type { BatchOrder, ChainStore, Clock, CommittedBlock, Item, Receipt, SubmitOutcome } from '../../base/ports.js';
+import { MOST_BLOCK_ITEMS } from '../../base/schedule.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
 import { Refusals } from './refusals.js';
 
@@ -23,11 +24,25 @@ export interface InboxOptions {
   unknownAfterMs: number;
 }
 
+/** What a proposed block took from the queue. Times are on the monotonic clock. */
+export interface ProposedItems {
+  height: Height;
+  hash: Hash;
+  items: number;
+  /** The arrival times of a few evenly spaced items, the first and the last among them. */
+  arrivals: number[];
+  /** When the producer was offered the items. */
+  offeredAt: number;
+  /** The next queued item would have exceeded the maximum size of a block. */
+  isFull: boolean;
+}
+
 type Answer = (outcome: SubmitOutcome) => void;
 
 interface Entry {
   item: Item;
   size: number;
+  arrivedAt: number;
   /** The store's head at the time when the item's key was found to be new. */
   newAt: Height;
   /** The number of the submission that brought it. Submissions that queue nothing have none. */
@@ -58,6 +73,7 @@ type Closed = { reason: 'not-leader' | 'stopping'; why: string };
  * sends more.
  */
 const MOST_BATCHES = 256;
+const SAMPLED_ARRIVALS = 9;
 
 export class Inbox {
   private queue: Entry[] = [];
@@ -86,6 +102,8 @@ export class Inbox {
    * gone.
    */
   private peeked = 0;
+  private lastPeek = { offeredAt: 0, isFull: false };
+  private proposalListener: ((proposed: ProposedItems) => void) | undefined;
   private readonly listeners: (() => void)[] = [];
 
   constructor(private readonly options: InboxOptions) {
@@ -119,6 +137,17 @@ export class Inbox {
     return { items: this.count, bytes: this.bytes, limitBytes: this.options.maxBytes };
   }
 
+  /** The items without an answer, and when the oldest of them and the oldest queued one arrived (or Infinity). */
+  waiting(): { items: number; oldestAt: number; oldestQueuedAt: number } {
+    const oldestQueuedAt = this.queue[0]?.arrivedAt ?? Infinity;
+    const proposedAt = this.proposals.map(({ entries }) => entries.find((one) => !one.answered)?.arrivedAt ?? Infinity);
+    return { items: this.count, oldestAt: Math.min(oldestQueuedAt, ...proposedAt), oldestQueuedAt };
+  }
+
+  onProposal(listener: (proposed: ProposedItems) => void): void {
+    this.proposalListener = listener;
+  }
+
   /** Calls back whenever items were queued. */
   onWork(listener: () => void): void {
     this.listeners.push(listener);
@@ -142,6 +171,7 @@ export class Inbox {
       let open = items.length;
       const before = this.queue.length;
       const head = this.options.store.head().height;
+      const now = this.options.clock.now();
       // Once one item found no room, no later item is accepted, so that a submitter's order survives its retry.
       let full = false;
       let isWhole = this.closed === null;
@@ -150,7 +180,7 @@ export class Inbox {
           outcomes[at] = outcome;
           if ((open -= 1) === 0) resolve(outcomes);
         };
-        const taken = full ? 'full' : this.take(item, head, answer);
+        const taken = full ? 'full' : this.take(item, head, now, answer);
         if (taken === 'waits') return;
         full = taken === 'full';
         if (typeof taken === 'string' || taken.outcome === 'unknown') isWhole = false;
@@ -188,6 +218,8 @@ export class Inbox {
       count++;
     }
     this.peeked = count;
+    const isFull = count < this.queue.length && (count < maxItems || count >= MOST_BLOCK_ITEMS);
+    this.lastPeek = { offeredAt: this.options.clock.now(), isFull };
     return this.queue.slice(0, count).map((entry) => entry.item);
   }
 
@@ -198,6 +230,15 @@ export class Inbox {
   propose(block: { height: Height; hash: Hash }, taken: number, refused?: ReadonlyMap<number, string>): boolean {
     if (this.closed !== null) return false;
     invariant(taken <= this.peeked, `I2: block ${block.height} takes ${taken} items of ${this.peeked} offered`);
+    const { offeredAt, isFull } = this.lastPeek;
+    this.proposalListener?.({
+      height: block.height,
+      hash: block.hash,
+      items: taken,
+      arrivals: sampleArrivals(this.queue, taken),
+      offeredAt,
+      isFull: isFull && taken === this.peeked,
+    });
     this.peeked = 0;
     if (taken > 0) {
       const entries = this.queue.slice(0, taken);
@@ -315,7 +356,12 @@ export class Inbox {
   }
 
   /** An item that waits gets its outcome through `answer`. Digests are computed only where a key is known. */
-  private take(item: Item, head: Height, answer: Answer): SubmitOutcome | 'waits' | 'waits-for-earlier-term' | 'full' {
+  private take(
+    item: Item,
+    head: Height,
+    now: number,
+    answer: Answer,
+  ): SubmitOutcome | 'waits' | 'waits-for-earlier-term' | 'full' {
     if (item.key !== undefined) {
       const waiting = this.byKey.get(item.key);
       if (waiting !== undefined) {
@@ -351,6 +397,7 @@ export class Inbox {
     const entry: Entry = {
       item,
       size,
+      arrivedAt: now,
       newAt: head,
       submission: this.submissions,
       epoch: this.epoch,
@@ -456,6 +503,14 @@ export class Inbox {
       retryAfterMs,
     };
   }
+}
+
+function sampleArrivals(queue: readonly Entry[], taken: number): number[] {
+  const samples = Math.min(taken, SAMPLED_ARRIVALS);
+  const step = (taken - 1) / Math.max(1, samples - 1);
+  const arrivals: number[] = [];
+  for (let i = 0; i < samples; i++) arrivals.push(queue[Math.round(i * step)]!.arrivedAt);
+  return arrivals;
 }
 
 function waitingFor({ entries, refused }: Proposal): Entry[] {

@@ -1,0 +1,71 @@
+// The fact `load` of a heartbeat: a load summary as JSON, without the fields that have their idle value. Pure.
+import { parseObject } from '../base/http-answer.js';
+import { BOTTLENECKS, IDLE_LOAD, LATENCY_NAMES, SYMPTOMS, type LoadSummary } from '../base/load.js';
+
+export interface PublishedLoad {
+  summary: LoadSummary;
+  /**
+   * From this time on, by the writer's clock, the lane counts as idle. A lane of a fleet therefore needs no extra
+   * heartbeat when its work ends.
+   */
+  idleAtMs?: number | undefined;
+}
+
+const IDLE_TEXT = '{}';
+const COUNTS = ['windowMs', 'itemsPerSecond', 'waitingItems', 'oldestWaitingMs', 'refused', 'busy', 'unknown'] as const;
+
+export function writeLoad({ summary, idleAtMs }: PublishedLoad): string {
+  if (summary === IDLE_LOAD) return IDLE_TEXT;
+  const fields = Object.entries(summary).filter(([name, value]) => value !== IDLE_LOAD[name as keyof LoadSummary]);
+  return JSON.stringify({ idleAtMs, ...Object.fromEntries(fields) });
+}
+
+/** Reads only known names and numbers, because any process with access to a node can write a heartbeat. */
+export function readLoad(text: string): PublishedLoad | undefined {
+  if (text === IDLE_TEXT) return { summary: IDLE_LOAD };
+  const fields = parseObject(text);
+  const counts = fields && readNumbers({ ...IDLE_LOAD, ...fields }, COUNTS);
+  if (fields === undefined || counts === undefined) return undefined;
+  const { latency, sustained, eventLoopDelayMs, bottleneck, idleAtMs } = fields;
+  return {
+    summary: {
+      ...counts,
+      latency: readTable(latency, LATENCY_NAMES, ['p50Ms', 'p99Ms']),
+      eventLoopDelayMs: isAmount(eventLoopDelayMs) ? eventLoopDelayMs : null,
+      sustained: readTable(sustained, SYMPTOMS, ['forMs', 'delayMs']),
+      bottleneck: BOTTLENECKS.find((name) => name === bottleneck) ?? null,
+    },
+    idleAtMs: isAmount(idleAtMs) ? idleAtMs : undefined,
+  };
+}
+
+/** `seenAtMs` is the time of the writer's latest heartbeat, which in a fleet is that of the process. */
+export function currentLoad({ summary, idleAtMs = Infinity }: PublishedLoad, seenAtMs: number): LoadSummary {
+  return seenAtMs >= idleAtMs ? IDLE_LOAD : summary;
+}
+
+function readTable<Row extends string, Column extends string>(
+  table: unknown,
+  rows: readonly Row[],
+  columns: readonly Column[],
+): Partial<Record<Row, Record<Column, number>>> {
+  const result: Partial<Record<Row, Record<Column, number>>> = {};
+  for (const row of rows) {
+    const numbers = readNumbers(fieldOf(table, row), columns);
+    if (numbers !== undefined) result[row] = numbers;
+  }
+  return result;
+}
+
+function readNumbers<Name extends string>(object: unknown, names: readonly Name[]): Record<Name, number> | undefined {
+  if (!names.every((name) => isAmount(fieldOf(object, name)))) return undefined;
+  return Object.fromEntries(names.map((name) => [name, fieldOf(object, name)])) as Record<Name, number>;
+}
+
+function fieldOf(object: unknown, name: string): unknown {
+  return (object as Record<string, unknown> | null | undefined)?.[name];
+}
+
+function isAmount(value: unknown): value is number {
+  return typeof value === 'number' && value >= 0 && value <= Number.MAX_SAFE_INTEGER;
+}

@@ -1,0 +1,243 @@
+// Measures the load and latency of one lane (docs/MONITORING.md). It works once per block, never per item, and has no
+// timer: unfinished work is examined whenever a summary is made.
+import type { Timing } from '../../base/config.js';
+import type { ErrorCode } from '../../base/error-codes.js';
+import { IDLE_LOAD, type Bottleneck, type EventLoopDelays, type LoadApi, type LoadSummary } from '../../base/load.js';
+import type { Clock } from '../../base/ports.js';
+import type { PublishedLoad } from '../../format/load-summary.js';
+import type { Hash, Height } from '../../protocol/types.js';
+import type { Inbox, ProposedItems } from '../lead/inbox.js';
+import { LoadWindow } from './load-window.js';
+import { slowThresholdsMs, Symptoms, type Delay } from './symptoms.js';
+
+const MIN_PERIOD_MS = 5000;
+/** A refused caller waits about this long before it retries. */
+const FAILURE_AFFECTS_MS = 1000;
+/** Without new blocks, a lane of a fleet that has a problem renews its heartbeat this often. */
+const REFRESH_MS = 1000;
+const WORKING_STAGES = ['child', 'nodes', 'disk'] as const;
+
+export interface LoadMeterOptions {
+  clock: Clock;
+  timing: Timing;
+  eager: boolean;
+  hasChild: boolean;
+  /** A lane of a fleet measures nothing while it gets no items. */
+  isInFleet: boolean;
+  inbox: Pick<Inbox, 'waiting'>;
+  eventLoop?: EventLoopDelays | undefined;
+  /** How long the sync in progress has taken; 0 without one. */
+  pendingSyncMs(): number;
+  /** There is news for the heartbeat that no block will bring. */
+  changed(): void;
+}
+
+/** A block of this sequencer, between its proposal and its receipts. */
+interface BlockInFlight {
+  proposal: ProposedItems;
+  proposedAt: number;
+  committedAt: number;
+  syncedAt: number;
+}
+
+interface Measurements {
+  window: LoadWindow;
+  symptoms: Symptoms;
+  thresholdsMs: Record<Delay, number>;
+  blocks: Map<Height, BlockInFlight>;
+}
+
+export class LoadMeter implements LoadApi {
+  private measurements: Measurements | undefined;
+  private readonly periodMs: number;
+  private readonly startedAt: number;
+  private activeAt = -Infinity;
+  private failedAt = -Infinity;
+  private examinedAt = -Infinity;
+  /** When the last proposed block chose its items. An older item that is still queued did not fit. */
+  private offeredAt = -Infinity;
+  private applyingSince = Infinity;
+
+  constructor(private readonly options: LoadMeterOptions) {
+    this.periodMs = Math.max(MIN_PERIOD_MS, options.eager ? 0 : 2 * options.timing.blockTimeMs);
+    this.startedAt = options.clock.now();
+  }
+
+  proposed(proposal: ProposedItems): void {
+    const now = this.options.clock.now();
+    this.offeredAt = proposal.offeredAt;
+    const measured = this.measure(now, proposal.items > 0);
+    if (measured === undefined) return;
+    measured.blocks.set(proposal.height, { proposal, proposedAt: now, committedAt: now, syncedAt: now });
+    measured.window.add('blocks', 1);
+    if (proposal.isFull) measured.window.add('fullBlocks', 1);
+    if (this.options.hasChild) this.recordWork(measured, 'child', now, now - proposal.offeredAt);
+  }
+
+  committed({ height, hash }: { height: Height; hash: Hash }, items: number, by: 'leader' | 'follower'): void {
+    const now = this.options.clock.now();
+    const measured = this.measure(now, items > 0);
+    if (measured === undefined) return;
+    measured.window.add('items', items);
+    const block = measured.blocks.get(height);
+    if (block?.proposal.hash !== hash) return void measured.blocks.delete(height);
+    block.committedAt = block.syncedAt = now;
+    if (by === 'leader') this.recordWork(measured, 'nodes', now, now - block.proposedAt);
+  }
+
+  /** `tookMs` excludes the wait for earlier syncs, so it is about 0 for a block that shared the previous block's. */
+  synced(height: Height, tookMs: number): void {
+    const now = this.options.clock.now();
+    const measured = this.measure(now);
+    if (measured === undefined) return;
+    const block = measured.blocks.get(height);
+    if (block !== undefined) block.syncedAt = now;
+    // Weighted by time, so that the blocks that share a sync do not count as many fast syncs.
+    measured.window.observe('sync', tookMs, tookMs);
+    this.recordWork(measured, 'disk', now, tookMs);
+  }
+
+  /** The items of this block have got their receipts. */
+  acknowledged(height: Height): void {
+    const block = this.measurements?.blocks.get(height);
+    if (block === undefined) return;
+    const { proposal, proposedAt, committedAt, syncedAt } = block;
+    const { items, arrivals, offeredAt } = proposal;
+    const now = this.options.clock.now();
+    this.measurements!.blocks.delete(height);
+    if (items === 0) return;
+    const { window } = this.measure(now, true)!;
+    for (const arrivedAt of arrivals) {
+      window.observe('receipt', now - arrivedAt, items / arrivals.length);
+      window.observe('queue', offeredAt - arrivedAt, items / arrivals.length);
+    }
+    // After its sync, a block waits only for the child to apply earlier blocks.
+    if (this.options.hasChild) window.observe('child', proposedAt - offeredAt + now - syncedAt, items);
+    window.observe('nodes', committedAt - proposedAt, items);
+    window.observe('disk', syncedAt - committedAt, items);
+  }
+
+  /** The next receipts wait until `applied` resolves. */
+  applying(applied: Promise<void>): void {
+    const { clock, hasChild } = this.options;
+    if (!hasChild || this.measurements === undefined) return;
+    const since = (this.applyingSince = clock.now());
+    const finish = (): void => {
+      const now = clock.now();
+      this.applyingSince = Infinity;
+      const measured = this.measure(now);
+      if (measured !== undefined) this.recordWork(measured, 'child', now, now - since);
+    };
+    applied.then(finish, finish);
+  }
+
+  recordFailure(code: ErrorCode, items: number): void {
+    const now = (this.failedAt = this.options.clock.now());
+    const { window, symptoms } = this.measure(now, true)!;
+    const symptom = code === 'OUTCOME_UNKNOWN' ? 'unknown' : code === 'BUSY' ? 'busy' : undefined;
+    if (symptom !== 'unknown') window.add('refused', items);
+    if (symptom !== undefined) {
+      window.add(symptom, items);
+      symptoms.observe(symptom, now, 0, FAILURE_AFFECTS_MS);
+    }
+    this.options.changed();
+  }
+
+  recordWait(name: 'forward' | 'result', tookMs: number): void {
+    const now = this.options.clock.now();
+    const measured = this.measure(now, true)!;
+    measured.window.observe(name, tookMs);
+    this.checkDelay(measured, name === 'result' ? 'child' : name, now, tookMs);
+  }
+
+  summary(): LoadSummary {
+    const { clock, inbox, eventLoop } = this.options;
+    const now = clock.now();
+    const waiting = inbox.waiting();
+    const measured = this.measure(now, waiting.items > 0);
+    if (measured === undefined) return IDLE_LOAD;
+    this.examineUnfinished(measured, now, waiting.oldestQueuedAt);
+    const { window, symptoms } = measured;
+    const windowMs = Math.max(1, Math.round(Math.min(window.lengthMs(now), now - this.startedAt)));
+    const sustained = symptoms.sustained(now);
+    return {
+      windowMs,
+      itemsPerSecond: Math.round((100_000 * window.total('items')) / windowMs) / 100,
+      latency: window.latencies(),
+      waitingItems: waiting.items,
+      oldestWaitingMs: Math.max(0, Math.round(now - waiting.oldestAt)),
+      refused: window.total('refused'),
+      busy: window.total('busy'),
+      unknown: window.total('unknown'),
+      eventLoopDelayMs: eventLoop === undefined ? null : Math.round(eventLoop.maxDelayMs(windowMs)),
+      sustained,
+      bottleneck: (sustained.queue ?? sustained.busy) ? this.findBottleneck(window, windowMs) : null,
+    };
+  }
+
+  published(): PublishedLoad {
+    const { clock, isInFleet } = this.options;
+    const summary = this.summary();
+    const expires = isInFleet && summary.waitingItems === 0;
+    return { summary, idleAtMs: expires ? Math.round(clock.wall() + 2 * this.periodMs) : undefined };
+  }
+
+  /** Changes whenever the heartbeat must be written again although no block was stored. */
+  get news(): number {
+    const { clock, inbox } = this.options;
+    const now = clock.now();
+    const { items, oldestAt } = inbox.waiting();
+    const measured = this.measure(now, items > 0);
+    if (measured === undefined) return 0;
+    const hasProblem =
+      now - oldestAt > measured.thresholdsMs.queue ||
+      now - this.failedAt < this.periodMs ||
+      Object.keys(measured.symptoms.sustained(now)).length > 0;
+    return hasProblem ? Math.ceil(now / REFRESH_MS) : 0;
+  }
+
+  /** Undefined while a lane of a fleet is idle. `hasWork` ends that. */
+  private measure(now: number, hasWork = false): Measurements | undefined {
+    const { isInFleet, timing, eager } = this.options;
+    if (hasWork) this.activeAt = now;
+    if (isInFleet && now - this.activeAt > 2 * this.periodMs) return (this.measurements = undefined);
+    this.measurements ??= {
+      window: new LoadWindow(this.periodMs, now),
+      symptoms: new Symptoms(),
+      thresholdsMs: slowThresholdsMs(timing, eager),
+      blocks: new Map(),
+    };
+    this.measurements.window.advance(now);
+    return this.measurements;
+  }
+
+  private recordWork(measured: Measurements, stage: (typeof WORKING_STAGES)[number], now: number, ms: number): void {
+    measured.window.add(stage, ms);
+    this.checkDelay(measured, stage, now, ms);
+  }
+
+  /** Every stage looks slow to a process that does not run, so that time is charged to the CPU instead. */
+  private checkDelay({ symptoms, thresholdsMs }: Measurements, delay: Delay, now: number, tookMs: number): void {
+    if (tookMs <= thresholdsMs[delay]) return;
+    const blockedMs = this.options.eventLoop?.blockedMs(tookMs) ?? 0;
+    if (tookMs - blockedMs > thresholdsMs[delay]) symptoms.observe(delay, now, tookMs);
+    if (blockedMs > Math.max(thresholdsMs.cpu, tookMs / 2)) symptoms.observe('cpu', now, blockedMs);
+  }
+
+  private examineUnfinished(measured: Measurements, now: number, oldestQueuedAt: number): void {
+    const { symptoms, thresholdsMs } = measured;
+    this.checkDelay(measured, 'disk', now, this.options.pendingSyncMs());
+    this.checkDelay(measured, 'child', now, now - this.applyingSince);
+    const queuedMs = now - oldestQueuedAt;
+    if (oldestQueuedAt < this.offeredAt && queuedMs > thresholdsMs.queue) symptoms.observe('queue', now, queuedMs);
+    const loopDelayMs = this.options.eventLoop?.maxDelayMs(Math.min(now - this.examinedAt, this.periodMs)) ?? 0;
+    if (loopDelayMs > thresholdsMs.cpu) symptoms.observe('cpu', now, loopDelayMs);
+    this.examinedAt = now;
+  }
+
+  private findBottleneck(window: LoadWindow, windowMs: number): Bottleneck | null {
+    const busiest = WORKING_STAGES.reduce((max, stage) => (window.total(stage) > window.total(max) ? stage : max));
+    if (window.total(busiest) > windowMs / 2) return busiest;
+    return window.total('fullBlocks') > window.total('blocks') / 2 ? 'block-size' : null;
+  }
+}
