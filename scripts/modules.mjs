@@ -55,7 +55,7 @@ export const DEPENDENCIES = {
   'core/adapters/backup': 'core/adapters/snapshot core/backup core/nodes core/read',
 
   // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
-  'cli/codes': 'core/fuel core/inspect/view',
+  'cli/codes': 'core/fuel core/inspect core/inspect/view',
   'cli/deploy': 'cli/cluster cli/codes cli/support core/inspect/view',
   'cli/support': 'cli/present core/nodes',
   'cli/config': 'cli/support',
@@ -106,6 +106,7 @@ export const PUBLIC_FILES = {
     types`,
   'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',
   'core/inspect': `
+    report/doctor-registry view/findings/registry view/findings/topic view/service
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
     report/history report/trace report/wait stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey

@@ -181,11 +181,15 @@ describe('doctor: what was read → findings', () => {
       view: { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED' },
       checkup: { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED' },
     });
-    expect(
-      diagnose([checked('r1'), silent('r2'), silent('r3')], OPTIONS).map(
-        (one) => `${one.severity} ${one.check} ${one.node}`,
-      ),
-    ).toEqual(['CRIT reach ', 'WARN reach r2', 'WARN reach r3']);
+    const nodes = [checked('r1'), silent('r2'), silent('r3')];
+    const judged = [
+      { verdict: 'CRIT' as const, code: 'NO_QUORUM' as const, reason: '', nodes: ['r2', 'r3'], next: [] },
+    ];
+    expect(diagnose(nodes, { ...OPTIONS, judged }).map((one) => `${one.severity} ${one.code} ${one.node}`)).toEqual([
+      'CRIT NO_QUORUM ',
+      'WARN NODE_NOT_EXAMINED r2',
+      'WARN NODE_NOT_EXAMINED r3',
+    ]);
   });
 });
 

@@ -7,7 +7,8 @@ import type { AlarmCode } from '../../core/base/events.js';
 import { OLD_CODES } from '../../core/format/old-names.js';
 import type { FindingCode } from '../../core/fuel/view.js';
 import type { TermEndCode } from '../../core/protocol/term-codes.js';
-import { FINDINGS } from '../../core/inspect/view/findings/registry.js';
+import { ALL_FINDINGS } from '../../core/inspect/report/doctor-registry.js';
+import type { ReasonCode } from '../../core/inspect/view/cluster-view.js';
 import { CALLERS } from './callers.js';
 import type { Code, Term } from './code.js';
 import { DATA } from './data.js';
@@ -33,10 +34,10 @@ const GLOSSARY_TERMS: Term[] = Object.values(GLOSSARY).flat();
 
 /** A shared code has its entry in another group, which test/unit/finding-registry.test.ts checks. */
 const OF_FINDINGS = Object.fromEntries(
-  Object.entries(FINDINGS).flatMap(([code, { explanation }]) =>
+  Object.entries(ALL_FINDINGS).flatMap(([code, { explanation }]) =>
     explanation === 'shared' ? [] : [[code, explanation]],
   ),
-) as Record<keyof typeof FINDINGS, Code>;
+) as Record<ReasonCode, Code>;
 
 export const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['refusal', REFUSALS],

@@ -203,10 +203,10 @@ export const WORDS: Record<string, Term[]> = {
       'seq check quorum',
     ),
     term(
-      'clock, up, used, limit, retention full, mem, persist',
+      'clock, up, used, limit, expected use, retention full, mem, persist',
       'Facts about a Redis server. CLOCK is its clock offset, UP its uptime, PERSIST its persistence mode, USED ' +
-        'or MEM its memory use, and LIMIT its memory limit. RETENTION FULL is the expected memory use once it ' +
-        'holds all retained blocks.',
+        'or MEM its memory use, and LIMIT its memory limit. EXPECTED USE (RETENTION FULL in -o plain) is its ' +
+        'expected memory use once it holds all retained blocks.',
       'seq doctor',
     ),
     term(

@@ -2,6 +2,7 @@
 // first. The alerts of findings come from their declarations.
 import { blank, seq, type SeqStep } from '../../core/base/steps.js';
 import { FINDINGS } from '../../core/inspect/view/findings/registry.js';
+import { isFault } from '../../core/inspect/view/findings/topic.js';
 
 export type Severity = 'critical' | 'warning';
 
@@ -20,7 +21,7 @@ const EXPLAIN = seq('explain', blank('{{ $labels.code }}'));
 /** The findings that change a verdict. The metric `seq_finding` has their codes. */
 export const FINDING_ALERTS: Record<string, FindingAlert> = Object.fromEntries(
   Object.entries(FINDINGS).flatMap(([code, declared]): [string, FindingAlert][] => {
-    if (!('severity' in declared)) return [];
+    if (!isFault(declared)) return [];
     const { runbook = null, next = seq('status'), perSeverity } = declared.alert ?? {};
     const severity = perSeverity ? 'either' : declared.severity === 'WARN' ? 'warning' : 'critical';
     return [[code, { severity, page: runbook, next }]];

@@ -10,6 +10,8 @@ export interface Column {
   /** Name for --fields and csv. The heading is this name in upper case, unless `label` is given. */
   key: string;
   label?: string;
+  /** The heading in a table for people. `plain` keeps the released one. */
+  terminalLabel?: string;
   /** Shown in `-o wide`, plain and csv, but not in a table. */
   wide?: boolean;
   align?: 'left' | 'right';

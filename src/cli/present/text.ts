@@ -75,7 +75,7 @@ function chosen(table: Table, style: TextStyle): Column[] {
 
 function drawn(table: Table, style: TextStyle): string[] {
   const { wrap = whole } = style;
-  const wanted = chosen(table, style);
+  const wanted = chosen(table, style).map((column) => ({ ...column, label: column.terminalLabel ?? heading(column) }));
   const all =
     style.format === 'table' && table.runs !== undefined ? inRuns(table.rows, wanted, table.runs) : table.rows;
   const rows = all.slice(0, MOST_ROWS);

@@ -24,7 +24,14 @@ export function doctorResult(data: DoctorData, asked: number): Result {
     tables: [
       {
         // A command that is broken into a column cannot be copied. The fixes stand below the tables, as `next`.
-        columns: [{ key: 'severity' }, { key: 'check' }, { key: 'node' }, { key: 'what' }, { key: 'fix', wide: true }],
+        columns: [
+          { key: 'severity' },
+          { key: 'check' },
+          { key: 'node' },
+          { key: 'what' },
+          { key: 'fix', wide: true },
+          { key: 'code', wide: true },
+        ],
         rows: findings.map((one) => ({ ...one, node: one.node === '' ? 'cluster' : one.node })),
       },
       serverTable(nodes),
@@ -52,7 +59,7 @@ function serverTable(nodes: readonly CheckedFacts[]): NonNullable<Result['tables
       { key: 'up', align: 'right', spare: 3 },
       { key: 'used', align: 'right' },
       { key: 'limit', align: 'right' },
-      { key: 'full', label: 'RETENTION FULL', align: 'right' },
+      { key: 'full', label: 'RETENTION FULL', terminalLabel: 'EXPECTED USE', align: 'right' },
     ],
     rows: nodes.map((one) => ({
       node: one.node,

@@ -3,8 +3,28 @@ import { duration } from '../../base/duration.js';
 import { advice } from '../../base/steps.js';
 import { factOf } from '../../format/presence.js';
 import type { Presence } from '../../protocol/types.js';
-import type { DoctorFinding } from './doctor-finding.js';
+import { heartbeatsOf, type CheckedNode, type DoctorObservation, type DoctorTopic } from './doctor-finding.js';
 import { mib } from './doctor-memory.js';
+import type { Declarations } from '../view/findings/topic.js';
+
+const FINDINGS = {
+  STORE_DISK_FORECAST: {
+    kind: 'checkup',
+    severity: 'INFO',
+    check: 'disk',
+    explanation: {
+      meaning:
+        "How long the free space for a sequencer's store will last. It is WARN below 1 GiB or two days, and " +
+        'CRIT below 256 MiB or two hours.',
+      causes: [],
+      todo: ['free up space, or limit the store with --keep (docs/DISK.md)'],
+    },
+  },
+} satisfies Declarations;
+
+type Found = DoctorObservation<keyof typeof FINDINGS>;
+
+export const STORE_DISKS: DoctorTopic<typeof FINDINGS> = { findings: FINDINGS, rule: ofDisks };
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -12,8 +32,14 @@ const MIB = 1024 * 1024;
 /** Beyond this, a date would mean nothing. */
 const FAR_MS = 100 * 365 * DAY_MS;
 
+function ofDisks(nodes: readonly CheckedNode[]): Found[] {
+  const sequencers = heartbeatsOf(nodes);
+  const leader = sequencers.find(({ role }) => role === 'leader');
+  return sequencers.flatMap((one) => ofDisk(one, leader));
+}
+
 /** `leader`: its newest blocks give the growth until the sequencer has measured its own. */
-export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFinding[] {
+function ofDisk(one: Presence, leader: Presence | undefined): Found[] {
   const free = factOf(one, 'storeFreeBytes');
   if (free === undefined) return [];
   const size = factOf(one, 'storeBytes');
@@ -46,7 +72,7 @@ export function ofDisk(one: Presence, leader: Presence | undefined): DoctorFindi
             'limits the whole store'
           : 'to limit the store, start the sequencer with --keep (docs/DISK.md)',
   );
-  return [{ severity, check: 'disk', node: '', what: parts.join('; '), fix }];
+  return [{ code: 'STORE_DISK_FORECAST', severity, what: parts.join('; '), fix }];
 }
 
 /** Bytes a day. Each block needs at least a page and an index entry. */

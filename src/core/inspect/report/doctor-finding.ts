@@ -2,17 +2,17 @@
 // command that fixes it.
 import type { NextStep } from '../../base/steps.js';
 import type { NodeCheckup } from '../../base/ports.js';
-import type { Finding } from '../view/cluster-view.js';
-import type { NodeReply, NodeView } from '../../protocol/types.js';
+import type { Finding, ReasonCode } from '../view/cluster-view.js';
+import type { NodeReply, NodeView, Presence } from '../../protocol/types.js';
+import type { Declarations } from '../view/findings/topic.js';
 
 export type Severity = 'CRIT' | 'UNKNOWN' | 'WARN' | 'INFO';
 
 export interface DoctorFinding {
   severity: Severity;
-  /**
-   * One of: cluster, version, eviction, memory, persistence, fsync, disk, notify, clock, rights, latency, uptime,
-   * admission, epoch, replica, reach, sequencers, lanes, recovery.
-   */
+  /** `seq explain` knows it. */
+  code: string;
+  /** Its subject, such as `memory`. A finding of `seq status` has `cluster`, or `lanes` for other lanes. */
   check: string;
   /** '' when it concerns the whole cluster. */
   node: string;
@@ -40,4 +40,24 @@ export interface DoctorOptions {
   judged?: readonly Finding[];
   /** What was found in other lanes on the same servers. */
   ofLanes?: readonly DoctorFinding[];
+}
+
+/** What a rule reports, under a code of its own topic or of `seq status`. The declaration supplies the rest. */
+export interface DoctorObservation<Code = string> extends Pick<DoctorFinding, 'what' | 'fix'> {
+  code: Code | ReasonCode;
+  node?: string;
+  /** Overrides the declared severity. */
+  severity?: Severity | undefined;
+}
+
+/** A topic of the registry whose rule takes the doctor's readings. */
+export interface DoctorTopic<Declared extends Declarations> {
+  findings: Declared;
+  rule: (nodes: readonly CheckedNode[], options: DoctorOptions) => DoctorObservation<keyof Declared>[];
+}
+
+/** One heartbeat for each sequencer. */
+export function heartbeatsOf(nodes: readonly CheckedNode[]): Presence[] {
+  const all = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? view.value.sequencers : []));
+  return [...new Map(all.map((one) => [one.id, one])).values()];
 }

@@ -8,6 +8,7 @@ import type { DoctorFinding } from './doctor-finding.js';
 import { mib } from './doctor-memory.js';
 import { judgeWhole, troublesOf, whichLanes } from '../survey/whole.js';
 import { withServiceFindings } from '../view/service.js';
+import { toDoctorFinding } from './doctor-registry.js';
 
 export async function diagnoseLanes(set: LaneSet, servers: readonly CheckedFacts[]): Promise<DoctorFinding[]> {
   const { lanes, doubt } = await set.survey((lane) => ({
@@ -34,7 +35,16 @@ export async function diagnoseLanes(set: LaneSet, servers: readonly CheckedFacts
 
 export function ofLanes(judged: Judgement | null | undefined): DoctorFinding[] {
   if (!judged || judged.verdict === 'OK') return [];
-  return [{ severity: judged.verdict, check: 'lanes', node: '', what: judged.reason, fix: judged.next[0] ?? null }];
+  return [
+    {
+      severity: judged.verdict,
+      code: judged.reasonCode,
+      check: 'lanes',
+      node: '',
+      what: judged.reason,
+      fix: judged.next[0] ?? null,
+    },
+  ];
 }
 
 /** The most that a sequencer of the lane says it retains. 0 when none says it. */
@@ -52,6 +62,11 @@ function ofRetention(retained: readonly number[], servers: readonly CheckedFacts
     `${retained.length} lanes may retain ${mib(bytes)} on each node in total, but the Redis server ` +
     `with the least memory has only ${mib(room)}`;
   return [
-    { severity: 'INFO', check: 'memory', node: '', what, fix: advice('lower --retain-bytes of every sequencer') },
+    toDoctorFinding({
+      code: 'MEMORY_FORECAST',
+      severity: 'INFO',
+      what,
+      fix: advice('lower --retain-bytes of every sequencer'),
+    }),
   ];
 }

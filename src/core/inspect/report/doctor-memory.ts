@@ -5,7 +5,25 @@ import { advice, redisAdmin } from '../../base/steps.js';
 import { duration } from '../../base/duration.js';
 import { factOf } from '../../format/presence.js';
 import type { NodeView } from '../../protocol/types.js';
-import type { DoctorFinding, CheckedNode } from './doctor-finding.js';
+import type { CheckedNode, DoctorObservation, DoctorTopic } from './doctor-finding.js';
+import type { Declarations } from '../view/findings/topic.js';
+
+const FINDINGS = {
+  MEMORY_FORECAST: {
+    kind: 'checkup',
+    severity: 'WARN',
+    check: 'memory',
+    explanation: {
+      meaning: 'The blocks that a node is configured to retain are expected to exceed 90% of its memory limit.',
+      causes: [],
+      todo: ['raise maxmemory, or lower --retain-blocks or --retain-bytes of every sequencer'],
+    },
+  },
+} satisfies Declarations;
+
+type Found = DoctorObservation<keyof typeof FINDINGS>;
+
+export const MEMORY: DoctorTopic<typeof FINDINGS> = { findings: FINDINGS, rule: ofForecast };
 
 export interface MemoryForecast {
   node: string;
@@ -64,22 +82,23 @@ function retained({ head, floor }: NodeView): number {
   return Math.max(0, head - floor);
 }
 
-export function ofForecast(nodes: readonly CheckedNode[]): DoctorFinding[] {
-  return forecastOf(nodes).flatMap((one): DoctorFinding[] => {
+function ofForecast(nodes: readonly CheckedNode[]): Found[] {
+  return forecastOf(nodes).flatMap((one): Found[] => {
     if (one.reachedInMs === null || one.fullBytes === null || one.limitBytes === null) return [];
     const { url } = nodes.find(({ id }) => id === one.node)!;
     const need = Math.ceil((one.fullBytes * 1.25) / MIB);
+    const limit = `${one.limited ? 'its maxmemory' : "its host's memory"} (${mib(one.limitBytes)})`;
     const what =
-      `memory use will grow from ${mib(one.usedBytes)} to about ${mib(one.fullBytes)} as the node ` +
-      `fills up to its retention limit; 90% of ${one.limited ? 'its maxmemory' : "its host's memory"} (` +
-      `${mib(one.limitBytes)}) ` +
-      `${one.reachedInMs === 0 ? 'is already used' : `will be used in about ${duration(one.reachedInMs)}`}`;
+      one.reachedInMs === 0
+        ? `memory use is ${mib(one.usedBytes)}, which is ${Math.round((100 * one.usedBytes) / one.limitBytes)}% of ` +
+          `${limit}; the node needs about ${mib(one.fullBytes)} at its retention limit`
+        : `memory use will grow from ${mib(one.usedBytes)} to about ${mib(one.fullBytes)} as the node fills up to ` +
+          `its retention limit; 90% of ${limit} will be used in about ${duration(one.reachedInMs)}`;
     return [
       {
-        severity: 'WARN',
-        check: 'memory',
+        code: 'MEMORY_FORECAST',
         node: one.node,
-        what: one.limited ? `${what}; from that point on, the leader keeps fewer blocks on the nodes` : what,
+        what: one.limited ? `${what}; above 90%, the leader keeps fewer blocks on the nodes` : what,
         fix: one.limited
           ? redisAdmin(url, 'config', 'set', 'maxmemory', `${need}mb`)
           : advice('lower --retain-blocks or --retain-bytes of every sequencer'),

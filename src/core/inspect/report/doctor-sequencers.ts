@@ -1,4 +1,4 @@
-// Compares what the sequencers of one cluster say about themselves: node lists, timing, limits, clocks, disk space
+// Compares what the sequencers of one cluster say about themselves: node lists, timing, limits, clocks
 // (docs/PROTOCOL.md sections 2 and 10). Pure. A sequencer that says nothing about a subject is not compared in it.
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { remarksOn } from '../../format/child-report.js';
@@ -9,9 +9,66 @@ import { producerText } from '../../protocol/producers.js';
 import { newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
 import { wrongClockText } from '../../nodes/node-clocks.js';
-import { ofCertificates } from './doctor-certificates.js';
-import { ofDisk } from './doctor-disk.js';
-import type { DoctorFinding, CheckedNode, Severity } from './doctor-finding.js';
+import type { CheckedNode, DoctorObservation, DoctorTopic } from './doctor-finding.js';
+import type { Declarations } from '../view/findings/topic.js';
+
+const FINDINGS = {
+  SETTINGS_DRIFT: {
+    kind: 'checkup',
+    severity: 'WARN',
+    check: 'sequencers',
+    explanation: {
+      meaning:
+        'Sequencers of one lane run with different timing or limits, so a failover changes how the lane ' + 'behaves.',
+      causes: ['a flag was changed on only some of the sequencers'],
+      todo: ['restart the sequencers one at a time with the same settings'],
+    },
+  },
+  RELEASES_DIFFER: {
+    kind: 'checkup',
+    severity: 'WARN',
+    check: 'release',
+    explanation: {
+      meaning: 'The sequencers, or the sequencers and this command, run different releases of seq.',
+      causes: ['an upgrade is in progress'],
+      todo: ['install the same release on every host (docs/UPGRADING.md)'],
+    },
+  },
+  UPGRADE_PENDING: {
+    kind: 'checkup',
+    severity: 'INFO',
+    check: 'release',
+    explanation: {
+      meaning: 'Every sequencer supports a higher format level than the cluster uses.',
+      causes: [],
+      todo: ['run `seq cluster upgrade --dry-run`'],
+    },
+  },
+  PRODUCER_UNRECORDED: {
+    kind: 'checkup',
+    severity: 'INFO',
+    check: 'sequencers',
+    explanation: {
+      meaning: 'The lane has not recorded its --producer setting yet.',
+      causes: ['no sequencer has led the lane, or only one of an old release'],
+      todo: ['nothing; the next leader records its own setting'],
+    },
+  },
+  CHILD_NOTE: {
+    kind: 'checkup',
+    severity: 'INFO',
+    check: 'sequencers',
+    explanation: {
+      meaning: 'A sequencer reports something about its child process that does not keep it from working now.',
+      causes: [],
+      todo: ["read the sequencer's log"],
+    },
+  },
+} satisfies Declarations;
+
+type Found = DoctorObservation<keyof typeof FINDINGS>;
+
+export const SEQUENCERS: DoctorTopic<typeof FINDINGS> = { findings: FINDINGS, rule: ofSequencers };
 
 const AHEAD_MS = 1000;
 
@@ -20,7 +77,7 @@ interface Seen {
   aheadMs: number;
 }
 
-export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
+function ofSequencers(nodes: readonly CheckedNode[]): Found[] {
   const seen = new Map<string, Seen>();
   for (const { view } of nodes) {
     if (view.outcome !== 'accepted') continue;
@@ -36,15 +93,13 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     }
   }
   const all = [...seen.values()];
-  const differ = (severity: Severity, what: string, of: (one: Presence) => string, fix: NextStep): DoctorFinding[] => {
+  const differ = (code: Found['code'], what: string, of: (one: Presence) => string, fix: NextStep): Found[] => {
     const groups = new Map<string, string[]>();
     for (const { one } of all) if (of(one) !== '') groups.set(of(one), [...(groups.get(of(one)) ?? []), one.id]);
     if (groups.size < 2) return [];
     return [
       {
-        severity,
-        check: 'sequencers',
-        node: '',
+        code,
         what: `${what}: ${[...groups].map(([value, ids]) => `${ids.join(', ')} with ${value}`).join('; ')}`,
         fix,
       },
@@ -59,13 +114,13 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
         .join(', ');
   return [
     ...differ(
-      'WARN',
+      'CONFIG_DRIFT',
       'the sequencers use different lists of nodes',
       (one) => one.configDigest,
       advice('start every sequencer with the same --node list'),
     ),
     ...differ(
-      'WARN',
+      'SETTINGS_DRIFT',
       'the sequencers differ in timing settings',
       told([
         ['ttl', 'ttlMs', ' ms'],
@@ -75,7 +130,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
       advice('start every sequencer with the same --ttl, --block-time and --node-timeout'),
     ),
     ...differ(
-      'WARN',
+      'SETTINGS_DRIFT',
       'the sequencers differ in their limits',
       told([
         ['largest block', 'maxBlockBytes', ' bytes'],
@@ -88,7 +143,7 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
       ),
     ),
     ...differ(
-      'WARN',
+      'CONFIG_DRIFT',
       'the sequencers use different producers (--producer) to build blocks',
       (one) => {
         const producer = factOf(one, 'producer');
@@ -100,19 +155,16 @@ export function ofSequencers(nodes: readonly CheckedNode[]): DoctorFinding[] {
     ...ofProducer(nodes),
     ...all.flatMap(({ one }) => ofChild(one)),
     ...all.flatMap(({ one, aheadMs }) => ofClock(one, aheadMs)),
-    ...ofCertificates(all.map(({ one }) => one)),
-    ...all.flatMap(({ one }) => ofDisk(one, all.find((other) => other.one.role === 'leader')?.one)),
   ];
 }
 
 /** An upgrade that is under way: the sequencers differ in their release, or the format level is not raised yet. */
-function ofReleases(nodes: readonly CheckedNode[]): DoctorFinding[] {
+function ofReleases(nodes: readonly CheckedNode[]): Found[] {
   const views = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value] : []));
   const sequencers = releasesOf(views).filter(({ version }) => version !== '');
-  const about = { check: 'release', node: '' } as const;
   if (new Set(sequencers.map(({ version }) => version)).size > 1) {
     const what = `the sequencers run different releases: ${releasesText(sequencers)}`;
-    return [{ ...about, severity: 'WARN', what, fix: advice('install the newest of these releases on every host') }];
+    return [{ code: 'RELEASES_DIFFER', what, fix: advice('install the newest of these releases on every host') }];
   }
   const agreed = newest(...views.map(({ config }) => config))?.settings;
   const level = agreed?.level ?? 1;
@@ -120,36 +172,35 @@ function ofReleases(nodes: readonly CheckedNode[]): DoctorFinding[] {
   if (agreed === undefined || known === undefined || (known === level && known === FORMAT_LEVEL)) return [];
   if (known !== FORMAT_LEVEL) {
     const what = `the sequencers run ${releasesText(sequencers)}, which is not the release of this command`;
-    return [{ ...about, severity: 'INFO', what, fix: advice('use one release for commands and sequencers') }];
+    return [
+      { code: 'RELEASES_DIFFER', severity: 'INFO', what, fix: advice('use one release for commands and sequencers') },
+    ];
   }
   const what = `the format level is ${level}, and every sequencer supports level ${known}`;
-  return [{ ...about, severity: 'INFO', what, fix: seq('cluster upgrade', { 'dry-run': true }) }];
+  return [{ code: 'UPGRADE_PENDING', what, fix: seq('cluster upgrade', { 'dry-run': true }) }];
 }
 
 /** Has the lane agreed on a producer? Only a lane of an older version, or one that nobody has led yet, has not. */
-function ofProducer(nodes: readonly CheckedNode[]): DoctorFinding[] {
+function ofProducer(nodes: readonly CheckedNode[]): Found[] {
   const shown = nodes.flatMap(({ view }) => (view.outcome === 'accepted' ? [view.value.config] : []));
   const agreed = newest(...shown)?.settings.producer;
   if (agreed !== '') return [];
   const what = 'this lane has no recorded --producer setting yet; the next leader records its own setting';
   return [
     {
-      severity: 'INFO',
-      check: 'sequencers',
-      node: '',
+      code: 'PRODUCER_UNRECORDED',
       what,
       fix: advice('start a sequencer whose --producer matches the one recorded for this lane'),
     },
   ];
 }
 
-function ofChild(one: Presence): DoctorFinding[] {
-  const about = { severity: 'INFO', check: 'sequencers', node: '', fix: null } as const;
-  return remarksOn(one.id, factOf(one, 'child')).map((what) => ({ ...about, what }));
+function ofChild(one: Presence): Found[] {
+  return remarksOn(one.id, factOf(one, 'child')).map((what) => ({ code: 'CHILD_NOTE', what, fix: null }));
 }
 
 /** Uses the sequencer's own statement, which it measured. Without one, uses the time that its record states. */
-function ofClock(one: Presence, aheadMs: number): DoctorFinding[] {
+function ofClock(one: Presence, aheadMs: number): Found[] {
   const offMs = factOf(one, 'clockOffMs') ?? NaN;
   const isAhead = aheadMs > AHEAD_MS && aheadMs < Infinity;
   if (!Number.isFinite(offMs) && !isAhead) return [];
@@ -158,9 +209,7 @@ function ofClock(one: Presence, aheadMs: number): DoctorFinding[] {
     : `the clock of sequencer ${one.id} is ${Math.round(aheadMs)} ms or more ahead of every node's`;
   return [
     {
-      severity: 'WARN',
-      check: 'clock',
-      node: '',
+      code: 'CLOCK_OFF',
       what: `${what}; this affects its log and heartbeats, but not the timestamps of blocks`,
       fix: advice('chronyc tracking (on that host)'),
     },

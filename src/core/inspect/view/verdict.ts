@@ -9,7 +9,7 @@ import { clusterFindings } from './findings/cluster.js';
 import { withFork } from './findings/fork.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
 import { withLostHosts, withRecovery } from './findings/roster.js';
-import type { Observation } from './findings/topic.js';
+import { isFault, type Observation } from './findings/topic.js';
 
 export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const observations = runRules(facts, options);
@@ -47,7 +47,7 @@ function groupByKind(observations: readonly Observation[]) {
   for (const one of observations) {
     const declared = declarationOf(one.code)!;
     const described = withRootCause(one, observations);
-    if ('severity' in declared) groups[declared.kind].push({ verdict: one.verdict ?? declared.severity, ...described });
+    if (isFault(declared)) groups[declared.kind].push({ verdict: one.verdict ?? declared.severity, ...described });
     else if (declared.kind === 'notice') groups.notices.push(described);
   }
   return groups;

@@ -40,6 +40,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'thresholds',
     alert: { runbook: 'A slow or hanging node' },
+    doctor: { check: 'rights', replaces: true },
     explanation: {
       meaning: 'A node responds, but rejects requests.',
       causes: [
@@ -54,6 +55,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'thresholds',
     alert: { runbook: 'A node was wiped, or restored from an old dump' },
+    doctor: { check: 'admission' },
     explanation: {
       meaning: 'A node may have lost data, so it has no vote until it is re-admitted.',
       causes: ['it restarted', "the node's data is gone or damaged", 'it is new'],
@@ -130,6 +132,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'epoch',
     alert: { runbook: 'A wrong epoch', next: seq('epoch show') },
+    doctor: { check: 'epoch' },
     explanation: {
       meaning: "A node's epoch is above the leader's, so the node rejects the leader's writes.",
       causes: ['an election attempt reached only this node', 'the epoch was raised by hand'],

@@ -39,6 +39,13 @@ interface Fault extends Explained {
     /** The rule reports both WARN and CRIT, and each gets an alert. */
     perSeverity?: true;
   };
+  /** Set when `seq doctor` also detects it, from deeper readings. */
+  doctor?: {
+    /** The column CHECK of such a finding. */
+    check: string;
+    /** The deeper findings say more, so they are shown in place of this one. */
+    replaces?: true;
+  };
 }
 
 /** A finding that changes no verdict and no exit code. */
@@ -47,7 +54,15 @@ interface Remark extends Explained {
   kind: 'notice' | 'cause';
 }
 
-export type Declaration = Fault | Remark;
+/** A risk that only `seq doctor` finds, because its rule needs deeper readings (report/doctor-registry.ts). */
+interface Checkup extends Explained {
+  kind: 'checkup';
+  severity: 'CRIT' | 'WARN' | 'INFO';
+  /** The column CHECK of `seq doctor`. */
+  check: string;
+}
+
+export type Declaration = Fault | Remark | Checkup;
 export type Declarations = Record<string, Declaration>;
 
 /** One occurrence of a finding, as a rule reports it. */
@@ -81,6 +96,10 @@ export interface Topic<Declared extends Declarations = Declarations> {
   findings: Declared;
   /** Pure and cheap, because it runs for every lane of a fleet. Absent when verdict.ts calls the topic's rule itself. */
   rule?: (context: RuleContext) => Observation[];
+}
+
+export function isFault(declared: Declaration): declared is Fault {
+  return declared.kind === 'availability' || declared.kind === 'service';
 }
 
 export function observed(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Observation {

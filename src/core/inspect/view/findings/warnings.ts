@@ -46,6 +46,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'leader',
     alert: { next: seq('status', { o: 'wide' }) },
+    doctor: { check: 'sequencers', replaces: true },
     explanation: {
       meaning: 'Sequencers of one cluster run with different lists of nodes, or with different producers (--producer).',
       causes: ['the configuration was changed on only some of the sequencers'],
@@ -91,6 +92,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'nodes',
     alert: { next: seq('doctor') },
+    doctor: { check: 'eviction', replaces: true },
     explanation: 'shared',
   },
   CLOCK_OFF: {
@@ -98,6 +100,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'nodes',
     alert: { runbook: 'A clock was wrong', next: seq('doctor') },
+    doctor: { check: 'clock', replaces: true },
     explanation: {
       meaning:
         "The clock of a node or sequencer is more than 2 s off the median of the nodes' clocks. Block timestamps " +
@@ -111,6 +114,7 @@ const FINDINGS = {
     severity: 'WARN',
     check: 'nodes',
     alert: { runbook: 'A node is out of memory', next: seq('doctor') },
+    doctor: { check: 'memory', replaces: true },
     explanation: {
       meaning:
         'The leader keeps fewer blocks on the nodes than configured, because the nodes are low on ' +
