@@ -12,12 +12,21 @@ const draft7 = new Ajv({ allErrors: true, strict: false });
 for (const ajv of [newest, draft7]) (addFormats as unknown as (instance: Ajv) => void)(ajv);
 const compiled = new Map<string, ValidateFunction>();
 
+/** Marks an object that lists all fields of this release. Users must accept added fields, but the tests do not. */
+const COMPLETE = 'later releases may add fields';
+
+export function readStrictSchema(name: string): { $schema?: string } {
+  const path = join(folder, `${name}.json`);
+  if (!existsSync(path)) throw new Error(`there is no schema for kind ${name}: schemas/${name}.json`);
+  return JSON.parse(readFileSync(path, 'utf8'), (_, value) =>
+    value?.$comment === COMPLETE ? { ...value, additionalProperties: false } : value,
+  );
+}
+
 function validator(name: string): ValidateFunction {
   let found = compiled.get(name);
   if (!found) {
-    const path = join(folder, `${name}.json`);
-    if (!existsSync(path)) throw new Error(`there is no schema for kind ${name}: schemas/${name}.json`);
-    const schema = JSON.parse(readFileSync(path, 'utf8')) as { $schema?: string };
+    const schema = readStrictSchema(name);
     found = (schema.$schema?.includes('draft-07') ? draft7 : newest).compile(schema);
     compiled.set(name, found);
   }
