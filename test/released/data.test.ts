@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { appendFileSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { FIRST, RELEASES } from '../../scripts/releases.mjs';
+import { FIFTH, FIRST, RELEASES } from '../../scripts/releases.mjs';
 import { freePort } from '../../src/lab/free-port.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, chainOf, CLUSTERS, hasData, placesOf, readData, receiptsOf, unpack } from './data.js';
@@ -59,6 +59,13 @@ describe.each(recorded)('$name of $commit', ({ commit, name }) => {
     expect(ndjson(read)).toMatchObject(data.bundle);
     await stage.succeed(root, ['stream', 'verify', '--from-bundle', 'cluster.seqb', '--exit-code']);
   });
+
+  if (RELEASES.indexOf(commit) >= RELEASES.indexOf(FIFTH))
+    test('the term log → both shutdowns are on record', async () => {
+      const { terms } = JSON.parse(await seq('history', ...firstLane, '-o', 'json')).data;
+      const stopped = terms.filter(({ endCause }: { endCause: string }) => endCause === 'shutdown');
+      expect(stopped).toMatchObject(Array(2).fill({ leader: 'seq-a', recorded: true }));
+    });
 
   // The second start finds whatever the first one made of the store and the nodes.
   test.each([1, 2])('start %i of a sequencer → the same blocks and receipts, and the chain goes on', async (start) => {
