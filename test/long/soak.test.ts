@@ -85,10 +85,11 @@ inOwnNetwork(import.meta.filename, `soak: ${MINUTES} minutes, in a network of it
     expect(samples.length).toBeGreaterThanOrEqual(Math.floor(MINUTES / 6));
     const early = samples.find(({ minute }) => minute >= MINUTES / 3)!;
     for (const [at, last] of samples.at(-1)!.sequencers.entries()) {
-      const { descriptors, heapBytes } = early.sequencers[at]!;
+      const { descriptors, heapBytes, codeBytes } = early.sequencers[at]!;
       // A change of leader moves a few connections from one sequencer to the other.
       expect(last.descriptors).toBeLessThanOrEqual(descriptors + 8);
-      if (MINUTES >= 30) expect(last.heapBytes / heapBytes).toBeLessThanOrEqual(1.05);
+      // V8 keeps compiling rarely used paths for hours, and that growth is no leak.
+      if (MINUTES >= 30) expect((last.heapBytes - last.codeBytes) / (heapBytes - codeBytes)).toBeLessThanOrEqual(1.05);
     }
   });
 });
