@@ -37,6 +37,8 @@ export interface ClusterSettings {
   lane: string;
   /** '' when it is still to be discovered. */
   cluster: string;
+  /** SEQ_CLUSTER_ID (pinned-cluster.ts). */
+  pinned?: string;
   nodeTimeoutMs: number;
   sequencers: string[];
 }
@@ -110,6 +112,7 @@ function clusterSettings(sources: Sources): ClusterSettings {
           : [[], ''];
   if (nodes.length === 0) throw noCluster(Object.keys(sources.config?.contexts ?? {}), sources.env);
   refuseDuplicates(nodes);
+  const pinned = nodesFrom === 'SEQ_NODE' && sources.env['SEQ_CLUSTER_ID'];
   return {
     context: sources.context?.name ?? null,
     nodes,
@@ -118,6 +121,7 @@ function clusterSettings(sources: Sources): ClusterSettings {
     on: setting(sources, 'on').value ?? null,
     lane: asLane(setting(sources, 'lane', entry?.lane ?? DEFAULT_LANE).value, '--lane'),
     cluster: entry?.cluster ?? '',
+    ...(pinned && { pinned }),
     nodeTimeoutMs: nodeTimeout(sources),
     sequencers: entry?.sequencers ?? [],
   };

@@ -12,6 +12,7 @@ import { nameNodes, type Purpose } from '../../core/nodes/identity.js';
 import type { NodeReply } from '../../core/protocol/types.js';
 import { addressOf, atAddress, knownUrl, type NodeAddress } from '../cluster/address.js';
 import { readOnlyDialect } from '../cluster/errors.js';
+import { requirePinnedCluster } from '../cluster/pinned-cluster.js';
 import { chosen, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import { setting } from '../config/settings.js';
 import { thisMachine, type Machine } from './machine.js';
@@ -101,6 +102,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     const addresses = members.map(({ address }) => address);
     const asked = chosen(nodes, settings.on);
     const { identity, views, heard } = discovery;
+    requirePinnedCluster(settings, identity.cluster);
     refuseNewerNodes(acceptedViews({ nodes, views }), nodes.length);
     if (budget.isSlow) await budget.connect(nodes);
     return {

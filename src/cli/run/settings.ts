@@ -147,7 +147,7 @@ export async function runSettings(
     priority: get('priority'),
     capacity: capacityOf(get('capacity')),
     drainTimeoutMs: get('drain-timeout'),
-    bootstrap,
+    ...bootstrapSettings({ bootstrap, bootstrapWith: get('bootstrap-with') }, store, cluster),
     adoptNodes,
     adoptProducer: get('adopt-producer'),
     seeksNodes: !get('listed-addresses'),
@@ -166,6 +166,18 @@ export async function runSettings(
     logLevel: get('log-level') as LogLevel,
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
+}
+
+type BootstrapSettings = Pick<StartSettings, 'bootstrap' | 'bootstrapWith'>;
+
+function bootstrapSettings(given: BootstrapSettings, store: string, { pinned }: ClusterSettings): BootstrapSettings {
+  const bootstrapWith = given.bootstrapWith.map(idOf).sort();
+  if (bootstrapWith.length > 0 && (given.bootstrap || store === ''))
+    throw usageError('--bootstrap-with needs --store, and cannot be combined with --bootstrap', [
+      seq('run', { help: true }),
+    ]);
+  // A pinned cluster exists already.
+  return pinned === undefined ? { ...given, bootstrapWith } : { bootstrap: false, bootstrapWith: [] };
 }
 
 function backupOf(target: string, everyMs: number, keepMs: number | undefined): BackupSettings | null {

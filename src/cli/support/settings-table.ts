@@ -165,10 +165,15 @@ export const RUN_GROUPS = {
       ...SERVICE,
       flagMin: 1,
     }),
-    'drain-timeout': declare(DURATION, 10_000, 'with --lanes: time allowed to hand lanes over on SIGTERM', FILE),
+    'drain-timeout': declare(DURATION, 10_000, 'with --lanes: time allowed to hand lanes over on SIGTERM', SERVICE),
   },
   ADVANCED: {
     bootstrap: declare(SWITCH, false, 'initialise a new cluster if all nodes are empty (first start only)'),
+    'bootstrap-with': declare(
+      types.NODE_IDS,
+      [],
+      'initialise empty nodes once all of these sequencers have reported an empty store',
+    ),
     'adopt-nodes': declare(
       SWITCH,
       false,

@@ -56,7 +56,7 @@ export default class ClusterInit extends SeqCommand {
       throw usageError('--auto-recover applies to the whole cluster, so it cannot be combined with --lane', [
         advice('initialise the cluster without --lane, and then add the lane with seq lane add'),
       ]);
-    const cluster = found.identity.cluster || `${systemRandom.hex(8)}.1`;
+    const cluster = found.identity.cluster || found.settings.pinned || `${systemRandom.hex(8)}.1`;
     const nodes = await found.reopen(cluster);
     this.onClose(async () => {
       await Promise.all(nodes.map((node) => node.close()));
@@ -66,7 +66,7 @@ export default class ClusterInit extends SeqCommand {
       nodes,
       cluster,
       lane: found.identity.lane,
-      isNamed: found.settings.cluster !== '',
+      isNamed: found.settings.cluster !== '' || found.settings.pinned !== undefined,
       limitMs: found.nodeTimeoutMs,
       clock: systemClock,
       random: systemRandom,

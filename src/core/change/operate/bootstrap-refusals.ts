@@ -244,7 +244,7 @@ export function nonceOf(mark: string): string {
 function nameIsUsed(cluster: string): SeqError {
   return new SeqError({
     code: 'ALREADY_INITIALISED',
-    message: `the nodes are empty, but the context refers to the existing cluster ${cluster}`,
+    message: `the nodes are empty, but the context or SEQ_CLUSTER_ID refers to the existing cluster ${cluster}`,
     why:
       "that cluster's chain may still be in its sequencers' stores, and a new cluster with the same id " +
       'would be mistaken for the old cluster',

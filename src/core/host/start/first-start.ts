@@ -2,6 +2,7 @@
 // is new. Empty nodes beside an existing chain have lost their data: a new cluster on them would be another chain.
 // The chain may be known to this machine's stores, to peers, or to sequencers that still run and announce themselves. A
 // chain that none of these shows cannot be known here: all its sequencers are stopped, and their stores are elsewhere.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { SeqError } from '../../base/errors.js';
@@ -57,7 +58,12 @@ export async function firstBootstrap(
       limitMs: settings.timing.nodeTimeoutMs,
       clock,
       random,
-      settings: firstSettings(settings.agreed),
+      settings: {
+        ...firstSettings(settings.agreed),
+        // A fleet only holds the default lane, so its producer is not that lane's.
+        ...(settings.lanes !== '' && { producer: '' }),
+        ...(settings.bootstrapWith.length > 0 && cluster.identity.lane === DEFAULT_LANE && { autoRecover: true }),
+      },
     });
     log.line('info', `created cluster ${result.cluster} from ${result.nodes.length} empty nodes`, {
       cluster: result.cluster,

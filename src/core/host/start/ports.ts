@@ -16,6 +16,8 @@ export interface StartSettings extends HostSettings {
   /** The stores that this sequencer has at the usual place. [] when its store is named. */
   formerStores(): string[];
   bootstrap: boolean;
+  /** The sequencers that create the cluster together if all their stores are empty. */
+  bootstrapWith: readonly string[];
   /** Settings that the cluster fixes when it is made. */
   agreed: AgreedGiven;
 }

@@ -27,6 +27,7 @@ import {
 } from './node-faults.js';
 import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
+import { bootstrapJointly, canBootstrapJointly } from './joint-start.js';
 import { leaveTrace, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster, OpenCluster } from '../../nodes/found-cluster.js';
@@ -124,6 +125,10 @@ async function usable(
     if (cluster.identity.lane === DEFAULT_LANE && (await awaitsRecovery(cluster, ports))) return false;
     // A cluster is made of all its nodes.
     if (faults[0] !== undefined) throw faults[0].error;
+    if (await canBootstrapJointly(settings, ports)) {
+      await bootstrapJointly(cluster, settings, ports, signal);
+      return false;
+    }
     if (!settings.bootstrap) {
       const held = await storeWithChain(cluster.identity, settings, ports);
       if (held !== undefined) await leaveTrace(cluster, settings);

@@ -1,0 +1,21 @@
+// SEQ_CLUSTER_ID pins the nodes of SEQ_NODE to one cluster. Unlike the `cluster` of a context, the pin accepts every
+// generation, so that a service starts again after a manual recovery without being printed again.
+import { SeqError } from '../../core/base/errors.js';
+import { advice } from '../../core/base/steps.js';
+import { clusterIdOf } from '../../core/format/generation.js';
+import type { ClusterSettings } from './settings.js';
+
+/** Throws WRONG_CLUSTER. `found` is '' while the nodes are empty or do not respond. */
+export function requirePinnedCluster({ pinned }: ClusterSettings, found: string): void {
+  if (pinned === undefined || found === '' || clusterIdOf(found) === clusterIdOf(pinned)) return;
+  throw new SeqError({
+    code: 'WRONG_CLUSTER',
+    message: `SEQ_CLUSTER_ID is ${JSON.stringify(pinned)}, but cluster ${found} was found`,
+    why: 'the nodes or the store belong to another cluster, or the nodes were initialised again',
+    changed: 'nothing',
+    next: [
+      advice('check SEQ_NODE and the store; to inspect these nodes, run seq status with an empty SEQ_CLUSTER_ID'),
+      advice(`if ${found} is the right cluster, set SEQ_CLUSTER_ID to it`),
+    ],
+  });
+}
