@@ -2,7 +2,10 @@
 import { statSync } from 'node:fs';
 import { shellWord } from '../../core/base/step-lines.js';
 import { isLoopback } from '../../core/base/loopback.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { parseBound } from '../support/units.js';
 import { USER } from './containers.js';
+import { formatQuantity } from './kubernetes-parts.js';
 import type { Service } from './service.js';
 
 /** Nodes that a container cannot reach: it has a loopback and a file system of its own. */
@@ -23,6 +26,27 @@ export function backupWarnings({ env }: Service): string[] {
     target.startsWith('s3://')
       ? `the backup in ${target} needs AWS_REGION and credentials: add them to the service's environment`
       : `the service can write only to its store; give its user a writable mount for the backup in ${target}`,
+  ];
+}
+
+/** A store needs space beyond its `keep` (docs/DISK.md). */
+const MAX_KEEP_SHARE = 0.75;
+
+export function volumeWarnings({ env }: Service, volumeBytes: number): string[] {
+  const keep = env['SEQ_KEEP'] === undefined ? undefined : parseBound(env['SEQ_KEEP']);
+  if (keep?.unit !== 'bytes' || keep.amount <= volumeBytes * MAX_KEEP_SHARE) return [];
+  return [
+    `keep is ${keep.text}, but each sequencer's volume is ${formatQuantity(volumeBytes)}, so the volume can fill up. ` +
+      `Lower keep to three quarters of the volume, or pass --volume-size ${Math.ceil(keep.amount / MAX_KEEP_SHARE / 2 ** 30)}Gi`,
+  ];
+}
+
+/** For manifests that deploy their own Redis servers. */
+export function separateLaneWarnings({ lane, env }: Service): string[] {
+  if (lane === DEFAULT_LANE || 'SEQ_CLUSTER_ID' in env) return [];
+  return [
+    `on empty nodes, lane ${lane} is created as a separate cluster without automatic recovery. For automatic ` +
+      `recovery, print with --lanes ${lane} instead, and create the lane with seq lane add`,
   ];
 }
 

@@ -1,6 +1,6 @@
 // A Compose file for the sequencers of this cluster. A plain object; the caller writes it as YAML.
-import { adminOn, ask, SECRETS, STORE, TMP, USER, type ContainerOptions } from './containers.js';
-import { secretVariables, STOP_SECONDS, type Service } from './service.js';
+import { adminOn, ask, escapeDollars, SECRETS, STORE, TMP, USER, type ContainerOptions } from './containers.js';
+import { secretVariables, type Service } from './service.js';
 
 /** All sequencers on one machine: it survives the end of a process, not of the machine. */
 export function composeFile(service: Service, options: ContainerOptions): object {
@@ -13,9 +13,9 @@ export function composeFile(service: Service, options: ContainerOptions): object
         id,
         {
           image: options.image,
-          command: ['seqctl', ...service.args].map((word) => word.replaceAll('$', '$$$$')),
+          command: ['seqctl', ...service.args].map(escapeDollars),
           environment: {
-            ...service.env,
+            ...Object.fromEntries(Object.entries(service.env).map(([key, value]) => [key, escapeDollars(value)])),
             ...secretVariables(service, SECRETS),
             SEQ_ID: id,
             SEQ_STORE: STORE,
@@ -34,7 +34,7 @@ export function composeFile(service: Service, options: ContainerOptions): object
           security_opt: ['no-new-privileges:true'],
           restart: 'unless-stopped',
           init: true,
-          stop_grace_period: `${STOP_SECONDS}s`,
+          stop_grace_period: `${service.stopSeconds}s`,
           healthcheck: {
             test: ['CMD', ...ask(service, '/livez')],
             interval: '10s',
@@ -48,6 +48,8 @@ export function composeFile(service: Service, options: ContainerOptions): object
     volumes: Object.fromEntries(ids.map((id) => [id, {}])),
     ...(service.secrets.length === 0
       ? {}
-      : { secrets: Object.fromEntries(service.secrets.map(({ name, path }) => [name, { file: path }])) }),
+      : {
+          secrets: Object.fromEntries(service.secrets.map(({ name, path }) => [name, { file: escapeDollars(path) }])),
+        }),
   };
 }

@@ -11,11 +11,19 @@ export const SECRETS = '/run/secrets';
 export const TMP = '/tmp';
 export const USER = 65532;
 
-/** Asks this sequencer. `token`: every route but /livez needs it. */
+/** Compose and Kubernetes expand variables in these texts, and both read `$$` as one dollar sign. */
+export function escapeDollars(text: string): string {
+  return text.replaceAll('$', '$$$$');
+}
+
+/** The first word that is not in a comment line, as the sequencer reads its token file. */
+const FIRST_TOKEN = String.raw`match(/^\s*([^#\s]\S*)/m)[1]`;
+
+/** Asks this sequencer. Every route but /livez needs the token. */
 export function ask({ http, adminPort, secrets }: Service, path: string): string[] {
-  const token = secrets.some(({ name }) => name === 'http-token');
+  const token = path !== '/livez' && secrets.some(({ name }) => name === 'http-token');
   const headers = token
-    ? `{authorization:'Bearer '+require('fs').readFileSync('${SECRETS}/http-token','utf8').split(/\\s/)[0]}`
+    ? `{authorization:'Bearer '+require('fs').readFileSync('${SECRETS}/http-token','utf8').${FIRST_TOKEN}}`
     : '{}';
   const module = http.tls ? 'https' : 'http';
   // The certificate names the service, and this is the same container.

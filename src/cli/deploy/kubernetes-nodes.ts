@@ -19,7 +19,12 @@ import { nodeList, type Service } from './service.js';
 const PORT = 6379;
 const DATA = '/data';
 const TLS = '/run/tls';
-const PASSWORD = `head -n 1 ${SECRETS}/redis-password`;
+const PASSWORD_FILE = `${SECRETS}/redis-password`;
+/** An optional key of the Secret. The servers accept both passwords, so that a rotation locks no sequencer out. */
+const ALTERNATE = { folder: '/run/alternate', key: 'redis-password-alternate' };
+
+const readPassword = (file: string): string => `head -n 1 ${file} | tr -d '\\r\\n'`;
+const passwordRule = (file: string): string => `#$(${readPassword(file)} | sha256sum | cut -c 1-64)`;
 
 /** Answers 1 when the admission record is finished and names this run of the server (docs/PROTOCOL.md section 8). */
 const IS_ADMITTED = [
@@ -34,10 +39,10 @@ export function nodeBudget(service: Service, namespace: string, labels: Record<s
 }
 
 /**
- * One server for each node of the context, and a job that initialises them. `env` tells sequencers their addresses.
+ * One server for each node of the context. `env` tells sequencers their addresses.
  * Throws SeqError 64 when the context has no password, or credentials for single nodes.
  */
-export function ownNodes(service: Service, options: { namespace: string; image: string; redisImage: string }) {
+export function ownNodes(service: Service, options: { namespace: string; redisImage: string }) {
   if (service.credentialsDiffer)
     throw usageError(
       '--redis-image generates Redis servers that share one user and password, but the nodes in the ' +
@@ -54,10 +59,13 @@ export function ownNodes(service: Service, options: { namespace: string; image: 
   const tls = service.nodes.some(({ url }) => url.startsWith('rediss:'));
   const domain = `${name}.${namespace}.svc`;
   const urlOf = (at: number) => `${tls ? 'rediss' : 'redis'}://${name}-${at}.${domain}:${PORT}`;
-  const volumes = tls ? [secretVolume('tls', `${name}-tls`, ['tls.crt', 'tls.key'])] : [];
+  const volumes = [
+    secretVolume('alternate', `${service.name}-secrets`, [ALTERNATE.key], { optional: true }),
+    ...(tls ? [secretVolume('tls', `${name}-tls`, ['tls.crt', 'tls.key'])] : []),
+  ];
   // A server gets its password, and none of the sequencers' other secrets.
   const own = { ...service, secrets: service.secrets.filter((secret) => secret.name === 'redis-password') };
-  const pod = restrictedPod(own, redisContainer(service, options.redisImage, tls), volumes);
+  const pod = restrictedPod(own, [redisContainer(service, options.redisImage, tls)], volumes);
   return {
     env: { SEQ_NODE: nodeList(service.nodes.map(({ id }, at) => ({ id, url: urlOf(at) }))) },
     comments: [
@@ -75,7 +83,6 @@ export function ownNodes(service: Service, options: { namespace: string; image: 
         update: 'OnDelete',
       }),
       nodeBudget(service, namespace, metadata.labels),
-      initJob(service, options),
     ],
   };
 }
@@ -83,8 +90,10 @@ export function ownNodes(service: Service, options: { namespace: string; image: 
 function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
   const user = env['SEQ_USERNAME'] ?? 'default';
   const certificate = [`tls-cert-file ${TLS}/tls.crt`, `tls-key-file ${TLS}/tls.key`, 'tls-auth-clients no'];
+  const alternate = `${ALTERNATE.folder}/${ALTERNATE.key}`;
   // The settings go to the server's standard input, so that the password is in no argument.
   const start = [
+    `[ -f ${alternate} ] && ${readPassword(alternate)} | grep -q . && alternate="${passwordRule(alternate)}"`,
     'exec redis-server - <<END',
     ...(tls ? ['port 0', `tls-port ${PORT}`, ...certificate] : [`port ${PORT}`]),
     `dir ${DATA}`,
@@ -93,12 +102,12 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
     'notify-keyspace-events Exg',
     // Without rights for the default user, Redis 7.0 skips every transaction when it loads its append-only file.
     ...(user === 'default' ? [] : ['user default off ~* &* +@all']),
-    `user $REDIS_USER on #$(${PASSWORD} | tr -d '\\r\\n' | sha256sum | cut -c 1-64) ~* &* +@all`,
+    `user $REDIS_USER on ${passwordRule(PASSWORD_FILE)} $alternate ~* &* +@all`,
     'END',
   ];
   const cli = `redis-cli --user "$REDIS_USER"${tls ? ' --tls --insecure' : ''}`;
   const record = ['seq', lane, 'node:admission'].filter(Boolean).join(':');
-  const probe = `REDISCLI_AUTH=$(${PASSWORD}) ${cli} EVAL "${IS_ADMITTED}" 1 ${record} | grep -qx 1`;
+  const probe = `REDISCLI_AUTH=$(${readPassword(PASSWORD_FILE)}) ${cli} EVAL "${IS_ADMITTED}" 1 ${record} | grep -qx 1`;
   return {
     name: 'redis',
     image,
@@ -116,21 +125,8 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
     resources: { requests: { cpu: '250m', memory: '1Gi' } },
     volumeMounts: [
       { name: 'store', mountPath: DATA },
+      { name: 'alternate', mountPath: ALTERNATE.folder, readOnly: true },
       ...(tls ? [{ name: 'tls', mountPath: TLS, readOnly: true }] : []),
     ],
   };
-}
-
-/** It is tried until all servers answer. On servers that hold a chain it changes nothing. */
-function initJob(service: Service, { namespace, image }: { namespace: string; image: string }): object {
-  const metadata = metadataOf(service, namespace, 'seq-init', '-init');
-  const envFrom = [{ configMapRef: { name: service.name } }];
-  const pod = restrictedPod(service, {
-    name: 'init',
-    image,
-    command: ['seqctl', 'cluster', 'init', '--auto-recover'],
-    envFrom,
-  });
-  const template = { metadata: { labels: metadata.labels }, spec: { restartPolicy: 'OnFailure', ...pod } };
-  return { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: { backoffLimit: 10, template } };
 }

@@ -16,10 +16,10 @@ export function metadataOf({ name }: Service, namespace: string, part: string, s
   return { name: `${name}${suffix}`, namespace, labels };
 }
 
-/** A pod of one container that meets the Pod Security Standard "restricted". It has the secrets and a /tmp. */
+/** A pod that meets the Pod Security Standard "restricted". Each container has the secrets and a /tmp. */
 export function restrictedPod(
   service: Service,
-  container: { volumeMounts?: object[]; [field: string]: unknown },
+  containers: { volumeMounts?: object[]; [field: string]: unknown }[],
   volumes: object[] = [],
 ): object {
   const files = service.secrets.map(({ name }) => name);
@@ -34,21 +34,19 @@ export function restrictedPod(
       fsGroup: USER,
       seccompProfile: { type: 'RuntimeDefault' },
     },
-    containers: [
-      {
-        ...container,
-        securityContext: {
-          allowPrivilegeEscalation: false,
-          readOnlyRootFilesystem: true,
-          capabilities: { drop: ['ALL'] },
-        },
-        volumeMounts: [
-          ...(container.volumeMounts ?? []),
-          { name: 'tmp', mountPath: TMP },
-          ...(hasSecrets ? [{ name: 'secrets', mountPath: SECRETS, readOnly: true }] : []),
-        ],
+    containers: containers.map((container) => ({
+      ...container,
+      securityContext: {
+        allowPrivilegeEscalation: false,
+        readOnlyRootFilesystem: true,
+        capabilities: { drop: ['ALL'] },
       },
-    ],
+      volumeMounts: [
+        ...(container.volumeMounts ?? []),
+        { name: 'tmp', mountPath: TMP },
+        ...(hasSecrets ? [{ name: 'secrets', mountPath: SECRETS, readOnly: true }] : []),
+      ],
+    })),
     volumes: [
       ...volumes,
       { name: 'tmp', emptyDir: {} },
@@ -57,24 +55,51 @@ export function restrictedPod(
   };
 }
 
-export function secretVolume(name: string, secretName: string, files: string[]): object {
-  return { name, secret: { secretName, defaultMode: 0o440, items: files.map((key) => ({ key, path: key })) } };
+export function secretVolume(
+  name: string,
+  secretName: string,
+  files: string[],
+  options: { optional?: true } = {},
+): object {
+  return {
+    name,
+    secret: { secretName, ...options, defaultMode: 0o440, items: files.map((key) => ({ key, path: key })) },
+  };
+}
+
+/** A size as Kubernetes writes it, rounded up to a mebibyte. */
+export function formatQuantity(bytes: number): string {
+  const mebibytes = Math.ceil(bytes / 2 ** 20);
+  return mebibytes % 1024 === 0 ? `${mebibytes / 1024}Gi` : `${mebibytes}Mi`;
 }
 
 interface PodSet {
   replicas: number;
   serviceName: string;
   pod: object;
+  annotations?: Labels;
   storage: string;
   /** A rolling update takes its first pod although another one is not ready, and no disruption budget stops it. */
   update: 'RollingUpdate' | 'OnDelete';
 }
 
 /** Pods that keep their names and their volume `store`. Two on one host would fail together, so each has its own. */
-export function statefulSet(metadata: Metadata, { replicas, serviceName, pod, storage, update }: PodSet): object {
+export function statefulSet(
+  metadata: Metadata,
+  { replicas, serviceName, pod, annotations, storage, update }: PodSet,
+): object {
   const selector = { matchLabels: metadata.labels };
   const apart = [{ labelSelector: selector, topologyKey: 'kubernetes.io/hostname' }];
   const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: apart } };
+  // A strict rule would leave pods pending on hosts without a zone label, or where their volumes already share a zone.
+  const topologySpreadConstraints = [
+    {
+      maxSkew: 1,
+      topologyKey: 'topology.kubernetes.io/zone',
+      whenUnsatisfiable: 'ScheduleAnyway',
+      labelSelector: selector,
+    },
+  ];
   return {
     apiVersion: 'apps/v1',
     kind: 'StatefulSet',
@@ -85,7 +110,10 @@ export function statefulSet(metadata: Metadata, { replicas, serviceName, pod, st
       podManagementPolicy: 'Parallel',
       updateStrategy: { type: update },
       selector,
-      template: { metadata: { labels: metadata.labels }, spec: { affinity, ...pod } },
+      template: {
+        metadata: { labels: metadata.labels, ...(annotations && { annotations }) },
+        spec: { affinity, topologySpreadConstraints, ...pod },
+      },
       volumeClaimTemplates: [
         { metadata: { name: 'store' }, spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } } } },
       ],

@@ -1,11 +1,25 @@
 // Kubernetes manifests for the sequencers of this cluster. Plain objects; the caller writes them as YAML.
-import { adminOn, ask, SECRETS, STORE, TMP, type ContainerOptions } from './containers.js';
+import { createHash } from 'node:crypto';
+import { shellWord } from '../../core/base/step-lines.js';
+import { adminOn, ask, escapeDollars, SECRETS, STORE, TMP, type ContainerOptions } from './containers.js';
 import { nodeBudget, ownNodes } from './kubernetes-nodes.js';
-import { disruptionBudget, headlessService, metadataOf, restrictedPod, statefulSet } from './kubernetes-parts.js';
-import { secretVariables, STOP_SECONDS, type Service } from './service.js';
+import {
+  disruptionBudget,
+  formatQuantity,
+  headlessService,
+  metadataOf,
+  restrictedPod,
+  statefulSet,
+} from './kubernetes-parts.js';
+import { secretVariables, type Service } from './service.js';
+
+/** A StatefulSet's volume size is immutable, so this default must never change. */
+export const DEFAULT_VOLUME_BYTES = 20 * 2 ** 30;
 
 interface KubernetesOptions extends ContainerOptions {
   namespace: string;
+  /** The size of each sequencer's volume. */
+  volumeBytes: number;
   /** Select the pods of Redis servers that somebody else deploys. Empty: they get no budget. */
   nodeLabels: Record<string, string>;
   /** Image of Redis servers that are printed, too. '': the context names servers that exist. */
@@ -19,9 +33,13 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
   const metadata = metadataOf(service, namespace, 'seq');
   const peers = metadataOf(service, namespace, 'seq', '-peers');
   const port = { name: 'http', port: service.http.port, targetPort: 'http' };
+  const podNames = Array.from({ length: sequencers }, (_, at) => `${service.name}-${at}`);
+  // Servers that somebody else deploys may have sequencers that these manifests do not know.
+  const initialises = nodes !== null && !('SEQ_CLUSTER_ID' in service.env);
   const data = {
     ...service.env,
     ...nodes?.env,
+    ...(initialises && { SEQ_BOOTSTRAP_WITH: podNames.join() }),
     ...secretVariables(service, SECRETS),
     SEQ_HTTP: `0.0.0.0:${service.http.port}`,
     ...adminOn('0.0.0.0', service),
@@ -29,8 +47,8 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
     XDG_CACHE_HOME: TMP,
   };
   const pod = {
-    terminationGracePeriodSeconds: STOP_SECONDS + 5,
-    ...restrictedPod(service, sequencerContainer(service, options)),
+    terminationGracePeriodSeconds: service.stopSeconds + 5,
+    ...restrictedPod(service, [sequencerContainer(service, options), toolsContainer(service, options)]),
   };
   const manifests = [
     { apiVersion: 'v1', kind: 'ConfigMap', metadata, data },
@@ -41,7 +59,12 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
       replicas: sequencers,
       serviceName: peers.name,
       pod,
-      storage: '20Gi',
+      annotations: {
+        'kubectl.kubernetes.io/default-container': 'seq',
+        // A pod reads the ConfigMap only when it starts, so a changed setting must change the pod template.
+        'checksum/config': createHash('sha256').update(JSON.stringify(data)).digest('hex'),
+      },
+      storage: formatQuantity(options.volumeBytes),
       update: 'RollingUpdate',
     }),
     // A single sequencer loses nothing by a restart, so it must not block the drain of its host.
@@ -53,11 +76,24 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
 
 function secretCommand({ name, secrets }: Service, namespace: string): string[] {
   if (secrets.length === 0) return [];
-  const files = secrets.map((secret) => `--from-file=${secret.name}=${secret.path}`).join(' ');
+  const files = secrets.map((secret) => `--from-file=${secret.name}=${shellWord(secret.path)}`).join(' ');
   return [
     '# The secret is not part of this file. Create it first:',
     `# kubectl create secret generic ${name}-secrets -n ${namespace} ${files}`,
   ];
+}
+
+/** For `kubectl exec`. When a sequencer exits, as it does in a recovery, every process of its own container is killed. */
+function toolsContainer({ name }: Service, { image }: KubernetesOptions) {
+  return {
+    name: 'tools',
+    image,
+    // Process 1 ignores a SIGTERM for which it has no handler.
+    command: ['sh', '-c', 'trap "exit 0" TERM; sleep infinity & wait'],
+    envFrom: [{ configMapRef: { name } }],
+    resources: { requests: { cpu: '10m', memory: '16Mi' }, limits: { memory: '2Gi' } },
+    volumeMounts: [{ name: 'store', mountPath: STORE }],
+  };
 }
 
 function sequencerContainer(service: Service, { image, namespace }: KubernetesOptions) {
@@ -72,7 +108,7 @@ function sequencerContainer(service: Service, { image, namespace }: KubernetesOp
   return {
     name: 'seq',
     image,
-    command: ['seqctl', ...service.args].map((word) => word.replaceAll('$', '$$$$')),
+    command: ['seqctl', ...service.args].map(escapeDollars),
     envFrom: [{ configMapRef: { name } }],
     env: [
       { name: 'SEQ_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },

@@ -6,6 +6,9 @@ import { SeqError } from '../../core/base/errors.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { credentialsOf, given, type SecretFile } from './credentials.js';
 
+const MIN_STOP_SECONDS = 30;
+const AFTER_DRAIN_SECONDS = 20;
+
 export interface Service {
   /** `seq`, or `seq-CONTEXT`. */
   name: string;
@@ -23,6 +26,8 @@ export interface Service {
   http: { host: string; port: number; tls: boolean };
   /** The port of health and metrics, where the main one asks its callers for certificates. null: the main one. */
   adminPort: number | null;
+  /** The time that the process has to hand its lanes over, release the lease and sync the store. */
+  stopSeconds: number;
 }
 
 export interface ServiceOptions {
@@ -33,13 +38,14 @@ export interface ServiceOptions {
   child: string[];
   /** That command is a state machine (--apply), and no producer. */
   applies?: boolean;
+  drainTimeoutMs: number;
   http: { host: string; port: number };
   /** On the host. '' when there is none. */
   files: { token: string; cert: string; key: string; ca: string; clientCa: string };
 }
 
 /** Throws SeqError 78 when the sentinels of a node have settings of their own: no variable carries those. */
-export function serviceOf({ settings, run, child, applies, http, files }: ServiceOptions): Service {
+export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http, files }: ServiceOptions): Service {
   const watched = settings.nodes.find(({ sentinel }) => sentinel !== undefined);
   if (watched !== undefined)
     throw new SeqError({
@@ -53,6 +59,7 @@ export function serviceOf({ settings, run, child, applies, http, files }: Servic
     });
   const { env, secrets, differ } = credentialsOf(settings);
   const name = settings.context === null ? 'seq' : `seq-${settings.context.toLowerCase().replace(/[^a-z0-9-]/g, '-')}`;
+  const cluster = settings.pinned ?? settings.cluster;
   return {
     name,
     context: settings.context ?? '',
@@ -61,6 +68,7 @@ export function serviceOf({ settings, run, child, applies, http, files }: Servic
     env: {
       SEQ_NODE: nodeList(settings.nodes),
       ...(settings.lane === DEFAULT_LANE ? {} : { SEQ_LANE: settings.lane }),
+      ...(cluster === '' ? {} : { SEQ_CLUSTER_ID: cluster }),
       ...env,
       ...Object.fromEntries(
         Object.entries(run).map(([flag, value]) => [`SEQ_${flag.toUpperCase().replaceAll('-', '_')}`, value]),
@@ -78,6 +86,7 @@ export function serviceOf({ settings, run, child, applies, http, files }: Servic
     nodes: settings.nodes.map(({ id, url }) => ({ id, url })),
     http: { ...http, tls: files.cert !== '' },
     adminPort: files.clientCa === '' ? null : http.port + 1,
+    stopSeconds: Math.max(MIN_STOP_SECONDS, Math.ceil(drainTimeoutMs / 1000) + AFTER_DRAIN_SECONDS),
   };
 }
 
@@ -95,6 +104,3 @@ export function secretVariables({ secrets }: Service, folder: string): Record<st
 export function secretComments({ secrets }: Service): string[] {
   return secrets.flatMap(({ path, madeBy }) => (madeBy === '' ? [] : [`# ${path} must hold ${madeBy}.`]));
 }
-
-/** What the process has to stop within: the release, requests under way, the sync of the store. */
-export const STOP_SECONDS = 30;

@@ -1,7 +1,7 @@
 // A systemd unit for one sequencer of this cluster, on the host where it is printed. The sequencer says when it serves,
 // and from then on that its main loop turns (sd_notify). Secrets come as credentials, so the unit runs under a user of
 // its own that may read nothing else.
-import { secretComments, secretVariables, STOP_SECONDS, type Service } from './service.js';
+import { secretComments, secretVariables, type Service } from './service.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export interface SystemdOptions {
@@ -101,7 +101,7 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     '# On SIGTERM it releases the lease, forwards pending submissions and syncs the store.',
     'KillSignal=SIGTERM',
     'KillMode=mixed',
-    `TimeoutStopSec=${STOP_SECONDS}s`,
+    `TimeoutStopSec=${service.stopSeconds}s`,
     'OOMScoreAdjust=-500',
     'LimitNOFILE=8192',
     ...HARDENING,

@@ -3,36 +3,39 @@ import { join } from 'node:path';
 import { Args, Flags, type Interfaces } from '@oclif/core';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { runFlagsOf } from '../../cli/run/flags.js';
+import { omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
 import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
-import type { SettingName } from '../../cli/support/settings-table.js';
+import { RUN_GROUPS, type SettingName } from '../../cli/support/settings-table.js';
 import {
   backupWarnings,
   composeSecretComments,
   composeSecretWarnings,
   localNodeWarnings,
+  separateLaneWarnings,
+  volumeWarnings,
 } from '../../cli/deploy/cautions.js';
 import { composeFile } from '../../cli/deploy/compose.js';
-import { kubernetesFile } from '../../cli/deploy/kubernetes.js';
+import { DEFAULT_VOLUME_BYTES, kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
-import { positiveFlag } from '../../cli/support/flags.js';
+import { positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { checkListen, parseListen } from '../../core/adapters/serve/listen.js';
 
 const KINDS = ['systemd', 'compose', 'kubernetes'] as const;
+const MIN_VOLUME_BYTES = 2 ** 30;
 
 export default class ServicePrint extends SeqCommand {
   static override summary = 'Print a systemd unit, Compose file or Kubernetes manifests';
   static override description = [
     'Generates a service definition that runs sequencers for this cluster. The nodes, lane, timing, retention, ' +
-      'backup, user and HTTP settings come from the current context.',
+      'backup, user and HTTP settings come from the current context. The last line names any setting that is left out.',
     'Secrets are referenced by file name and never printed. systemd loads them as credentials, and containers ' +
       'mount them as files.',
     'As in seq run, a command after -- is started as a child process. It builds the blocks ' +
       '(--producer exec), or applies their items if --apply is given.',
-    'A systemd unit is specific to the host on which it is printed. docs/DEPLOYING.md describes all three formats.',
+    'A systemd unit is specific to the host on which it is printed. See docs/DEPLOYING.md and docs/KUBERNETES.md.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> service print systemd -c prod --http-token-file /etc/seq/token --http 10.0.0.11:7070',
@@ -73,6 +76,7 @@ export default class ServicePrint extends SeqCommand {
     }),
     sequencers: positiveFlag({ description: 'containers: number of sequencers (compose 2, kubernetes 3)' }),
     namespace: Flags.string({ default: 'default', helpValue: 'NAME', description: 'kubernetes: namespace' }),
+    'volume-size': sizeFlag({ description: "kubernetes: size of each sequencer's volume (20Gi)" }),
     'node-labels': Flags.string({
       helpValue: 'KEY=VALUE',
       multiple: true,
@@ -97,10 +101,17 @@ export default class ServicePrint extends SeqCommand {
       ]);
     if (flags.apply && child.length === 0)
       throw usageError('--apply needs a command after --', [seq('service print', { help: true })]);
+    const volumeBytes = flags['volume-size'] ?? DEFAULT_VOLUME_BYTES;
+    if (volumeBytes < MIN_VOLUME_BYTES)
+      throw usageError('--volume-size must be at least 1Gi', [advice('give a unit, as in --volume-size 100Gi')]);
     const around = await this.surroundings();
     const { sources, warnings: ignored } = withoutEmptyProtection(around.sources);
     for (const text of ignored) this.warning(text);
-    const get = (name: SettingName): string => settingText(sources, name).value;
+    const used: SettingName[] = ['context', 'node', 'lane', 'http', ...(flags.apply ? (['apply'] as const) : [])];
+    const get = (name: SettingName): string => {
+      used.push(name);
+      return settingText(sources, name).value;
+    };
     const listen = parseListen(setting(around.sources, 'http', '127.0.0.1:7070').value);
     const files = {
       token: get('http-token-file'),
@@ -117,11 +128,12 @@ export default class ServicePrint extends SeqCommand {
       run: { ...runFlagsOf(around.sources), ...withValues({ lanes: get('lanes') }) },
       child,
       applies: flags.apply,
+      drainTimeoutMs: setting(sources, 'drain-timeout').value,
       http: { host: listen.host.includes(':') ? `[${listen.host}]` : listen.host, port: listen.port },
       files,
     });
     const { version, root } = this.config;
-    const text =
+    const definition =
       args.kind === 'systemd'
         ? systemdUnit(service, {
             program: [process.execPath, realpathSync(join(root, 'bin', 'run.js'))],
@@ -129,18 +141,26 @@ export default class ServicePrint extends SeqCommand {
             ownEnv: withValues({ SEQ_ADMIN: get('admin'), SEQ_ADVERTISE: get('advertise') }),
             version,
           })
-        : await containerText(args.kind, service, { ...flags, version });
+        : await containerText(args.kind, service, { ...flags, version, volumeBytes });
+    const omitted = omittedSettings(sources, used);
+    const names = omitted.map(({ fileKey }) => fileKey).join(', ');
+    const text = names === '' ? definition : `${definition}# Settings that are left out: ${names}\n`;
     const hasOwnNodes = args.kind === 'kubernetes' && flags['redis-image'] !== undefined;
     const warnings = [
       ...(args.kind === 'systemd' || hasOwnNodes ? [] : localNodeWarnings(service)),
       ...(args.kind === 'compose' ? composeSecretWarnings(service) : []),
+      ...(args.kind === 'kubernetes' ? volumeWarnings(service, volumeBytes) : []),
+      ...(hasOwnNodes ? separateLaneWarnings(service) : []),
       ...backupWarnings(service),
+      ...omitted
+        .filter(({ group }) => group in RUN_GROUPS)
+        .map(({ fileKey, from }) => `the setting ${fileKey} (from ${from}) is left out of the service`),
     ];
     return { data: { kind: args.kind, name: service.name, text }, text, asIs: true, warnings };
   }
 }
 
-type ContainerFlags = Interfaces.InferredFlags<typeof ServicePrint.flags> & { version: string };
+type ContainerFlags = Interfaces.InferredFlags<typeof ServicePrint.flags> & { version: string; volumeBytes: number };
 
 async function containerText(kind: string, service: Service, flags: ContainerFlags): Promise<string> {
   const { stringify } = await import('../../cli/config/yaml.js');
@@ -158,6 +178,7 @@ async function containerText(kind: string, service: Service, flags: ContainerFla
     image,
     sequencers: flags.sequencers ?? 3,
     namespace: flags.namespace,
+    volumeBytes: flags.volumeBytes,
     nodeLabels: labelsOf(flags['node-labels'] ?? []),
     redisImage: flags['redis-image'] ?? '',
   });
