@@ -667,3 +667,23 @@ test.each([
   const stores = [{ ...store('7', 0), cluster: previous }];
   expect(decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, named)).toMatchObject({ plan: { previous } });
 });
+
+test.each([
+  ['another chain, below what the nodes retain', 'a 23..33', '7bfrom3', { top: 7, isStopped: true }],
+  ['another chain, above the nodes', 'a 23..33', '40..50bfrom3', { top: 50, isStopped: true }],
+  ['the beginning of their chain', 'a 33', '7', { top: 33, isStopped: false }],
+  ['another chain, and the nodes have restarted', 'r 23..33', '7bfrom3', { top: 7, isStopped: false }],
+])(
+  'automatic recovery: a store of a later generation has %s → a voting quorum loses nothing',
+  (_, held, stored, to) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, held));
+    const config = '5.0 dedup-ms=1 dedup-items=1 max-block=1024 auto-recover=on | r1=n0@r1 r2=n0@r2 r3=n0@r3';
+    for (const { view } of nodes) Object.assign(view!, { config, head: 33, headHash: hash(33) });
+    const stores = [{ ...store(stored, 0), cluster: 'c.900', provenance: { generation: 900, timeUs: '900' } }];
+    const roster = { isVouched: true, givenUp: 900, least: undefined, home: '', others: [] };
+    const doubts = to.isStopped ? [{ kind: 'contradiction' }] : [];
+    expect(decideRecovery({ nodes, stores, roster }, 'c.1')).toMatchObject({
+      plan: { top: { height: to.top }, doubts },
+    });
+  },
+);

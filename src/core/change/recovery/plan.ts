@@ -6,7 +6,7 @@ import { advice } from '../../base/steps.js';
 import { forkText, seatText } from '../../nodes/roster-posts.js';
 import { familyOf, losslessSince, replaces } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
-import { displaced, incarnationNamed, memberOf, type Configuration } from '../../protocol/configuration.js';
+import { displaced, memberOf, type Configuration } from '../../protocol/configuration.js';
 import type { Seat } from '../../protocol/roster.js';
 import {
   MAX_EPOCH_LEAP,
@@ -54,6 +54,7 @@ import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
 import { afterDumps, dumpedNodes, interruptedRecovery, unreadSequencers } from './unseen-blocks.js';
+import { droppedCommits, votingQuorum } from './voting-quorum.js';
 
 export interface NodePlan {
   id: string;
@@ -246,16 +247,12 @@ function tooManyStandIns(scene: Scene): Impossible | null {
 }
 
 /** A quorum of the newest generation is admitted: the cluster goes on by itself. */
-function notNeeded({ cluster, newest, ours, quorum, roster, configuration }: Scene): RecoveryDecision | null {
+function notNeeded(scene: Scene): RecoveryDecision | null {
+  const { cluster, newest, ours, roster, configuration } = scene;
   if (newest <= (roster?.givenUp ?? -1)) return null;
   const current = `${familyOf(cluster)}.${newest}`;
-  const admitted = ours.filter(
-    ({ id, view }) =>
-      view.admission === 'admitted' &&
-      view.cluster === current &&
-      (configuration === null || incarnationNamed(configuration, id) === view.incarnation),
-  );
-  if (admitted.length < quorum) return null;
+  const admitted = votingQuorum(scene);
+  if (admitted.length === 0) return null;
   const behind = ours.filter((node) => node.view.cluster !== '' && node.view.cluster !== current);
   return {
     outcome: 'not-needed',
@@ -365,6 +362,7 @@ function planOf(
   const hasEveryStore = isVouched || (hasRoster && unreadStores(scene).length === 0);
   const doubts = [
     ...forkDoubts(scene, whole),
+    ...droppedCommits(scene, whole),
     ...[...nodes, ...stores].flatMap((one) => one.doubt ?? []),
     ...(isVouched ? [] : [...unasked(scene, height), ...interruptedRecovery(scene, height)]),
     ...(emptyChain ? [doubt('gap', 'no node or store has a block of this lane, so it restarts at height 0')] : []),

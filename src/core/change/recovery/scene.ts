@@ -38,8 +38,13 @@ export function sceneOf(
     return { ...store, chain: null, why: `it belongs to cluster ${store.cluster}`, isReplaced };
   });
   // What a node of an older generation holds beyond the stores was never acknowledged, and was left out.
+  // That does not hold for a quorum that is still admitted, because no recovery has reached it.
+  const isStanding = (name = ''): boolean =>
+    told.filter(({ view }) => view?.admission === 'admitted' && view.cluster === name).length >= quorumOf(told.length);
   const isPassed = ({ view }: NodeEvidence): boolean =>
-    rest.roster?.isVouched === true && generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
+    rest.roster?.isVouched === true &&
+    !isStanding(view?.cluster) &&
+    generationOf(view?.cluster ?? '') < generationOf(latest?.cluster ?? '');
   const asked = told.map((node) =>
     node.chain && isPassed(node)
       ? { ...node, chain: null, why: 'its data is from before an earlier recovery (an older generation)' }
