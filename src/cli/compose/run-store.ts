@@ -20,6 +20,7 @@ export interface RunStore {
   dir: string;
   openStore: HostPorts['openStore'];
   keepRegistry: LaneStores['keepRegistry'];
+  keepNodeList: LaneStores['keepNodeList'];
   children: NonNullable<HostPorts['children']>;
   roster: RosterStore;
   usedBytes(): number;
@@ -92,6 +93,7 @@ export async function openRunStore(
     dir,
     openStore,
     keepRegistry: (copy) => stores.keepRegistry(copy),
+    keepNodeList: (record) => stores.keepNodeList(record),
     children: { hasOwn: hasOwnChild, note: (lane, hasChild) => stores.noteChild(lane, hasChild) },
     roster: {
       dir: resolve(dir),

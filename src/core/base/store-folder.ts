@@ -43,6 +43,13 @@ export interface StoreReader {
   close(): Promise<void>;
 }
 
+/** The node list with which a store last ran as part of a cluster. */
+export interface NodeListRecord {
+  urls: readonly string[];
+  /** The store was copied or restored, and has not joined a cluster since. */
+  isCopy: boolean;
+}
+
 /** Every chain in a store's directory, whichever release wrote it. */
 export interface StoreFolder {
   readonly lanes: string[];
@@ -55,6 +62,8 @@ export interface StoreFolder {
   readonly owner?: string | undefined;
   /** When it was restored from a backup, if it was. */
   readonly restoredAtMs?: number | undefined;
+  /** Releases before 0.5.0 record none. */
+  readonly nodeList?: NodeListRecord | undefined;
   chainOf(lane: string): Omit<StoreReader, 'close'> | undefined;
   close(): Promise<void>;
 }

@@ -51,6 +51,12 @@ export function parsePost(text: string): { cluster: string; post: Post } | 'newe
   }
 }
 
+/** A store's own record. Undefined if it has none that this release can read. */
+export function parseMembership(text = ''): { cluster: string; post: Post } | undefined {
+  const parsed = parsePost(text);
+  return parsed === 'newer' ? undefined : (parsed ?? undefined);
+}
+
 export function operatorPost(roster: Roster = EMPTY_ROSTER): Membership {
   return { id: OPERATOR, joined: false, round: 0, roster };
 }

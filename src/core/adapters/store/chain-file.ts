@@ -84,6 +84,8 @@ export const META = {
   registry: Buffer.from('registry'),
   /** In the default lane: the store's identity and its roster (roster-record.ts). */
   roster: Buffer.from('roster'),
+  /** In the default lane: the node list with which the store last ran (roster-record.ts). */
+  nodeList: Buffer.from('node list'),
   /** In the default lane: when the store was restored from a backup (ms since 1970, decimal). */
   restored: Buffer.from('restored'),
   /** What holds for the history records (JSON: HistoryMark; stored-history.ts). */

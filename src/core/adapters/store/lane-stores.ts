@@ -4,6 +4,7 @@
 import { existsSync } from 'node:fs';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { RegistryCopy } from '../../base/ports.js';
+import type { NodeListRecord } from '../../base/store-folder.js';
 import { genesisHash } from '../../format/block.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { configurationText, parseConfiguration, type AgreedSettings } from '../../protocol/configuration.js';
@@ -20,7 +21,7 @@ import { noteOwner } from './owner-record.js';
 import { createStoreDirectory } from './permissions.js';
 import { readProof, writeProof } from './proof-record.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
-import { readRosterRecord, writeRosterRecord } from './roster-record.js';
+import { readRosterRecord, writeNodeList, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
 import { closed as storeClosed, readFailed } from './store-errors.js';
@@ -187,6 +188,10 @@ export class LaneStores {
 
   writeRoster(text: string): Promise<void> {
     return writeRosterRecord(laneFile(this.environment, DEFAULT_LANE), this.dir, text);
+  }
+
+  keepNodeList(record: NodeListRecord): Promise<void> {
+    return writeNodeList(laneFile(this.environment, DEFAULT_LANE), this.dir, record);
   }
 
   /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */

@@ -32,7 +32,7 @@ import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.
 import { ownerOf } from './owner-record.js';
 import { readProof } from './proof-record.js';
 import { readRecentRecords } from './recent-records.js';
-import { readRosterRecord } from './roster-record.js';
+import { readNodeList, readRosterRecord } from './roster-record.js';
 import { damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 import { readMark, readRecord, type BlockAt } from './stored-history.js';
 
@@ -50,6 +50,7 @@ export function openStoreFolder(dir: string): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
   let record: ReturnType<typeof readRosterRecord>;
+  let nodeList: StoreFolder['nodeList'];
   let owner: string | undefined;
   let restoredAtMs: number | undefined;
   const closers: (() => Promise<void>)[] = [];
@@ -68,6 +69,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       closers.push(async () => journal.close());
       registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
       record = readRosterRecord(laneFile(environment, DEFAULT_LANE));
+      nodeList = readNodeList(laneFile(environment, DEFAULT_LANE));
       owner = ownerOf(environment);
       restoredAtMs = Number(laneFile(environment, DEFAULT_LANE).meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
@@ -87,7 +89,7 @@ export function openStoreFolder(dir: string): StoreFolder {
     return chain && reader(chain, dir);
   };
   const { text: roster, isCopy } = record ?? {};
-  return { lanes: [...chains.keys()], registry, roster, isCopy, owner, restoredAtMs, chainOf, close };
+  return { lanes: [...chains.keys()], registry, roster, isCopy, nodeList, owner, restoredAtMs, chainOf, close };
 }
 
 /** The same for the writer, whose file is open already. */
