@@ -1,5 +1,5 @@
-// Announces the expiry of every certificate that a sequencer uses: in its log, its metrics and its presence record.
-// Open connections survive an expiry, so nothing else would show it before the next reconnect fails.
+// Announces every certificate of a sequencer that expires or no longer verifies, in its log, metrics and heartbeat.
+// Open connections survive both, so nothing else would show them before the next reconnect fails.
 import { warningTimeMs, type CertificateInUse, type CertificateSource } from '../../core/base/certificates.js';
 import type { HostLog } from '../../core/base/log.js';
 import type { Clock } from '../../core/base/ports.js';
@@ -20,6 +20,12 @@ const OWNERS: Record<CertificateInUse['use'], string> = {
   'http-client-ca': 'in',
   backup: 'of the backup server',
 };
+
+interface Warning {
+  code: 'CERTIFICATE_EXPIRED' | 'CERTIFICATE_EXPIRING' | 'CERTIFICATE_UNTRUSTED';
+  message: string;
+  about: Pick<CertificateSource, 'use' | 'source'>;
+}
 
 export interface CertificateWatchOptions {
   clock: Clock;
@@ -53,9 +59,9 @@ export class CertificateWatch {
         : this.inUse.filter((one) => one.use === use && one.source === source),
     );
     this.inUse = (found ?? this.inUse).sort((a, b) => a.notAfterMs - b.notAfterMs);
-    this.announce(clock.wall());
-    const isIncomplete = sources?.some(({ chain }) => chain === undefined) ?? true;
-    this.cancelTimer = clock.after(this.pauseMs(clock.wall(), isIncomplete), () => void this.check());
+    this.announce(clock.wall(), sources ?? []);
+    const hasFailed = sources?.some(({ chain, failure }) => chain === undefined || failure !== undefined) ?? true;
+    this.cancelTimer = clock.after(this.pauseMs(clock.wall(), hasFailed), () => void this.check());
   }
 
   stop(): void {
@@ -63,37 +69,57 @@ export class CertificateWatch {
     this.cancelTimer();
   }
 
-  private pauseMs(nowMs: number, isIncomplete: boolean): number {
+  private pauseMs(nowMs: number, hasFailed: boolean): number {
     const limits = this.inUse.flatMap((one) => [
       (one.notAfterMs - one.notBeforeMs) / CHECKS_PER_LIFETIME,
       one.notAfterMs > nowMs ? one.notAfterMs - nowMs : 5 * MIN_CHECK_MS,
     ]);
-    return Math.max(MIN_CHECK_MS, Math.min(isIncomplete ? 10 * MIN_CHECK_MS : MAX_CHECK_MS, ...limits));
+    return Math.max(MIN_CHECK_MS, Math.min(hasFailed ? 10 * MIN_CHECK_MS : MAX_CHECK_MS, ...limits));
   }
 
-  private announce(nowMs: number): void {
-    const { facts, log } = this.options;
+  private announce(nowMs: number, sources: readonly CertificateSource[]): void {
+    const { facts } = this.options;
     const expired = this.inUse.filter(({ notAfterMs }) => notAfterMs <= nowMs);
     const expiring = this.inUse.filter((one) => one.notAfterMs > nowMs && warningTimeMs(one) <= nowMs);
-    facts.certificateExpired = summaryOf(expired, 'expired');
-    facts.certificateExpiring = summaryOf(expiring, 'expires');
+    // An expired certificate fails the handshake too, and has its own code.
+    const untrusted = sources.filter(({ source, failure }) => failure && !expired.some((one) => one.source === source));
+    facts.certificateExpired = summaryOf(expired.map((one) => describe(one, 'expired')));
+    facts.certificateExpiring = summaryOf(expiring.map((one) => describe(one, 'expires')));
+    facts.certificateUntrusted = summaryOf(untrusted.map(describeFailure));
+    this.logWarnings(nowMs, [
+      ...expired.map((about): Warning => {
+        const effect = 'open connections still work, but new ones fail until it is replaced';
+        return { code: 'CERTIFICATE_EXPIRED', about, message: `${describe(about, 'expired')}; ${effect}` };
+      }),
+      ...expiring.map((about): Warning => {
+        return {
+          code: 'CERTIFICATE_EXPIRING',
+          about,
+          message: `${describe(about, 'expires')}; replace it before then`,
+        };
+      }),
+      ...untrusted.map((about): Warning => ({ code: 'CERTIFICATE_UNTRUSTED', about, message: describeFailure(about) })),
+    ]);
+  }
+
+  private logWarnings(nowMs: number, warnings: readonly Warning[]): void {
+    const { log } = this.options;
     const before = this.loggedAt;
     this.loggedAt = new Map();
-    for (const one of [...expired, ...expiring]) {
-      const hasExpired = one.notAfterMs <= nowMs;
-      const text = hasExpired
-        ? `${describe(one, 'expired')}; open connections still work, but new ones fail until it is replaced`
-        : `${describe(one, 'expires')}; replace it before then`;
-      const lastMs = before.get(text) ?? -Infinity;
+    for (const { code, message, about } of warnings) {
+      const lastMs = before.get(message) ?? -Infinity;
       const isDue = nowMs - lastMs >= REPEAT_WARNING_MS;
-      this.loggedAt.set(text, isDue ? nowMs : lastMs);
-      const code = hasExpired ? 'CERTIFICATE_EXPIRED' : 'CERTIFICATE_EXPIRING';
-      if (isDue)
-        log.line(hasExpired ? 'error' : 'warn', text, { event: 'certificate', code, use: one.use, source: one.source });
+      this.loggedAt.set(message, isDue ? nowMs : lastMs);
+      const fields = { event: 'certificate', code, use: about.use, source: about.source };
+      if (isDue) log.line(code === 'CERTIFICATE_EXPIRING' ? 'warn' : 'error', message, fields);
     }
     if (before.size > 0 && this.loggedAt.size === 0)
-      log.line('info', 'no certificate is near its expiry any more', { event: 'certificate' });
+      log.line('info', 'no certificate is rejected or near its expiry any more', { event: 'certificate' });
   }
+}
+
+function describeFailure({ source, failure }: CertificateSource): string {
+  return `new connections to ${source} fail the certificate check; ${failure}`;
 }
 
 function describe({ use, source, subject, notAfterMs }: CertificateInUse, verb: string): string {
@@ -101,6 +127,6 @@ function describe({ use, source, subject, notAfterMs }: CertificateInUse, verb: 
   return `the certificate ${JSON.stringify(subject)} ${OWNERS[use]} ${source} ${verb} at ${time}`;
 }
 
-function summaryOf([first, ...others]: readonly CertificateInUse[], verb: string): string | undefined {
-  return first && `${describe(first, verb)}${others.length === 0 ? '' : ` (and ${others.length} more)`}`;
+function summaryOf([first, ...others]: readonly string[]): string | undefined {
+  return first && `${first}${others.length === 0 ? '' : ` (and ${others.length} more)`}`;
 }

@@ -2,6 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { connect, type ConnectionOptions, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
 import { resolver } from './resolver.js';
+import { tlsCause } from './tls-causes.js';
 
 const DAY_MS = 86_400_000;
 const MAX_WARNING_MS = 30 * DAY_MS;
@@ -23,9 +24,13 @@ export interface CertificateSource {
   source: string;
   /** Undefined: the server did not answer. */
   chain: Validity[] | undefined;
+  /** Why a new connection fails its TLS handshake. Absent when it succeeds, or when the server did not answer. */
+  failure?: string | undefined;
 }
 
-export type CertificateInUse = Omit<CertificateSource, 'chain'> & Validity;
+export type Handshake = Pick<CertificateSource, 'chain' | 'failure'>;
+
+export type CertificateInUse = Omit<CertificateSource, keyof Handshake> & Validity;
 
 export function warningTimeMs({ notBeforeMs, notAfterMs }: Validity): number {
   return notAfterMs - Math.min(MAX_WARNING_MS, WARNING_SHARE * (notAfterMs - notBeforeMs));
@@ -54,37 +59,69 @@ export function certificatesIn(pem: string | Buffer = ''): X509Certificate[] {
  */
 export function authorityIn(bundle: string | Buffer | undefined, chain: readonly X509Certificate[]): Validity[] {
   const all = certificatesIn(bundle);
-  const issuers = all.filter((ca) => chain.some((one) => one.checkIssued(ca) && one.verify(ca.publicKey)));
+  const issuers = all.filter((ca) => chain.some((one) => isIssuedBy(one, ca)));
   const candidates = (issuers.length > 0 ? issuers : all).map(validityOf);
   return candidates.sort((a, b) => b.notAfterMs - a.notAfterMs).slice(0, 1);
 }
 
-/** The server's certificate and its issuers, up to the trusted authority. */
-export function chainOf(socket: TLSSocket): Validity[] {
-  const seen = new Set<DetailedPeerCertificate>();
-  let one: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
-  for (; one?.raw !== undefined && !seen.has(one); one = one.issuerCertificate) seen.add(one);
-  const chain = [...seen].map(({ raw }) => validityOf(new X509Certificate(raw)));
-  // A server may send an expired cross-signed certificate that the verification did not need.
+function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+/**
+ * The path from the server's certificate to its authority. Like OpenSSL, it prefers issuers from the bundle `ca` to
+ * those that the server has sent, so the expiry of a leftover or cross-signed certificate raises no alarm.
+ */
+export function chainOf(socket: TLSSocket, ca: ConnectionOptions['ca']): Validity[] {
+  const [leaf, ...sent] = presentedBy(socket);
+  const trusted = [ca ?? []].flat().flatMap((pem) => certificatesIn(pem));
+  const path: X509Certificate[] = [];
+  for (let next = leaf; next !== undefined && !path.includes(next);) {
+    path.push(next);
+    next = isIssuedBy(next, next) ? undefined : (findIssuer(next, trusted) ?? findIssuer(next, sent));
+  }
+  const chain = path.map(validityOf);
+  // The system's authorities are not in `trusted`, and one of them may have made an expired issuer unnecessary.
   return socket.authorized ? chain.filter(({ notAfterMs }) => notAfterMs > Date.now()) : chain;
+}
+
+/** Of several issuers, the one that lasts longest. */
+function findIssuer(certificate: X509Certificate, candidates: readonly X509Certificate[]): X509Certificate | undefined {
+  const issuers = candidates.filter((candidate) => isIssuedBy(certificate, candidate));
+  return issuers.sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))[0];
+}
+
+/** The server's certificate comes first. */
+function presentedBy(socket: TLSSocket): X509Certificate[] {
+  const linked = new Set<DetailedPeerCertificate>();
+  let one: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+  for (; one?.raw !== undefined && !linked.has(one); one = one.issuerCertificate) linked.add(one);
+  return [...linked].map(({ raw }) => new X509Certificate(raw));
 }
 
 /**
  * Makes a new handshake, because an open connection still shows the certificate of its own handshake. Nothing is sent
- * after it, so an expired certificate can be read without trusting it. Undefined: the server did not answer.
+ * after it, so a certificate can be read without trusting it.
  */
-export function fetchChain(options: ConnectionOptions): Promise<Validity[] | undefined> {
-  return new Promise<Validity[] | undefined>((resolve) => {
+export function tryHandshake(options: ConnectionOptions): Promise<Handshake> {
+  const result: Handshake = { chain: undefined };
+  return new Promise<Handshake>((resolve) => {
     const socket = connect({ ...options, lookup: resolver.lookup, rejectUnauthorized: false }, () => {
-      resolve(chainOf(socket));
+      result.chain = chainOf(socket, options.ca);
+      const code = String(socket.authorizationError);
+      if (!socket.authorized && options.rejectUnauthorized !== false) result.failure = tlsCause(code) ?? code;
       // A close with unread data would be a reset, which the server logs as an error.
       socket.resume().end();
     });
     const timer = setTimeout(() => socket.destroy(), HANDSHAKE_TIMEOUT_MS).unref();
-    socket.unref().on('error', () => undefined);
+    // In TLS 1.3, a server rejects the client's certificate only after the client has finished its handshake.
+    socket.unref().on('error', ({ code = '' }: NodeJS.ErrnoException) => {
+      result.failure ??= tlsCause(code) ?? undefined;
+      socket.destroy();
+    });
     socket.once('close', () => {
       clearTimeout(timer);
-      resolve(undefined);
+      resolve(result);
     });
-  }).catch(() => undefined);
+  }).catch(() => result);
 }

@@ -88,6 +88,8 @@ const HOST = {
   /** The certificate in use that expired first, and the next one whose warning period has begun, in words. */
   certificateExpired: text,
   certificateExpiring: text,
+  /** A server with which a new TLS handshake fails, and why. */
+  certificateUntrusted: text,
 };
 
 const SEQUENCER = {

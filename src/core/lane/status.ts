@@ -149,5 +149,6 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.diskLow,
     options.hostFacts?.certificateExpired,
     options.hostFacts?.certificateExpiring,
+    options.hostFacts?.certificateUntrusted,
   ];
 }

@@ -7,7 +7,7 @@ import { Agent as HttpsAgent } from 'node:https';
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import { isIP } from 'node:net';
 import { loadConfig, loadSharedConfigFiles } from '@smithy/core/config';
-import { fetchChain, type CertificateSource } from '../../base/certificates.js';
+import { tryHandshake, type CertificateSource } from '../../base/certificates.js';
 import { LastValid } from '../../base/last-valid.js';
 import { caFault } from '../../base/pem.js';
 import { installResolver } from '../../base/resolver.js';
@@ -67,13 +67,13 @@ export async function s3Certificates(): Promise<CertificateSource[]> {
   const { hostname, port, host: source } = new URL(url);
   const host = hostname.replace(/[[\]]/g, '');
   const ca = await trustedAuthorities().catch(() => undefined);
-  const chain = await fetchChain({
+  const handshake = await tryHandshake({
     host,
     port: Number(port || 443),
     ca,
     ...(isIP(host) === 0 && { servername: host }),
   });
-  return [{ use: 'backup', source, chain }];
+  return [{ use: 'backup', source, ...handshake }];
 }
 
 /** `signal` ends every request. */

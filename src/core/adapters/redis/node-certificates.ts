@@ -3,11 +3,12 @@ import { TLSSocket } from 'node:tls';
 import {
   certificatesIn,
   chainOf,
-  fetchChain,
+  tryHandshake,
   validityOf,
   type CertificateSource,
-  type Validity,
+  type Handshake,
 } from '../../base/certificates.js';
+import { isTlsFailure } from '../../base/tls-causes.js';
 import { tlsOptions } from './client-options.js';
 import { Connection, renewed, socketOf, type ConnectionSettings, type ServerAccess } from './connection.js';
 import { connectionSettings } from './node.js';
@@ -24,28 +25,33 @@ export async function nodeCertificates(node: ServerAccess & { id: string; url: s
   const sentinels = settings.sentinel ? sentinelAddresses(settings.sentinel) : [];
   const [server, ...ofSentinels] = await Promise.all([
     settings.sentinel
-      ? primaryChain(settings)
-      : fetchChain({ ...tls, ...(transport === 'unix' ? { path } : { host, port }) }),
-    ...sentinels.map((sentinel) => fetchChain({ ...tls, ...sentinel })),
+      ? tryPrimary(settings)
+      : tryHandshake({ ...tls, ...(transport === 'unix' ? { path } : { host, port }) }),
+    ...sentinels.map((sentinel) => tryHandshake({ ...tls, ...sentinel })),
   ]);
   return [
-    { use: 'node', source: node.id, chain: server },
+    { use: 'node', source: node.id, ...server },
     { use: 'node-client', source: node.id, chain: certificatesIn(settings.tls?.cert).map(validityOf) },
     ...sentinels.map(({ host, port }, at) => ({
       use: 'sentinel' as const,
       source: `${host}:${port}`,
-      chain: ofSentinels[at],
+      ...ofSentinels[at]!,
     })),
   ];
 }
 
 /** Only the sentinels know the primary, so this is an ordinary, verified connection. */
-async function primaryChain(settings: ConnectionSettings): Promise<Validity[] | undefined> {
+async function tryPrimary(settings: ConnectionSettings): Promise<Handshake> {
   const connection = new Connection(settings);
   const answer = await connection.run(TIMEOUT_MS, async (client) => {
     const socket = socketOf(client);
-    return socket instanceof TLSSocket ? chainOf(socket) : undefined;
+    return socket instanceof TLSSocket ? chainOf(socket, settings.tls?.ca) : undefined;
   });
   connection.close();
-  return answer.answered ? answer.value : undefined;
+  if (answer.answered) return { chain: answer.value };
+  const { reply } = answer;
+  return {
+    chain: undefined,
+    failure: reply.outcome === 'unknown' && isTlsFailure(reply.cause) ? reply.cause : undefined,
+  };
 }

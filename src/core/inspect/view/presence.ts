@@ -37,6 +37,8 @@ export interface SequencerRow {
   backupBehind?: string;
   /** Names a certificate that it uses and that has expired. Absent when there is none. */
   certificateExpired?: string;
+  /** Names a server with which a new TLS handshake fails. Absent when there is none. */
+  certificateUntrusted?: string;
   /** Why its store holds more than `--keep` allows. Absent while it does not. */
   overBound?: string;
   /** What it waits for, while the nodes and its peers have trimmed the blocks that it needs. */
@@ -121,6 +123,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const clockOffMs = factOf(presence, 'clockOffMs') ?? 0;
       const restMs = factOf(presence, 'restMs');
       const certificateExpired = factOf(presence, 'certificateExpired');
+      const certificateUntrusted = factOf(presence, 'certificateUntrusted');
       const backupBehind = factOf(presence, 'backupBehind');
       const overBound = factOf(presence, 'overBound');
       const stranded = factOf(presence, 'stranded');
@@ -148,6 +151,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         retentionWhy: factOf(presence, 'retentionWhy') ?? '',
         storeDamaged: factOf(presence, 'storeDamaged') ?? '',
         ...(certificateExpired ? { certificateExpired } : {}),
+        ...(certificateUntrusted ? { certificateUntrusted } : {}),
         ...(backupBehind ? { backupBehind } : {}),
         ...(overBound ? { overBound } : {}),
         ...(stranded ? { stranded } : {}),

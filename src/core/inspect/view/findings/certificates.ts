@@ -1,5 +1,4 @@
-// Expired certificates, as the sequencers report them. Their open connections hide an expiry from everything else.
-// Pure.
+// Expired and untrusted certificates, as the sequencers report them. Their open connections hide both. Pure.
 import { seq } from '../../../base/steps.js';
 import { list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -12,6 +11,26 @@ const FINDINGS = {
     alert: { next: seq('explain', 'CERTIFICATE_EXPIRED') },
     explanation: 'shared',
   },
+  CERTIFICATE_UNTRUSTED: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'nodes',
+    alert: { next: seq('explain', 'CERTIFICATE_UNTRUSTED') },
+    explanation: {
+      meaning:
+        'A new TLS handshake between a sequencer and a node, a sentinel or the backup server fails. Open ' +
+        'connections still work, so the sequencer loses that server at its next reconnect.',
+      causes: [
+        'the server has loaded a renewed certificate without its intermediate certificate',
+        'the certificate is for another name, is not valid yet, or is from a CA that the sequencer does not trust',
+        "the server no longer accepts the sequencer's client certificate",
+      ],
+      todo: [
+        'do not restart the sequencers, because they could not reconnect',
+        'give the server its full certificate chain, or add the CA to the CA file; the finding then clears by itself',
+      ],
+    },
+  },
 } satisfies Declarations;
 
 export const CERTIFICATES: Topic<typeof FINDINGS> = {
@@ -19,11 +38,26 @@ export const CERTIFICATES: Topic<typeof FINDINGS> = {
   rule: ({ facts }) => certificateFindings(facts),
 };
 
-function certificateFindings({ sequencers }: Facts): Observation[] {
+function certificateFindings(facts: Facts): Observation[] {
+  const finding = (code: keyof typeof FINDINGS, reason: string): Observation =>
+    observed(code, reason, [], [seq('explain', code)]);
+  return [
+    ...reportsOf(facts, 'certificateExpired').map(({ text, by }) =>
+      finding('CERTIFICATE_EXPIRED', `${text}, so new connections will fail (reported by ${by})`),
+    ),
+    ...reportsOf(facts, 'certificateUntrusted').map(({ text, by }) =>
+      finding('CERTIFICATE_UNTRUSTED', `${text} (reported by ${by})`),
+    ),
+  ];
+}
+
+function reportsOf(
+  { sequencers }: Facts,
+  fact: 'certificateExpired' | 'certificateUntrusted',
+): { text: string; by: string }[] {
   const running = sequencers.filter(({ alive }) => alive);
-  return [...new Set(running.flatMap(({ certificateExpired }) => certificateExpired ?? []))].map((text) => {
-    const ids = running.filter(({ certificateExpired }) => certificateExpired === text).map(({ id }) => id);
-    const reason = `${text}, so new connections will fail (reported by ${list(ids)})`;
-    return observed('CERTIFICATE_EXPIRED', reason, [], [seq('explain', 'CERTIFICATE_EXPIRED')]);
-  });
+  return [...new Set(running.flatMap((one) => one[fact] ?? []))].map((text) => ({
+    text,
+    by: list(running.filter((one) => one[fact] === text).map(({ id }) => id)),
+  }));
 }
