@@ -253,5 +253,7 @@ export function seconds(ms: number): string {
 
 /** During a recovery, admitted nodes may belong to a generation that can no longer commit. */
 function isMarginUnknown({ reasonCode, margin }: ClusterView): boolean {
-  return reasonCode === 'NODE_DENIED' || (reasonCode === 'NO_QUORUM' && margin >= 0);
+  return (
+    reasonCode === 'NODE_DENIED' || reasonCode === 'NODES_UNREACHED' || (reasonCode === 'NO_QUORUM' && margin >= 0)
+  );
 }

@@ -69,7 +69,14 @@ function noQuorum(view: ClusterView): Judgement | undefined {
   if (votersOf(view) >= view.quorum) return undefined;
   const codes = ['LANE_REMOVED', 'WRONG_CLUSTER', 'CLUSTER_MIXED', 'NOT_INITIALISED', 'NO_QUORUM', 'NODE_DENIED'];
   const reason = noQuorumText(view);
-  return findingOf(view, ...codes) ?? { verdict: 'CRIT', reason, reasonCode: 'NO_QUORUM', next: view.next };
+  return (
+    findingOf(view, ...codes, 'NODES_UNREACHED') ?? {
+      verdict: 'CRIT',
+      reason,
+      reasonCode: 'NO_QUORUM',
+      next: view.next,
+    }
+  );
 }
 
 function leader({ view }: Seen): Answer {

@@ -65,6 +65,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       ...hooks.starts,
       strangers: cluster.strangers.map(({ port }) => port),
       signal,
+      maxWatchMs: this.timeoutMs / 4,
       ...reading,
     };
   }

@@ -51,6 +51,8 @@ interface NodeError {
   message: string;
   /** NOPERM: the command of the server that gives what is missing. */
   grant?: string;
+  /** The server runs, but is at `maxclients`. */
+  atClientLimit?: true;
 }
 
 export interface NodeRow {
@@ -167,6 +169,8 @@ export interface SummarizeOptions {
     /** The highest block that a sequencer had announced then: q nodes held it. */
     announced?: { id: string; height: Height };
   };
+  /** The leader has committed a block while this command, which reaches no quorum, was watching. */
+  hasSeenCommit?: boolean;
   /** Where the streams part. Without it, a divergence is reported at the head of the node. */
   forks?: readonly Fork[];
   /** The fleet's processes that run, and have not opened this lane yet. */

@@ -14,6 +14,7 @@ import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 import { newest } from '../../protocol/configuration.js';
 import { commonCluster, markForeign } from '../../nodes/cluster-name.js';
 import { membershipOf } from '../../nodes/membership.js';
+import { findDistantLeader, hasCommittedSince } from './distant-leader.js';
 import { fleetFacts } from './fleet-facts.js';
 import { findForks, hasDivergence } from './forks.js';
 import { summarize } from './model.js';
@@ -24,6 +25,10 @@ import { proveCommitted } from './proof.js';
 import { pause } from '../../nodes/pause.js';
 import { isLate, lateAgain } from '../../protocol/no-answer.js';
 
+/** Two blocks at the default block time, with some slack. */
+const MAX_WATCH_MS = 2500;
+const WATCH_POLL_MS = 100;
+
 export interface InspectOptions extends SummarizeOptions {
   nodes: readonly NodePort[];
   /** Limit for each call (nodeTimeout). */
@@ -31,6 +36,8 @@ export interface InspectOptions extends SummarizeOptions {
   clock: Clock;
   /** Answers of a probe just before this one. A node that did not answer then gets its second try here. */
   known?: ReadonlyMap<string, NodeReply<NodeView>>;
+  /** Shortens the wait for a commit, for a command that reaches no quorum and has little time. */
+  maxWatchMs?: number;
   /** Always probes twice. The second round trip is measured on open connections, without the handshake. */
   twice?: boolean;
   /** Leaves out what the servers say of themselves (INFO): one of many lanes on the same servers. */
@@ -45,10 +52,14 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 
 /** The view of the cluster, together with the nodes' answers. */
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
-  const first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
+  let first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
   const lane = given.nodes[0]?.lane ?? DEFAULT_LANE;
   const options = { brief: false, ...given, lane, roster: await postsBeside(first, given) };
   let view = summarize(first, options);
+  if (view.reasonCode === 'NODES_UNREACHED') {
+    ({ probes: first, hasSeenCommit: options.hasSeenCommit } = await watchLeader(first, view, options));
+    view = summarize(first, options);
+  }
   const ofFleet = await fleetFacts(view, options);
   if (ofFleet !== undefined) view = summarize(first, Object.assign(options, ofFleet));
   const announced = announcedTo(first, view.quorum);
@@ -56,20 +67,47 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const open = view.pending !== null || view.committed?.hash === null;
   const unsettled = setBack || open || hasDivergence(view) || view.nodes.some((n) => (n.lag ?? 0) > 0);
   if (!unsettled && !options.twice) return { view, probes: first };
-  const answering = new Set(first.filter((o) => o.reply.outcome === 'accepted').map((o) => o.id));
-  const again = await probeNodes({
-    ...options,
-    nodes: options.nodes.filter((n) => answering.has(n.id)),
-    known: undefined,
-  });
-  const latest = first.map((o) => again.find((a) => a.id === o.id && a.reply.outcome === 'accepted') ?? o);
-  const second = await addHeadEntries(markForeign(latest, options.expectedCluster), options);
+  const second = await addHeadEntries(await probeAgain(first, options), options);
   const earlier = { ...options, earlier: { committed: view.committed, pending: view.pending, announced } };
   const now = summarize(second, earlier);
   const compared = await addChainAtHeads(second, now, options);
   const atHeads = compared === second ? now : summarize(compared, earlier);
   const forks = await findForks(atHeads, options);
   return { view: forks.length === 0 ? atHeads : summarize(compared, { ...earlier, forks }), probes: compared };
+}
+
+/** Asks only the nodes that have answered. One that fails this time keeps its earlier answer. */
+async function probeAgain(probes: readonly NodeProbe[], options: InspectOptions): Promise<NodeProbe[]> {
+  const answering = new Set(probes.filter((o) => o.reply.outcome === 'accepted').map((o) => o.id));
+  const again = await probeNodes({
+    ...options,
+    nodes: options.nodes.filter((n) => answering.has(n.id)),
+    known: undefined,
+  });
+  const latest = probes.map((o) => again.find((a) => a.id === o.id && a.reply.outcome === 'accepted') ?? o);
+  return markForeign(latest, options.expectedCluster);
+}
+
+/**
+ * In the first moments of a real outage, the leader's heartbeat still reports a quorum. This waits until the leader
+ * commits a block or stops reporting one. A bundle cannot change, and a survey of many lanes has no time to wait.
+ */
+async function watchLeader(
+  first: NodeProbe[],
+  before: ClusterView,
+  options: InspectOptions,
+): Promise<{ probes: NodeProbe[]; hasSeenCommit: boolean }> {
+  const { clock, brief, nodes, maxWatchMs = Infinity } = options;
+  const canWait = !brief && nodes[0]?.recordedRttMs === undefined;
+  const deadline = clock.now() + (canWait ? Math.min(maxWatchMs, MAX_WATCH_MS) : 0);
+  let probes = first;
+  let view = before;
+  while (findDistantLeader(view) && !hasCommittedSince(before, view) && clock.now() < deadline) {
+    await pause(clock, WATCH_POLL_MS);
+    probes = await probeAgain(probes, options);
+    view = summarize(probes, options);
+  }
+  return { probes, hasSeenCommit: hasCommittedSince(before, view) };
 }
 
 /** Only where the setting is on, or may be lost with the nodes' data. Of many lanes, only the default one asks. */

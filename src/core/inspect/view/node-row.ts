@@ -48,7 +48,8 @@ export function nodeRow(probe: NodeProbe, context: RowContext): NodeRow {
   if (reply.outcome === 'unknown') {
     const message = describeUnknown(reply);
     const error = { step: reply.step, limitMs: reply.limitMs ?? null, code: 'NO_ANSWER' as const, message };
-    return { ...blank, state: 'DOWN', error, note: message };
+    const limited = reply.kind === 'client-limit' && { atClientLimit: true as const };
+    return { ...blank, state: 'DOWN', error: { ...error, ...limited }, note: message };
   }
   if (reply.outcome === 'refused') {
     const { reason, detail } = reply;

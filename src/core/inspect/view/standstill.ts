@@ -13,6 +13,7 @@ const LASTING: readonly ReasonCode[] = [
   'NOT_INITIALISED',
   'NO_QUORUM',
   'NODE_DENIED',
+  'NODES_UNREACHED',
   'LOCK_STUCK',
   'LEADER_STALLED',
 ];

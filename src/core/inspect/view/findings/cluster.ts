@@ -10,11 +10,24 @@ import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-
 import { deniedNext, locksUsOut } from '../no-answer.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
+import { findDistantLeader } from '../distant-leader.js';
 import { isHeld } from '../standstill.js';
 import { verb } from '../words.js';
 import { canVote, letWrite, voterCount } from '../write-refusal.js';
-import { idsOf, isMisnamed, isSilent, known, letIn, list, members, restartSteps, type Facts } from './facts.js';
+import {
+  idsOf,
+  isAtClientLimit,
+  isMisnamed,
+  isSilent,
+  known,
+  letIn,
+  list,
+  members,
+  restartSteps,
+  type Facts,
+} from './facts.js';
 import { leaderFindings } from './leader.js';
+import { nodesUnreached } from './reach.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -368,6 +381,8 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Observation | null {
   const denied = silent.filter(locksUsOut);
   // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
   if (admitted.length + denied.length >= quorum) return quorumDenied(denied, facts);
+  const unreached = nodesUnreached(facts, options);
+  if (unreached !== null) return unreached;
   const out = nodes.filter((n) => !n.admitted && !isSilent(n));
   const parts = [
     ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
@@ -404,12 +419,23 @@ function noQuorum(facts: Facts, options: SummarizeOptions): Observation | null {
     `${noQuorumText(facts)}; ${parts.join('; ')}`,
     idsOf([...silent, ...out]),
     enoughWithSilent
-      ? [...bringBack, ...byLaterMembers(facts), ...(silent.every(({ state }) => state === 'DOWN') ? [IF_GONE] : [])]
+      ? [...bringBack, ...byLaterMembers(facts), ...lastResort(facts, silent)]
       : [...sources, seq('cluster recover', { 'dry-run': true })],
   );
 }
 
+/** A recovery is mentioned only if a node has shown that no leader works, and the other servers may really be gone. */
+function lastResort({ answered }: Facts, silent: readonly NodeRow[]): NextStep[] {
+  if (silent.some((node) => node.state !== 'DOWN' || isAtClientLimit(node))) return [];
+  return [
+    answered > 0
+      ? IF_GONE
+      : advice('if the sequencers cannot reach the nodes either, see docs/RUNBOOKS.md, "No quorum"'),
+  ];
+}
+
 export function noQuorumText(view: Pick<Facts, 'nodes' | 'margin' | 'configured' | 'quorum'>): string {
+  if (view.nodes.every(({ state }) => state === 'DOWN')) return 'this command cannot reach any node';
   return `there is no quorum (${voterCount(view)} of ${view.configured} nodes can vote, ${view.quorum} needed)`;
 }
 
@@ -428,6 +454,8 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   if (voters >= quorum) return null;
   const denied = nodes.filter(locksUsOut);
   if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
+  const unreached = nodesUnreached(facts, options);
+  if (unreached !== null) return unreached;
   const others = nodes.filter((n) => !canVote(n));
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
   return observed('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
@@ -442,8 +470,9 @@ function undoByHand(facts: Facts, n: NodeRow): NextStep[] {
   return n.state === 'OUT' && n.strayConfig ? [deleteConfiguration(n.url, facts.lane)] : [];
 }
 
-function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Observation {
-  const alive = sequencers.filter((one) => one.alive);
+function quorumDenied(denied: readonly NodeRow[], facts: Facts): Observation {
+  const leader = findDistantLeader(facts);
+  const alive = facts.sequencers.filter((one) => one.alive);
   // A node that lets us in shows what the sequencers say, and that settles it.
   if (alive.length > 0 && alive.every(isLockedOut))
     return observed(
@@ -457,7 +486,8 @@ function quorumDenied(denied: readonly NodeRow[], { sequencers }: Facts): Observ
     code: 'NODE_DENIED',
     reason:
       `the quorum is unknown, because this command cannot log in to ${list(idsOf(denied))}; ` +
-      [...new Set(denied.map((n) => n.note))].join('; '),
+      [...new Set(denied.map((n) => n.note))].join('; ') +
+      (leader ? `; the leader ${leader.id} reports a quorum` : ''),
     nodes: idsOf(denied),
     next: deniedNext(denied),
   };

@@ -1,5 +1,5 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { blank, manual, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
+import { advice, blank, manual, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
 import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
@@ -32,6 +32,8 @@ export function members({ nodes }: Facts): NodeRow[] {
 
 export const isSilent = ({ state }: NodeRow): boolean => state === 'DOWN' || state === 'REFUSED';
 
+export const isAtClientLimit = ({ error }: NodeRow): boolean => error?.atClientLimit === true;
+
 export const idsOf = (nodes: readonly NodeRow[]): string[] => nodes.map((n) => n.id);
 
 /** The step for a node that shows no state. If it refuses, the step depends on its reason. */
@@ -43,6 +45,8 @@ export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
 
 /** A server that takes connections and does not answer lets `redis-cli` wait for ever. */
 export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
+  if (isAtClientLimit(node))
+    return advice('close unused connections to these servers, or raise maxclients over a connection that is open');
   return (
     options.startCommand?.(node.id) ??
     (node.hangs ? seq('node list', { on: node.id, 'node-timeout': '5s' }) : reachCommand(node.url, node.note))

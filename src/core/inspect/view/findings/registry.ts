@@ -5,6 +5,7 @@ import { CLUSTER } from './cluster.js';
 import { FORK } from './fork.js';
 import { LEADER } from './leader.js';
 import { NODES } from './nodes.js';
+import { REACH } from './reach.js';
 import { ROSTER } from './roster.js';
 import { STATES } from './states.js';
 import type { Declaration } from './topic.js';
@@ -21,6 +22,7 @@ export const TOPICS = [
   LEADER,
   WARNINGS,
   ROSTER,
+  REACH,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 
