@@ -1,13 +1,14 @@
 // Every command of the program under exactly the rule that `seq doctor --acl` prints, on real servers that know
 // nobody else: none is denied anything, and whatever right is missing is named with user and command, before anything
 // is done (docs/PROTOCOL.md section 8).
-import { spawn, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
-import { bin, environment, newHome, root, runSeq, type Ran } from '../support/spawn-seq.js';
+import { startSequencer } from '../support/sequencer-process.js';
+import { newHome, root, runSeq, type Ran } from '../support/spawn-seq.js';
 
 const home = newHome();
 const env = { SEQ_PASSWORD: 'secret', SEQ_USERNAME: 'seq' };
@@ -113,25 +114,8 @@ describe('acl: exactly the rule that doctor prints', () => {
       'admitted again',
     async () => {
       for (const id of ['a', 'b']) {
-        children.push(
-          spawn(
-            process.execPath,
-            [
-              bin,
-              'run',
-              ...flags,
-              '--id',
-              id,
-              '--store',
-              join(home, id),
-              '--http',
-              '127.0.0.1:0',
-              '--node-timeout',
-              '500ms',
-            ],
-            { env: environment(home, env), cwd: home, stdio: 'ignore' },
-          ),
-        );
+        const own = ['--id', id, '--store', join(home, id), '--http', '127.0.0.1:0', '--node-timeout', '500ms'];
+        children.push(startSequencer(home, [...flags, ...own], { env }).child);
       }
       writeFileSync(join(home, 'items.txt'), 'one\ntwo\n');
       expect((await seq('wait', '--for', 'healthy', '--timeout', '40s')).code).toBe(0);
@@ -149,6 +133,27 @@ describe('acl: exactly the rule that doctor prints', () => {
     },
     300_000,
   );
+
+  it('acl: the read-only user of SECURITY.md → it can diagnose, and cannot change anything', async () => {
+    const page = readFileSync(join(root, 'docs/SECURITY.md'), 'utf8');
+    const readOnly = /^ACL (SETUSER seq-read .*)$/m.exec(page)![1]!.replace('PASSWORD', 'secret').split(' ');
+    for (const admin of admins) await admin.call('ACL', ...readOnly);
+    const asReader = (line: string) =>
+      runSeq(home, [...line.split(' '), '-c', 'walled', '--node-timeout', '2s'], {
+        env: { ...env, SEQ_USERNAME: 'seq-read' },
+      });
+    const streams = ['inspect', 'verify', 'diff --on r1', 'orphans', 'tail --limit 2', 'export --file read.bundle'];
+    const reads = ['wait --for healthy --timeout 1m', 'status', 'check quorum', 'watch --once', 'history', 'events'];
+    reads.push('node list', 'lane ls', 'epoch show', 'repair plan', ...streams.map((line) => `stream ${line}`));
+    for (const line of reads) {
+      const { code, stderr } = await asReader(line);
+      const denied = (await denials()).filter((one) => one !== 'seq-read command config|get');
+      expect.soft({ code, denied }, `${line}: ${stderr}`).toEqual({ code: 0, denied: [] });
+    }
+    for (const line of ['hold --for 1m --reason test', 'lane add extra'])
+      expect((await asReader(line)).code, line).toBeGreaterThan(0);
+    for (const admin of admins) expect([await admin.keys('*hold*'), await admin.keys('*extra*')]).toEqual([[], []]);
+  });
 
   it('acl: the default user of UPGRADING.md in an ACL file → a restart loads what scripts have written', async () => {
     const page = readFileSync(join(root, 'docs/UPGRADING.md'), 'utf8');
