@@ -1,0 +1,93 @@
+// `npm run evidence [-- NAME…]` makes the long runs, and writes their results into docs/PROOF.md. Each finished step is
+// recorded in test/evidence.json, so the same command resumes after an interruption. `--table` runs nothing.
+import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { loadavg } from 'node:os';
+import { join } from 'node:path';
+import { bootstrapOrEnd } from './bootstrap.mjs';
+import { pendingSteps, tableRow, withTable } from './evidence/results.mjs';
+import { RUNS } from './evidence/runs.mjs';
+import { root } from './paths.mjs';
+
+const RESULTS = join(root, 'test/evidence.json');
+const PAGE = join(root, 'docs/PROOF.md');
+const LOGS = join(root, '.cache/evidence');
+const say = (text) => process.stdout.write(`${text}\n`);
+const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
+
+function currentBuild() {
+  const hash = createHash('sha256');
+  for (const folder of ['lua', 'src', 'test/model', 'test/rehearsal', 'test/sim']) {
+    const files = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
+    for (const file of files.filter((name) => /\.(lua|tsx?)$/.test(name)).sort())
+      hash.update(readFileSync(join(root, folder, file)));
+  }
+  return { release: readJson(join(root, 'package.json')).version, source: hash.digest('hex').slice(0, 8) };
+}
+
+function writeTable() {
+  const rows = RUNS.map((run) => tableRow(run, readJson(RESULTS), build.release));
+  writeFileSync(PAGE, withTable(readFileSync(PAGE, 'utf8'), rows));
+}
+
+function record(step, result) {
+  const results = Object.entries({ ...readJson(RESULTS), [step]: result });
+  const lines = results
+    .filter(([, { release }]) => release === build.release)
+    .map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
+  writeFileSync(`${RESULTS}.new`, `{\n${lines.join(',\n')}\n}\n`);
+  renameSync(`${RESULTS}.new`, RESULTS);
+}
+
+/** @param {import('./evidence/runs.mjs').Run} run */
+async function runStep(run, step) {
+  const number = run.steps.indexOf(step) + 1;
+  const log = join(LOGS, `${run.name}-${number}`);
+  say(`${run.name} ${number}/${run.steps.length}: node ${step} > ${log}.out`);
+  const files = ['out', 'err'].map((suffix) => openSync(`${log}.${suffix}`, 'w'));
+  child = spawn(process.execPath, step.split(' '), { cwd: root, stdio: ['ignore', ...files] });
+  const [code] = await once(child, 'close');
+  files.forEach((file) => closeSync(file));
+  // An interrupted search prints a total too, which must not count as the step's result.
+  if (isInterrupted) return;
+  try {
+    if (currentBuild().source !== build.source) throw new Error('the source has changed');
+    const counts = run.count(readFileSync(`${log}.out`, 'utf8'));
+    const machine = { node: process.versions.node.split('.')[0], load: Math.round(10 * loadavg()[0]) / 10 };
+    record(step, { ...build, ...machine, passed: code === 0, counts });
+    say(`  ${code === 0 ? 'ok' : 'FAILED'} ${JSON.stringify(counts)}`);
+  } catch (error) {
+    say(`  FAILED with exit code ${code}, and not recorded: ${error.message} (see ${log}.err)`);
+  }
+}
+
+const names = process.argv.slice(2);
+if (!names.every((name) => name === '--table' || RUNS.some((run) => run.name === name))) {
+  say(`usage: npm run evidence -- [--table | NAME…], where NAME is one of ${RUNS.map(({ name }) => name).join(', ')}`);
+  process.exit(64);
+}
+const chosen = RUNS.filter(({ name }) => names.length === 0 || names.includes(name));
+const build = currentBuild();
+let child;
+let isInterrupted = false;
+for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
+  process.on(signal, () => {
+    isInterrupted = true;
+    child?.kill(signal);
+  });
+
+if (chosen.length > 0) bootstrapOrEnd();
+mkdirSync(LOGS, { recursive: true });
+for (const run of chosen)
+  for (const step of pendingSteps(run, readJson(RESULTS), build)) if (!isInterrupted) await runStep(run, step);
+writeTable();
+
+const results = readJson(RESULTS);
+const pending = chosen.flatMap((run) => pendingSteps(run, results, build));
+const done = chosen.flatMap(({ steps }) => steps).filter((step) => !pending.includes(step));
+const failed = done.filter((step) => !results[step].passed);
+for (const step of failed) say(`FAILED node ${step}`);
+say(`${done.length - failed.length} steps passed, ${failed.length} failed, ${pending.length} remain`);
+process.exitCode = failed.length + pending.length === 0 ? 0 : 1;

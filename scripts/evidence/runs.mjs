@@ -1,0 +1,104 @@
+// The long runs behind docs/PROOF.md. A run is split into steps, so that an interruption loses only one step.
+
+/**
+ * @typedef {Record<string, number>} Counts
+ * @typedef {object} Run
+ * @property {string} name
+ * @property {string} title
+ * @property {string[]} steps Arguments of `node`, relative to the repository.
+ * @property {(output: string) => Counts} count Throws if the step did not reach its end.
+ */
+
+/** @param {RegExp} pattern Its named groups are the counts. The last match is the total. */
+const matching = (pattern) => (/** @type {string} */ output) => {
+  const groups = [...output.matchAll(pattern)].at(-1)?.groups;
+  if (groups === undefined) throw new Error('the step printed no total');
+  return Object.fromEntries(Object.entries(groups).map(([name, value]) => [name.replaceAll('_', ' '), Number(value)]));
+};
+
+/** @param {string} command It ends with the flag of the first seed. */
+const inChunks = (command, total, size) =>
+  Array.from({ length: total / size }, (_, at) => `${command} ${1 + at * size} --seeds ${size}`);
+
+const MODEL_SPACES = `pair, pair-expiry, pair-raise, pair-lists, two-heights, --one-each one-damage, rollback, window,
+  repair, repair-choice, repair-wipe, repair-fix, twins-repair, twins-wipe, resize, --stray raise-heights,
+  --stray --one-each two-heights, two-bootstraps, resize-wipe, twins, two-recoveries, three, one-wipe`.split(/,\s+/);
+
+/** @param {string} output */
+function countModel(output) {
+  const violations = Number(/^VIOLATION/m.test(output));
+  const complete = Number(violations === 0 && / states \(all\)/.test(output));
+  return { 'complete spaces': complete, ...matching(/^(?<states>\d+) states$/gm)(output), violations };
+}
+
+/** @param {string} output */
+function countChildren(output) {
+  const { seeds, faults, blamedWronglyAtFirst, anomalous } = JSON.parse(output.trimEnd().split('\n').at(-1));
+  return { seeds, faults, 'that blame a healthy lane at first': blamedWronglyAtFirst, 'with anomalies': anomalous };
+}
+
+/** @param {string} output */
+function countChaos(output) {
+  const { faults, counts, stalls, ttlMs, anomalies } = JSON.parse(output).data;
+  return {
+    faults: faults.reduce((sum, { injected }) => sum + injected, 0),
+    terms: counts.terms,
+    receipts: counts.acknowledged,
+    'leases in the longest stall': Math.round((10 * stalls.longestMs) / ttlMs) / 10,
+    anomalies: anomalies.length,
+  };
+}
+
+const countFleets = matching(/^(?<seeds>\d+) seeds, (?<lanes>\d+) lanes, .* anomalies in (?<with_anomalies>\d+)/gm);
+
+/** @type {Run[]} */
+export const RUNS = [
+  {
+    name: 'model',
+    title: '[Model](#model)',
+    steps: MODEL_SPACES.map((space) => `scripts/model.mjs ${space}`),
+    count: countModel,
+  },
+  {
+    name: 'sim-lane',
+    title: '[Simulation](#simulation) of one lane',
+    steps: inChunks('scripts/sim.mjs --members --memory=mixed --keep-going --seed', 5000, 250),
+    count: matching(/^(?<seeds>\d+) seeds, (?<simulated_seconds>\d+) simulated seconds, (?<anomalies>\d+) anomalies/gm),
+  },
+  {
+    name: 'sim-fleet',
+    title: 'Simulation of [fleets](#fleets)',
+    steps: inChunks('scripts/sim.mjs --lanes --keep-going --seed', 2000, 100),
+    count: countFleets,
+  },
+  {
+    name: 'sim-recovery',
+    title: 'Simulation of [automatic recovery](#automatic-recovery)',
+    steps: inChunks('scripts/sim.mjs --lanes --auto-recover --keep-going --seed', 2000, 100),
+    count: countFleets,
+  },
+  {
+    name: 'sim-child',
+    title: 'Simulation of [a child process](#a-child-process-for-many-lanes)',
+    steps: inChunks('scripts/sim.mjs --children --from', 2000, 500),
+    count: countChildren,
+  },
+  {
+    name: 'rehearsal',
+    title: '[Rehearsal](#rehearsal) in virtual time',
+    steps: inChunks('scripts/rehearse.mjs --whole --from', 5000, 250),
+    count: matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) failed$/gm),
+  },
+  {
+    name: 'chaos-child',
+    title: '[Chaos](#chaos), 30 minutes, one lane with a child',
+    steps: ['bin/run.js chaos --seed 1 --duration 30m --ttl 1s --apply --keep -o json'],
+    count: countChaos,
+  },
+  {
+    name: 'chaos-fleet',
+    title: '[Chaos](#chaos), 30 minutes, 100 lanes',
+    steps: ['bin/run.js chaos --seed 2 --duration 30m --lanes 100 --auto-recover --keep -o json'],
+    count: countChaos,
+  },
+];
