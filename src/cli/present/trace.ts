@@ -5,6 +5,7 @@ import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/repor
 import type { Result } from './result.js';
 import { isoTime } from './text.js';
 import type { WantedItem } from '../../core/format/trace.js';
+import { count } from '../../core/inspect/view/words.js';
 
 /** A difference of clocks that is worth a warning: the order of the steps may be wrong by that much. */
 const CLOCK_WARNING_MS = 50;
@@ -17,6 +18,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
     data: {
       key,
       item,
+      state: STATES[verdict.reasonCode],
       steps: steps.map((step) => ({ ...step, at: isoTime(step.atMs) })),
       sequencers: sources,
       silent,
@@ -25,7 +27,7 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
     facts: item
       ? [
           ['block', item.height],
-          ['item', `${item.index}${item.items === null ? '' : ` of 0 to ${item.items - 1}`}`],
+          ['item', `${item.index}${item.items === null ? '' : ` (the block has ${count(item.items, 'item')})`}`],
           ['key', key ?? 'none'],
           ['hash', item.hash],
           ['block time', isoTime(item.timestamp)],
@@ -52,7 +54,9 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
   };
 }
 
-type Judged = NonNullable<Result['verdict']> & { exit: NonNullable<Result['exit']> };
+const STATES = { ITEM_FOUND: 'committed', ITEM_WAITS: 'queued', ITEM_NOT_SEEN: 'absent', ITEM_UNKNOWN: 'unknown' };
+
+type Judged = NonNullable<Result['verdict']> & { reasonCode: keyof typeof STATES; exit: NonNullable<Result['exit']> };
 
 function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrace, wanted: WantedItem): Judged {
   const name = 'key' in wanted ? wanted.key : `item ${wanted.index} of block ${wanted.height}`;

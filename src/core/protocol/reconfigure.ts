@@ -144,7 +144,7 @@ function tooFewHealthy(healthy: number, needed: number, margin: number): string 
 }
 
 function describeChange(change: MembersChange): string {
-  if (change.kind === 'set') return 'the cluster settings change';
+  if (change.kind === 'set') return "the leader records the lane's settings on the nodes";
   return change.kind === 'add' ? `${change.id} joins the cluster` : `${change.id} leaves the cluster`;
 }
 

@@ -32,7 +32,9 @@ export function refusalText(reply: Refused): string {
     case 'FENCING_ERROR':
       return d.check === 'epoch'
         ? `FENCING_ERROR: its epoch is ${d.epoch ?? '?'}`
-        : `FENCING_ERROR: its lock is ${d.holder ? `held by ${d.holder}` : 'free'}`;
+        : d.holder
+          ? `FENCING_ERROR: its lock is held by ${d.holder}`
+          : "FENCING_ERROR: the writer's lock on this node has expired or was removed";
     case 'HEIGHT_EXISTS':
       return `HEIGHT_EXISTS: it holds block ${d.hash?.slice(0, 8) ?? '?'} from epoch ${d.epoch ?? '?'}`;
     case 'GAP':

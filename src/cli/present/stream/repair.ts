@@ -64,7 +64,7 @@ export function planLines(plan: RepairPlan): string[] {
         `  ${step.node}  ${step.kind}: ${step.writes}${step.removes === '' ? '' : `; ${step.removes}`} (${step.why})`,
     ),
     ...plan.obstacles.map(({ reason }) => `  skipped: ${reason}`),
-    ...plan.undecidable.map((one) => `  not decided: ${one.why}`),
+    ...plan.undecidable.map((one) => `  cannot be repaired now: ${one.why}`),
     ...plan.chosen.map(
       (one) => `  chosen for height ${one.height}: ${one.hash.slice(0, 16)}, held by ${one.holders.join(', ')}`,
     ),
@@ -176,8 +176,8 @@ function openTables(undecidable: readonly Undecidable[]) {
   ]);
   return [
     {
-      title: 'not decided',
-      columns: [{ key: 'node' }, { key: 'height' }, { key: 'class' }, { key: 'why' }],
+      title: 'cannot be repaired now',
+      columns: [{ key: 'node' }, { key: 'height' }, { key: 'class', wide: true }, { key: 'why' }],
       rows: undecidable.map((one) => ({ node: one.node, height: one.height, class: one.class, why: one.why })),
     },
     ...(copies.length === 0
@@ -228,7 +228,7 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
       ['blocks', done.blocks],
       ['took', `${done.ms} ms${rate > 0 && done.blocks > 100 ? ` (${rate} blocks/s)` : ''}`],
       ['head', after === null ? '' : `height ${after.goal.height}`],
-      ['left', left || 'nothing'],
+      ['left', left || 'nothing to repair'],
     ],
     terminalFacts: { left: left === '' ? null : ['still to repair', left] },
     tables: [

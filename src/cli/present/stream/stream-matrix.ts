@@ -12,6 +12,7 @@ import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
 import { seq } from '../../../core/base/steps.js';
 import type { Judgement } from '../../../core/base/verdicts.js';
+import { quorumOf } from '../../../core/protocol/quorum.js';
 
 /** The legend explains only the marks that the table shows. */
 const LEGEND: [mark: RegExp, meaning: string][] = [
@@ -27,10 +28,18 @@ const LEGEND: [mark: RegExp, meaning: string][] = [
 function legendOf(rows: readonly MatrixRow[]): string[] {
   const marks = [...new Set(rows.flatMap((row) => row.cells.map((cell) => markOf(cell, row))))];
   const [block, epoch] = marks.find((mark) => mark.includes('@'))?.split('@') ?? [];
+  const scarce = rows.find((row) => row.class === 'committed' && row.copies < quorumOf(row.n));
   return [
     ...LEGEND.filter(([mark]) => marks.some((shown) => mark.test(shown))).map(([, meaning]) => meaning),
     ...(block === undefined ? [] : [`${block}@${epoch} = block ${block}, written to that node in epoch ${epoch}`]),
+    ...(scarce === undefined
+      ? []
+      : [`committed ${scarce.copies}/${scarce.n} = a quorum accepted the block; ${copiesLeft(scarce)}`]),
   ];
+}
+
+function copiesLeft({ copies }: MatrixRow): string {
+  return `${copies} valid ${copies === 1 ? 'copy was' : 'copies were'} found now`;
 }
 
 function markOf({ mark, epoch }: MatrixCell, row: MatrixRow): string {
