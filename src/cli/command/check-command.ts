@@ -21,7 +21,7 @@ export const CHECK_DESCRIPTION = [
   'Exits with 0 for OK, 1 for WARNING, 2 for CRITICAL and 3 for UNKNOWN. -o nagios prints a plugin line with ' +
     'performance data, and -o prometheus prints metrics for a textfile collector.',
   'Each check evaluates only its own subject, so only `check leader` and `check all` fail when there is no leader. ' +
-    'Without a quorum, every check fails.',
+    'The other checks mention it in their text. Without a quorum, every check fails.',
 ].join('\n');
 
 export const CHECK_FLAGS = {

@@ -9,6 +9,8 @@ import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../vi
 import { saidByAll } from '../view/standstill.js';
 import { judgeCheck, withServiceAnswer, worstOf } from './check.js';
 import { withServiceFindings } from '../view/service.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import { count } from '../view/words.js';
 
 export interface CheckRequest {
   checks: readonly CheckName[];
@@ -34,7 +36,11 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   const { checks } = request;
   const { lanes, only, silent, doubt } = await set.survey(async (lane) => {
     const answers = await checkLane(set, lane, request);
-    return { answers, worst: laneVerdict(lane.name, worstOf(answers, withServiceFindings(lane.view).reasonCode)) };
+    return {
+      answers,
+      isLeaderless: isLeaderless(lane.view),
+      worst: laneVerdict(lane.name, worstOf(answers, withServiceFindings(lane.view).reasonCode)),
+    };
   }, AT_ONCE);
   const verdicts = lanes.map(({ worst }) => worst).sort(worstFirst);
   const troubled = verdicts.filter(({ verdict }) => verdict !== 'OK');
@@ -50,11 +56,21 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
     const metrics = Object.entries(counts).map(([word, count]) => metric(`lanes_${word.toLowerCase()}`, count));
     return { check, verdict, reason, reasonCode, next, metrics };
   });
+  const leaderless = checks.includes('leader') ? 0 : lanes.filter((lane) => lane.isLeaderless).length;
+  const where = only === null ? ` in ${count(leaderless, 'lane')}` : '';
+  // The verdict of a single check covers only its subject, but a bare OK would hide an outage from a person.
+  if (leaderless > 0)
+    for (const answer of answers) answer.reason += `; there is no leader${where}, which this check does not cover`;
   const standing = only && saidByAll(only.view);
   const isReported = answers.some(({ reasonCode }) => reasonCode === standing?.code);
   const unreported = standing === null || isReported ? [] : [standing.reason];
   const reported = only && checks.length > 1 ? { ...only, view: withServiceFindings(only.view) } : only;
   return { only: reported, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside, unreported };
+}
+
+/** Without a quorum, every check fails and says why. */
+function isLeaderless({ leader, findings }: ClusterView): boolean {
+  return leader === null && findings.some(({ code }) => code === 'NO_LEADER' || code === 'LOCK_STUCK');
 }
 
 async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): Promise<CheckAnswer[]> {
