@@ -13,14 +13,16 @@ import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { isWorse } from '../core/base/verdicts.js';
 import { readLocks } from '../core/nodes/keep-locks.js';
 import { withServiceFindings } from '../core/inspect/view/service.js';
+import { asSummary } from '../cli/present/best-step.js';
 
 export default class Status extends SeqCommand {
   static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';
   static override description = [
     'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
       'verdict always covers the whole cluster.',
-    'On a terminal, the lines `restart`, `automatic recovery` and `format` and the column FLOOR ' +
-      '(highest trimmed height) appear only when they need attention. -o wide always shows them.',
+    'On a terminal, the verdict is followed by the best next step. The lines `restart`, `automatic recovery` and ' +
+      '`format` and the column FLOOR (highest trimmed height) appear only when they need attention. -o wide ' +
+      'shows all of them, and every step.',
     '--lanes evaluates many lanes and lists the worst first. Without it, the default lane is shown, and the verdict ' +
       'is OK only if every other lane can commit too.',
     'Exits with 0 whenever at least one node responds, even if the verdict is CRIT, and with 69 otherwise. Use ' +
@@ -64,7 +66,7 @@ export default class Status extends SeqCommand {
     const result = withLocks(statusResult({ ...view, powerCut }, shown), await locks);
     // No node answered: the rows still say why, but there is no state to report.
     const isBrief = await this.isBrief();
-    const display = (full: Result): Result => (isBrief ? briefStatus(full, view) : full);
+    const display = (full: Result): Result => (isBrief ? asSummary(briefStatus(full, view)) : full);
     if (view.answered === 0) await this.presentBeforeFailure(display(result)).then(() => refuseNoAnswer(view));
     const others = commits ? await scope.judgeOthers(view.verdict === 'OK' ? 'OK' : 'WARN') : null;
     if (others === null) return display(result);
@@ -81,7 +83,9 @@ export default class Status extends SeqCommand {
       overviewOf(fleet.lanes('closed too')),
       readLane(scope.options({ known: scope.cluster.views })),
     ]);
-    return fleetStatusResult(survey, await this.isBrief(), home.view);
+    const isBrief = await this.isBrief();
+    const result = fleetStatusResult(survey, isBrief, home.view);
+    return isBrief ? asSummary(result) : result;
   }
 
   private async performFuel(cluster: FuelCluster): Promise<Result> {

@@ -22,7 +22,7 @@ import { MatrixSummary, openMatrix, type MatrixRow } from '../../src/core/inspec
 import { verifyStreams } from '../../src/core/inspect/stream/verify.js';
 import { oneLane } from '../../src/core/inspect/survey/survey.js';
 import { CHECKS } from '../../src/core/inspect/view/check-answer.js';
-import { warning } from '../../src/core/inspect/view/findings/facts.js';
+import type { Finding } from '../../src/core/inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../src/core/inspect/view/inspect.js';
 import { watchOnce } from '../../src/tui/once.js';
 import { themeOf } from '../../src/tui/theme.js';
@@ -300,7 +300,13 @@ test.each<[keyof typeof FATES, keyof typeof FATES, boolean]>([
 
 test('a terminal reports stopped sequencers once, and the document keeps a finding for each absent store', async () => {
   const { status } = await everyCommand(await stage('epoch ahead', 'none'));
-  const absent = ['a', 'b'].map((id) => warning('STORE_ABSENT', `store ${id} is not running`, []));
+  const absent = ['a', 'b'].map((id): Finding => ({
+    verdict: 'WARN',
+    code: 'STORE_ABSENT',
+    reason: `store ${id} is not running`,
+    nodes: [],
+    next: [],
+  }));
   const view = { ...status, autoRecover: true, findings: [...status.findings, ...absent] };
   const { warnings, data } = briefStatus(statusResult(view), view);
   expect(warnings).toEqual(status.findings.slice(1).map(({ reason }) => reason));

@@ -85,7 +85,7 @@ async function showText(
   format: 'table' | 'wide' | 'plain' | 'csv',
   { kind, fields: asked, mayChange, warnings, wraps, colour, quiet, aim }: Showing,
 ): Promise<void> {
-  const { renderText, textFields } = await import('../present/text.js');
+  const { renderParts, textFields } = await import('../present/text.js');
   const known = textFields(result);
   const fields = asked.map((name) => (known.includes(name) ? name : newFieldName(kind, name)));
   refuseFields(
@@ -93,21 +93,22 @@ async function showText(
     known,
     mayChange,
   );
-  writeWarnings([...warnings, ...(result.warnings ?? [])], wraps);
   const withTables = format === 'table' || format === 'wide';
-  await writeOut(
-    renderText(result, {
-      format,
-      fields,
-      colour,
-      quiet,
-      width: process.stdout.columns ?? (Number(process.env['COLUMNS']) || 80),
-      height: process.stdout.isTTY ? process.stdout.rows : undefined,
-      wrap: wraps.stdout,
-      aim,
-      ...(withTables ? { drawTable: (await import('../present/draw-table.js')).drawTable } : {}),
-    }),
-  );
+  const style = {
+    format,
+    fields,
+    colour,
+    quiet,
+    width: process.stdout.columns ?? (Number(process.env['COLUMNS']) || 80),
+    height: process.stdout.isTTY ? process.stdout.rows : undefined,
+    wrap: wraps.stdout,
+    aim,
+    ...(withTables ? { drawTable: (await import('../present/draw-table.js')).drawTable } : {}),
+  };
+  const parts = renderParts(result, style, [...warnings, ...(result.warnings ?? [])]);
+  await writeOut(parts.head);
+  writeWarnings(parts.warnings, wraps);
+  await writeOut(parts.body);
 }
 
 function writeWarnings(warnings: readonly string[], wraps: Wraps): void {

@@ -53,6 +53,8 @@ export interface Result {
   asIs?: boolean;
   /** Steps, shown last: commands as `next`, sentences as `advice` (core/base/steps.ts). */
   next?: readonly NextStep[];
+  /** A summary for one screen: only the best step is shown, directly below the verdict. `-o wide` has the rest. */
+  isSummary?: boolean;
   /** They go to stderr for people and into the envelope for machines. */
   warnings?: string[];
   /** What `-o ndjson` prints, one line each. Without it, ndjson is the envelope on one line. */

@@ -1,5 +1,7 @@
 // Result → text for people (table, wide) and for pipes (plain, csv). Order: verdict, facts, rows, text, next. Pure. A
 // table fits the terminal; plain is tab-separated, untruncated and without colour.
+import { stripVTControlCharacters } from 'node:util';
+import { bestStep } from './best-step.js';
 import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/base/printable.js';
 import type { Cell, Column, Result, Table } from './result.js';
@@ -219,13 +221,46 @@ function inRuns(rows: Table['rows'], columns: readonly Column[], key: string): T
   });
 }
 
-function people(result: Result, style: TextStyle): string[] {
+/** The parts of a text, in the order in which they are written. The warnings go to stderr. */
+interface Parts<Text> {
+  head: Text;
+  warnings: readonly string[];
+  body: Text;
+}
+
+/** A second and a third fault matter more than fitting the screen. */
+const MIN_WARNINGS = 2;
+
+function people(result: Result, style: TextStyle, warnings: readonly string[]): Parts<string[]> {
+  const { wrap = whole, height = Infinity } = style;
+  if (!result.verdict || style.fields.length > 0 || style.quiet)
+    return { head: [], warnings, body: bodyLines(result, style, false) };
+  const head = [...verdictLines(result.verdict, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
+  const body = bodyLines(result, style, true);
+  // The prompt takes a line of its own.
+  const fits = (shown: readonly string[]): boolean =>
+    rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...body], style.width) < height;
+  if (fits(warnings)) return { head, warnings, body };
+  for (let kept = warnings.length - 1; result.isSummary && kept >= MIN_WARNINGS; kept -= 1) {
+    const shown = [...warnings.slice(0, kept), `${warnings.length - kept} more (-o wide shows all)`];
+    if (fits(shown)) return { head, warnings: shown, body };
+  }
+  return { head, warnings, body: head.length + 1 < height ? [...body, '', ...head] : body };
+}
+
+function bestStepLines({ next = [] }: Result, { wrap = whole, aim }: TextStyle): string[] {
+  const { lines, omitted } = bestStep(next, aim);
+  return [
+    ...lines.flatMap(({ label, text }) => wrap(`${label}: `, text)),
+    ...(omitted === 0 ? [] : [`      (-o wide shows ${omitted} more ${omitted === 1 ? 'step' : 'steps'})`]),
+  ];
+}
+
+function bodyLines(result: Result, style: TextStyle, hasHead: boolean): string[] {
   const { wrap = whole } = style;
   const lines: string[] = [];
+  const gap = (): string[] => (hasHead || lines.length > 0 ? [''] : []);
   const only = style.fields.length > 0 || style.quiet;
-  if (result.verdict && !only) {
-    lines.push(...verdictLines(result.verdict, style));
-  }
   const main = result.tables?.[0];
   const facts = (result.facts ?? [])
     .filter(([name]) => style.fields.length === 0 || (!main && style.fields.includes(name)))
@@ -239,21 +274,12 @@ function people(result: Result, style: TextStyle): string[] {
   }
   for (const table of only ? (result.tables ?? []).slice(0, 1) : (result.tables ?? [])) {
     if (table.rows.length === 0 && (table !== main || table.hideIfEmpty)) continue;
-    if (lines.length > 0) lines.push('');
-    lines.push(...drawn(table, style));
+    lines.push(...gap(), ...drawn(table, style));
     if (!only) lines.push(...(table.legend ?? []).flatMap((line) => wrap('', line)));
   }
-  if (result.text)
-    lines.push(...(lines.length > 0 ? [''] : []), ...prose(result.text.trimEnd(), result.asIs ? whole : wrap));
-  if (result.next && result.next.length > 0 && !only) {
-    if (lines.length > 0) lines.push('');
-    lines.push(...stepLines(result.next, style.aim).flatMap(({ label, text }) => wrap(`${label}: `, text)));
-  }
-  const { height } = style;
-  if (result.verdict && !only && height !== undefined && rowsOf(lines, style.width) >= height) {
-    const again = verdictLines(result.verdict, style);
-    // The prompt takes a line of its own.
-    if (again.length + 1 < height) lines.push('', ...again);
+  if (result.text) lines.push(...gap(), ...prose(result.text.trimEnd(), result.asIs ? whole : wrap));
+  if (result.next && result.next.length > 0 && !only && !result.isSummary) {
+    lines.push(...gap(), ...stepLines(result.next, style.aim).flatMap(({ label, text }) => wrap(`${label}: `, text)));
   }
   return lines;
 }
@@ -271,7 +297,7 @@ function verdictLines({ verdict, reason }: NonNullable<Result['verdict']>, style
 
 /** Lines on the terminal, which folds what is too long. */
 function rowsOf(lines: readonly string[], width: number): number {
-  return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / width)), 0);
+  return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(stripVTControlCharacters(line).length / width)), 0);
 }
 
 function plain(result: Result, style: TextStyle): string[] {
@@ -313,14 +339,19 @@ export function textFields(result: Result): string[] {
   return result.tables?.[0]?.columns.map((column) => column.key) ?? (result.facts ?? []).map(([name]) => name);
 }
 
+/** For people, the verdict comes before the warnings. */
+export function renderParts(result: Result, style: TextStyle, warnings: readonly string[]): Parts<string> {
+  const parts =
+    style.format === 'csv' || style.format === 'plain'
+      ? { head: [], warnings, body: { csv, plain }[style.format](result, style) }
+      : people(result, style, warnings);
+  const joined = (lines: readonly string[]): string => (lines.length === 0 ? '' : `${lines.join('\n')}\n`);
+  return { head: joined(parts.head), warnings: parts.warnings, body: joined(parts.body) };
+}
+
 export function renderText(result: Result, style: TextStyle): string {
-  const lines =
-    style.format === 'csv'
-      ? csv(result, style)
-      : style.format === 'plain'
-        ? plain(result, style)
-        : people(result, style);
-  return lines.length === 0 ? '' : `${lines.join('\n')}\n`;
+  const { head, body } = renderParts(result, style, []);
+  return head + body;
 }
 
 /** `2026-01-31 12:34:56.789Z`, which is UTC. '' for a time that no clock shows. */

@@ -1,0 +1,26 @@
+// Chooses the step that a terminal shows below the verdict. Pure.
+import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
+import { isBlank, isSeq, type NextStep } from '../../core/base/steps.js';
+import type { Result } from './result.js';
+
+/** A fork has no best step, because only the operator can choose a chain. */
+export function asSummary(result: Result): Result {
+  return { ...result, isSummary: result.verdict?.reasonCode !== 'FORKED' };
+}
+
+/**
+ * Steps are listed in the order in which they are taken, and a sentence may be the condition for the command after it.
+ * So the best step is always the first, even if a later one could be pasted.
+ */
+export function bestStep(steps: readonly NextStep[], aim: Aim = {}): { lines: StepLine[]; omitted: number } {
+  const own = steps.filter((step) => !(isSeq(step) && step.fallback));
+  const [first] = own;
+  // A restart with only the flags that are printed would lose the sequencer's lanes, address and child.
+  const isRestart = isSeq(first, 'run') && isBlank(first.flags['store']);
+  const cautions = isRestart
+    ? own.filter((step) => step.kind === 'advice' && step.action?.type === 'start-sequencers')
+    : [];
+  const best = [...own.slice(0, 1), ...cautions.slice(0, 1)];
+  const omitted = own.length - best.length;
+  return { lines: stepLines(omitted === 0 ? steps : best, aim), omitted };
+}

@@ -1,0 +1,52 @@
+// What a terminal shows of a status: the verdict, one step, the warnings, and then the rest.
+import { expect, test } from 'vitest';
+import { asSummary, bestStep } from '../../src/cli/present/best-step.js';
+import type { Result } from '../../src/cli/present/result.js';
+import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
+import { advice, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
+import { restartSteps } from '../../src/core/inspect/view/findings/facts.js';
+
+test.each<[string, NextStep[], unknown[], number]>([
+  ['two commands', [seq('repair'), seq('resume')], ['seq repair'], 1],
+  ['a command behind its condition', [advice('only if it is new'), seq('cluster init')], ['only if it is new'], 1],
+  ['only advice', [advice('fix it')], ['fix it', 'seq explain X'], 0],
+  [
+    'two restarts',
+    restartSteps({ producer: '' }, 'a', 'b'),
+    ['seq run --id a --store DIR', expect.stringContaining('flags')],
+    1,
+  ],
+])('best step: %s', (_, steps, texts, omitted) => {
+  const best = bestStep(orExplain('X', steps));
+  expect([best.lines.map(({ text }) => text), best.omitted]).toEqual([texts, omitted]);
+});
+
+const STYLE: TextStyle = { format: 'table', width: 80, colour: false, quiet: false, fields: [] };
+const WARNINGS = ['a', 'b', 'c', 'd', 'e'];
+const HEAD = 'CRIT  bad\nnext: seq repair\n      (-o wide shows 1 more step)\n';
+const status = (reasonCode: string): Result => ({
+  data: {},
+  verdict: { verdict: 'CRIT', reasonCode, reason: 'bad' },
+  facts: [['leader', 'none']],
+  next: [seq('repair'), seq('resume')],
+});
+
+test.each([
+  [10, WARNINGS, 'leader: none\n'],
+  [8, ['a', 'b', '3 more (-o wide shows all)'], 'leader: none\n'],
+  [7, WARNINGS, `leader: none\n\n${HEAD}`],
+])('a summary on %i rows keeps the verdict and its step on the screen', (height, warnings, body) => {
+  expect(renderParts(asSummary(status('NO_LEADER')), { ...STYLE, height }, WARNINGS)).toEqual({
+    head: HEAD,
+    warnings,
+    body,
+  });
+});
+
+test.each([
+  ['wide', status('NO_LEADER')],
+  ['plain', status('NO_LEADER')],
+  ['table', asSummary(status('FORKED'))],
+] as const)('every step is shown: %s', (format, result) => {
+  expect(renderParts(result, { ...STYLE, format }, []).body.match(/seq \w+/g)).toEqual(['seq repair', 'seq resume']);
+});
