@@ -35,24 +35,31 @@ vi.mock('../../src/core/nodes/roster-posts.js', async (original) => ({
 }));
 
 /** A member of the roster that has run for a second. */
-async function member() {
-  Object.assign(world, { registry: 'kept', trouble: '', asked: 0, posted: 0 });
+async function member(onNodes = {}) {
+  Object.assign(world, { registry: 'kept', trouble: '', asked: 0, posted: -1 });
   const clock = new SimClock();
   const roster = {
     ...EMPTY_ROSTER,
     switched: 1,
     stores: new Map([['0123456789ab', { name: 'a', host: 'h', dir: '/a' }]]),
   };
-  world.roster = roster;
+  world.roster = { ...roster, ...onNodes };
   const text = postText('c', { id: '0123456789ab', joined: true, round: 1, roster });
-  const store = { read: () => ({ text }), write: async () => undefined, folder: () => ({ lanes: [] }) };
+  const store = {
+    read: () => ({ text }),
+    write: vi.fn(async (_text: string) => undefined),
+    folder: () => ({ lanes: [] }),
+  };
   const ports = { clock, random: { hex: () => 'new' }, cluster: { identity: { cluster: 'c.1' } }, log: { line() {} } };
   const lanes = { running: () => [], restart: () => undefined };
-  const keeper = new RosterKeeper({ ports, lanes, settings: {}, server: () => undefined } as never, store as never);
+  const keeper = new RosterKeeper(
+    { ports, lanes, settings: { lanes: '*' }, server: () => undefined } as never,
+    store as never,
+  );
   const pass = (ms: number) => clock.runUntil(clock.now() + ms);
   await Promise.all([keeper.start(), pass(1000)]);
   onTestFinished(() => keeper.stop());
-  return { keeper, pass };
+  return { keeper, pass, store };
 }
 
 test('roster: a command waits, and the store cannot read the list of lanes → it confirms only once it has', async () => {
@@ -66,7 +73,7 @@ test('roster: a command waits, and the store cannot read the list of lanes → i
 });
 
 test.each([
-  ['home', /has not read the list of stores/],
+  ['home', /cannot confirm yet that its store/],
   ['elsewhere', /^$/],
 ])(
   'roster: the default lane has no quorum, and a lane is on the servers %s → why it is barred: %s',
@@ -77,3 +84,12 @@ test.each([
     expect(keeper.whyBarred('x', 1, { autoRecover: true } as never, [{ id: 'r1', url }])).toMatch(why);
   },
 );
+
+test('roster: a forgotten store starts, and is not accepted → it syncs that it is gone, and sends nothing', async () => {
+  const { store } = await member({ stores: new Map(), gone: new Set(['0123456789ab']) });
+  expect(world.posted).toBe(-1);
+  expect(JSON.parse(store.write.mock.lastCall![0])).toMatchObject({
+    joined: false,
+    roster: { gone: ['0123456789ab'] },
+  });
+});

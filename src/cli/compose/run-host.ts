@@ -6,6 +6,7 @@ import type { HostFacts } from '../../core/format/presence.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy } from '../../core/host/start/agreed-settings.js';
+import { keepNodeListOnceJoined } from '../../core/host/start/copied-store.js';
 import { waitForCluster } from '../../core/host/start/preflight.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import type { AgreedSettings } from '../../core/protocol/configuration.js';
@@ -24,7 +25,7 @@ import { producersOf } from './run-producers.js';
 import { startRotation, type Rotation } from './run-rotation.js';
 import type { RunSettings } from '../run/settings.js';
 import { snapshotsOf } from './run-snapshots.js';
-import { startPorts } from './run-start.js';
+import { scopedMachine, startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
 import type { ServiceManager } from '../../core/adapters/service/service-manager.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
@@ -61,12 +62,14 @@ interface RunParts {
 }
 
 async function runOnce(
-  { around, settings, log, signal, machine, manager }: RunParts,
+  { around, settings, log, signal, machine: unscoped, manager }: RunParts,
   onReady: () => void,
 ): Promise<void> {
   const { listen, files } = settings;
   const closers: (() => Promise<void> | void)[] = [];
   try {
+    const machine = await scopedMachine(unscoped, around, settings, log);
+    const { scope, clock } = machine;
     // A fleet only holds the default lane, so that lane's producer does not matter here. Each lane has its own.
     const adoptProducer = settings.adoptProducer || settings.lanes !== '';
     const found = await waitForCluster(
@@ -79,6 +82,11 @@ async function runOnce(
     closers.push(() => cluster.close());
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
+    const { keepNodeList } = store;
+    // The first start removes the other signs of a copy.
+    if (scope.store.isConfined) await keepNodeList({ urls: [], isCopy: true });
+    const closing = new AbortController();
+    closers.push(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
     closers.push(await watchDisk(store.dir, facts));
     const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
@@ -119,7 +127,11 @@ async function runOnce(
       supervisor: {
         ready(loopAgeMs) {
           onReady();
-          rotation = startRotation({ machine, settings, cluster, facts, log, http, members: () => currentMembers() });
+          const joining = { scope, clock, keepNodeList, roster: agreed.autoRecover ? store.roster : undefined };
+          // A disk that fails is reported by the lanes, which write to it next.
+          keepNodeListOnceJoined(joining, closing.signal).catch(() => undefined);
+          const members = (): NodePort[] => currentMembers().filter(({ url }) => scope.allows(url));
+          rotation = startRotation({ machine, settings, cluster, facts, log, http, members });
           manager?.ready(() => loopAgeMs() <= DEFAULT_BOUNDS.loopAgeLimitMs);
         },
         stopping: () => manager?.stopping(),

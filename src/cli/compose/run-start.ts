@@ -1,14 +1,44 @@
 // Gives the start of a host (core/host/start) its ways to the nodes, the stores and the peers.
 import type { HostLog } from '../../core/base/log.js';
+import { readStoreAddresses } from '../../core/host/start/copied-store.js';
 import type { StartPorts } from '../../core/host/start/ports.js';
+import { AddressScope } from '../../core/nodes/address-scope.js';
 import { askStatus } from '../../core/nodes/sequencer-client.js';
+import { addressOf } from '../cluster/address.js';
 import { asRemembered, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
-import type { Machine } from './machine.js';
-import { openCluster, type Cluster } from './open-cluster.js';
+import { openCluster, openNode, type Cluster } from './open-cluster.js';
+import type { RunMachine } from './run-machine.js';
 import type { RunSettings } from '../run/settings.js';
 
+/** A machine whose connections to nodes keep to an address scope. */
+export type ScopedMachine = RunMachine & { scope: AddressScope };
+
+export async function scopedMachine(
+  machine: RunMachine,
+  around: Surroundings,
+  settings: RunSettings,
+  log: HostLog,
+): Promise<ScopedMachine> {
+  const { nodes, cluster, lane } = around.clusterSettings();
+  const [open, readStore] = await Promise.all([machine.nodeOpener(), machine.storeReader()]);
+  // A port gives its address in the form that configurations have. It neither connects nor needs a secret for that.
+  const listed = nodes.map(async ({ url, sentinel }) => {
+    const watched = sentinel && { sentinel: { name: sentinel.name, nodes: sentinel.nodes } };
+    const address = await addressOf({ id: null, url, ...watched }, 'listed', {});
+    const port = await openNode(machine, address, { cluster, lane });
+    await port.close();
+    return port.url;
+  });
+  const scope = new AddressScope(
+    await Promise.all(listed),
+    await readStoreAddresses({ cluster, lane }, settings, { readStore }),
+    log,
+  );
+  return { ...machine, scope, nodeOpener: async () => (options) => scope.restrict(open(options)) };
+}
+
 export async function startPorts(
-  machine: Machine,
+  machine: ScopedMachine,
   around: Surroundings,
   { files, seeksNodes }: RunSettings,
   log: HostLog,
@@ -18,6 +48,7 @@ export async function startPorts(
     clock: machine.clock,
     random: machine.random,
     log,
+    scope: machine.scope,
     openCluster(remembered) {
       const listed = around.clusterSettings();
       const clusterSettings = (): ClusterSettings => (remembered ? asRemembered(listed, remembered) : listed);

@@ -6,7 +6,7 @@ import { namesText } from '../base/names-text.js';
 import { advice, seq } from '../base/steps.js';
 import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/registry.js';
 import { clusterIdOf, generationOf } from '../format/generation.js';
-import { operatorPost, parsePost } from '../format/roster-text.js';
+import { operatorPost, parseMembership } from '../format/roster-text.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { quorumOf } from '../protocol/quorum.js';
@@ -234,7 +234,9 @@ export async function forgetStores(
 
 /** The posts of the cluster that the nodes name, or else the given stores. */
 export function postsForRecovery(at: RegistryNodes, cluster: string, stores: readonly FolderAtHand[]): Promise<Posts> {
-  return new RosterPosts(idForRecovery(cluster, stores), at).exchange(at.nodes);
+  const id = idForRecovery(cluster, stores);
+  const trusted = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
+  return new RosterPosts(id, at).exchange(at.nodes, undefined, { trusted });
 }
 
 function idForRecovery(cluster: string, stores: readonly FolderAtHand[]): string {
@@ -242,7 +244,7 @@ function idForRecovery(cluster: string, stores: readonly FolderAtHand[]): string
 }
 
 function recordsIn(stores: readonly FolderAtHand[]): { cluster: string; post: Post }[] {
-  return stores.map(({ roster }) => parsePost(roster ?? '')).filter((one) => one !== null && one !== 'newer');
+  return stores.flatMap(({ roster }) => parseMembership(roster) ?? []);
 }
 
 /** The roster that the nodes and these stores know, for a person's recovery. Undefined when there is none. */

@@ -16,6 +16,7 @@ import {
   type Seat,
 } from '../protocol/roster.js';
 import { askAll } from './ask-all.js';
+import { ForeignHeartbeats } from './foreign-heartbeats.js';
 
 /** A store runs when it has renewed its post within this time. */
 export const LIVE_MS = 3000;
@@ -34,6 +35,16 @@ export interface Posts {
   trouble: string;
   /** q of them allow a first roster. */
   founding: boolean;
+  /** Heartbeats whose generation began on other servers. No other field has any part of them. */
+  ignored?: { post: Post; isProven: boolean }[];
+}
+
+interface ExchangeOptions {
+  /** Stores whose posts are not needed any more. */
+  drop?: readonly string[] | undefined;
+  founds?: boolean;
+  /** Stores that belong on these servers, besides `own`. */
+  trusted?: readonly Membership[];
 }
 
 export class RosterPosts {
@@ -42,18 +53,21 @@ export class RosterPosts {
   /** The digest of the own post that each node has shown last. */
   private readonly shown = new Map<string, string>();
   private sent = { id: '', digest: '' };
+  private readonly foreign: ForeignHeartbeats;
 
   /** `cluster`: its id. '' reads the posts of any cluster. */
   constructor(
     private readonly cluster: string,
     private readonly asking: { limitMs: number; clock: Clock },
-  ) {}
+  ) {
+    this.foreign = new ForeignHeartbeats(cluster, asking);
+  }
 
-  /** Posts `own`, if it is given, and reads all posts. `drop`: stores whose posts are not needed any more. */
+  /** Posts `own`, if it is given, and reads all posts. */
   async exchange(
     nodes: readonly NodePort[],
     own?: Membership | Post,
-    { drop = [], founds = false }: { drop?: readonly string[]; founds?: boolean } = {},
+    { drop = [], founds = false, trusted = [] }: ExchangeOptions = {},
   ): Promise<Posts> {
     const { cluster, known, shown, asking } = this;
     const text = own === undefined ? '' : postText(cluster, own);
@@ -66,7 +80,7 @@ export class RosterPosts {
         asking.limitMs,
       );
     const replies = await askAll(nodes, send, asking);
-    const newest = new Map<string, { digest: string; ageMs: number }>();
+    const heartbeats: { post: Post; ageMs: number }[] = [];
     const troubles: string[] = [];
     let founding = 0;
     this.known = new Map();
@@ -81,17 +95,23 @@ export class RosterPosts {
       for (const post of posts) {
         if (!this.known.has(post.digest))
           this.known.set(post.digest, known.has(post.digest) ? known.get(post.digest)! : this.read(post.text));
-        if (post.ageMs < (newest.get(post.id)?.ageMs ?? Infinity)) newest.set(post.id, post);
+        const parsed = this.known.get(post.digest);
+        if (parsed && parsed !== 'newer') heartbeats.push({ post: parsed, ageMs: post.ageMs });
       }
     }
     const read = [...this.known.values()];
     const quorum = quorumOf(nodes.length);
+    const all = read.filter((one) => one !== null && one !== 'newer');
+    const originOf = await this.foreign.check(nodes, all, own ? [own, ...trusted] : trusted);
+    const local = new Set(all.filter((post) => originOf(post) === 'local'));
+    const newest = new Map<string, SeenPost>();
+    for (const { post, ageMs } of heartbeats)
+      if (local.has(post) && ageMs < (newest.get(post.id)?.ageMs ?? Infinity))
+        newest.set(post.id, { ...post, ageMs, isLive: ageMs < LIVE_MS && post.id !== OPERATOR });
     return {
-      posts: [...newest.values()].flatMap(({ digest: its, ageMs }) => {
-        const post = this.known.get(its);
-        return post && post !== 'newer' ? { ...post, ageMs, isLive: ageMs < LIVE_MS && post.id !== OPERATOR } : [];
-      }),
-      roster: read.reduce<Roster>((all, one) => (one && one !== 'newer' ? merged(all, one.roster) : all), EMPTY_ROSTER),
+      posts: [...newest.values()],
+      roster: [...local].reduce((roster, post) => merged(roster, post.roster), EMPTY_ROSTER),
+      ignored: all.flatMap((post) => (local.has(post) ? [] : { post, isProven: originOf(post) === 'foreign' })),
       trouble: read.includes('newer')
         ? 'the list of stores for automatic recovery was written by a newer release of seq'
         : nodes.length - troubles.length < quorum

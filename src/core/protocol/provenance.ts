@@ -62,7 +62,7 @@ export function generationTime(generation: number, { began = '', fence }: Beginn
 }
 
 /** The latest generation of which these settings know the beginning. */
-function generationBegun({ began = '' }: Pick<AgreedSettings, 'began'>): number {
+export function generationBegun({ began = '' }: Pick<AgreedSettings, 'began'>): number {
   return Number(BEGAN.exec(began)?.[1] ?? 1);
 }
 

@@ -9,6 +9,7 @@ import { findLane, memberViews, type NodeAt } from '../../nodes/find-lane.js';
 import { headsOf } from '../../change/recovery/unattended.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';
+import { lineageOf } from '../../nodes/lineage.js';
 import { pause } from '../../nodes/pause.js';
 import { absentStores, forkText, LIVE_MS, RosterPosts, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { AgreedSettings } from '../../protocol/configuration.js';
@@ -22,10 +23,12 @@ import {
   reportingFork,
   EMPTY_ROSTER,
   type Post,
+  type Roster,
 } from '../../protocol/roster.js';
 import type { LaneSeat } from '../hosted-lane.js';
 import type { HostParts } from '../lane-source.js';
 import type { RosterStore } from '../ports.js';
+import { storeFromElsewhere } from '../start/store-origin.js';
 import { provenFork } from './fork-report.js';
 import { HomeLane } from './home-lane.js';
 import { LackingLanes } from './lacking-lanes.js';
@@ -129,7 +132,8 @@ export class RosterKeeper {
     if (this.own.isOutside) return 'its store is not registered for automatic recovery yet';
     // A lane on other servers may have a quorum while those of the roster have none. Its failover must go on.
     const unread = this.unread || (this.home.carries(members) ? this.cutOff : '');
-    if (unread !== '') return `it has not read the list of stores for automatic recovery: ${unread}`;
+    if (unread !== '')
+      return `it cannot confirm yet that its store is still registered for automatic recovery: ${unread}`;
     if (mayLead(this.own.now, lane, generation)) return '';
     return this.own.now.joined
       ? `it has stopped writing to this chain (generation ${generation}), because a recovery is in progress`
@@ -193,8 +197,9 @@ export class RosterKeeper {
     for (const lane of folder.lanes) this.opened(generationOf(folder.chainOf(lane)?.cluster ?? ''));
     while (!signal.aborted) {
       const isNews = await this.turn().catch((error: unknown) => {
-        // A node that cannot be opened now is tried again. A disk that fails ends the process.
-        if (!(error instanceof SeqError) || error.code.startsWith('STORE_')) throw error;
+        // A node that cannot be opened now is tried again. A disk that fails ends the process, as do foreign nodes.
+        if (!(error instanceof SeqError) || error.code.startsWith('STORE_') || error.code === 'CHAIN_MISMATCH')
+          throw error;
         log.line(
           'warn',
           `could not update the list of stores for automatic recovery: ${error.message}`,
@@ -216,14 +221,15 @@ export class RosterKeeper {
     const { own, home, rounds } = this;
     if (own.isOutside && !(this.isAccepted && (await this.hasReasonToEnter()))) return false;
     if (own.isOutside) await own.enter();
-    if (!this.isAccepted && this.seen === null && (await this.wouldJoinByPosting())) return false;
+    if (!this.isAccepted && this.seen === null && (await this.readBeforePosting()) === 'wait') return false;
     const before = own.now;
     const posted = rounds.post;
     const post = { ...before, ...posted, lacks: this.lacking.lanes(before.roster), runs: this.runs() };
-    const drop = this.seen?.posts.flatMap(({ id }) => (before.roster.gone.has(id) ? id : []));
+    const drop = this.seen ? obsoleteHeartbeats(this.seen, before.roster) : [];
     const sentAt = this.posting();
     const exchange = home.withNodes((nodes) => this.posts.exchange(nodes, post, { drop }));
     const seen = await this.renewing(exchange);
+    this.reportIgnored(seen);
     if (seen.trouble === '') this.readAt = sentAt;
     else if (this.unread !== '') this.unread = seen.trouble;
     this.cutOff = this.host.ports.clock.now() - this.readAt > LIVE_MS ? seen.trouble : '';
@@ -252,12 +258,32 @@ export class RosterKeeper {
     return call !== posted.call || answer?.call !== posted.answer?.call || lost.length !== posted.lost.length;
   }
 
-  /** A store that a later confirmation has left out is as new to the roster as one that has no identity yet. */
-  private async wouldJoinByPosting(): Promise<boolean> {
+  /**
+   * A store that was forgotten, or that a later confirmation has left out, is as new to the roster as one without an
+   * identity. Its heartbeat could stop a lane, so it waits until its start is accepted.
+   */
+  private async readBeforePosting(): Promise<'post' | 'wait'> {
     const { now } = this.own;
-    const { roster } = await this.home.withNodes((nodes) => this.posts.exchange(nodes));
-    const isKnown = roster.stores.has(now.id) || roster.gone.has(now.id);
-    return !isKnown && !isMember(now, merged(now.roster, roster));
+    const seen = await this.home.withNodes((nodes) => this.posts.exchange(nodes, undefined, { trusted: [now] }));
+    const { roster } = seen;
+    // Even a refused store must remember this, or it could recover its outdated chain after a power cut.
+    if (roster.gone.has(now.id)) await this.own.learn(seen, [], this.generation);
+    return roster.stores.has(now.id) || isMember(now, merged(now.roster, roster)) ? 'post' : 'wait';
+  }
+
+  /** Throws CHAIN_MISMATCH if this store is the foreign one, as when the names of its nodes lead elsewhere now. */
+  private reportIgnored({ ignored = [] }: Posts): void {
+    for (const { post } of ignored) {
+      const { id, roster } = post;
+      const lineage = lineageOf(roster.home)!;
+      if (roster.home.config === this.own.now.roster.home.config) throw storeFromElsewhere(this.store.dir, lineage);
+      const seat = roster.stores.get(id);
+      if (seat === undefined || this.seen?.ignored?.some((before) => before.post.id === id)) continue;
+      const text =
+        `ignoring ${seatText({ id, ...seat })}, because its generation ${lineage.generation} began on other ` +
+        'servers; stop that sequencer, and check its node list';
+      this.host.ports.log.line('warn', text, { event: 'roster', store: id }, `foreign store ${id}`);
+    }
   }
 
   /**
@@ -350,4 +376,10 @@ export class RosterKeeper {
       },
     );
   }
+}
+
+/** A foreign heartbeat must not outlive the quorum that has exposed it, or reach a reader of an earlier release. */
+function obsoleteHeartbeats({ posts, ignored = [] }: Posts, { gone, stores }: Roster): string[] {
+  const foreign = ignored.flatMap(({ post, isProven }) => (isProven && !stores.has(post.id) ? post.id : []));
+  return [...posts.flatMap(({ id }) => (gone.has(id) ? id : [])), ...new Set(foreign)];
 }

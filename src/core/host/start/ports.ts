@@ -1,6 +1,7 @@
 // What the start of a host is given: its settings, and its ways to the nodes, to stores and to peers.
 import type { Clock, Random } from '../../base/ports.js';
 import type { StoreFolder } from '../../base/store-folder.js';
+import type { AddressScope } from '../../nodes/address-scope.js';
 import type { askStatus } from '../../nodes/sequencer-client.js';
 import type { Member } from '../../protocol/configuration.js';
 import type { HostSettings } from '../ports.js';
@@ -35,6 +36,7 @@ export interface StartPorts<Cluster extends FoundCluster = FoundCluster> {
   clock: Clock;
   random: Random;
   log: HostLog;
+  scope: Pick<AddressScope, 'listed' | 'allows'>;
   /** Opens the listed nodes, or else the members of the remembered cluster under its name. */
   openCluster(remembered?: Remembered): Promise<Cluster>;
   /** Throws SeqError STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */

@@ -33,6 +33,7 @@ import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster, OpenCluster } from '../../nodes/found-cluster.js';
 import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
+import { checkStoreOrigin } from './store-origin.js';
 
 const RETRY_MS = 1000;
 /** Hosts that boot together start about this far apart. */
@@ -47,7 +48,7 @@ export async function waitForCluster<Cluster extends OpenCluster>(
   ports: StartPorts<Cluster>,
   signal: AbortSignal,
 ): Promise<{ cluster: Cluster; agreed: AgreedSettings } | null> {
-  const { clock, log } = ports;
+  const { clock } = ports;
   for (;;) {
     if (signal.aborted) return null;
     const cluster = await ports.openCluster();
@@ -59,24 +60,15 @@ export async function waitForCluster<Cluster extends OpenCluster>(
     );
     try {
       const found = await usable(cluster, replies, settings, ports, signal);
-      if (typeof found === 'object') {
+      const shown = replies.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
+      const remembered = typeof found === 'object' ? found : undefined;
+      const mayStart = found !== false && (await checkStoreOrigin(cluster, { shown, remembered }, settings, ports));
+      if (mayStart && remembered) {
         await cluster.close();
-        log.line(
-          'warn',
-          `the nodes are empty; continuing with cluster ${found.cluster}, as recorded in this sequencer's store`,
-          {},
-        );
-        return {
-          cluster: await ports.openCluster(found),
-          agreed: agreedForNow(settings.agreed, [found]),
-        };
-      }
-      if (found) {
-        const views = replies.flatMap(({ reply }) =>
-          reply.outcome === 'accepted' && familyOf(reply.value.cluster) === familyOf(cluster.identity.cluster)
-            ? [reply.value]
-            : [],
-        );
+        const members = await openRemembered(remembered, ports);
+        if (members) return { cluster: members, agreed: agreedForNow(settings.agreed, [remembered]) };
+      } else if (mayStart) {
+        const views = shown.filter((view) => familyOf(view.cluster) === familyOf(cluster.identity.cluster));
         const agreed = hasLostQuorum(cluster, replies)
           ? agreedForNow(settings.agreed, views)
           : agreedBy(
@@ -94,6 +86,26 @@ export async function waitForCluster<Cluster extends OpenCluster>(
     await cluster.close();
     await pause(clock, RETRY_MS, signal);
   }
+}
+
+/** Undefined: the store is a copy, and fewer than a quorum of the members that it remembers are in the node list. */
+async function openRemembered<Cluster extends OpenCluster>(
+  remembered: Remembered,
+  ports: StartPorts<Cluster>,
+): Promise<Cluster | undefined> {
+  const { scope, log } = ports;
+  const cluster = await ports.openCluster(remembered);
+  const name = `cluster ${remembered.cluster}`;
+  if (cluster.nodes.filter(({ url }) => scope.allows(url)).length >= cluster.quorum) {
+    log.line('warn', `the nodes are empty; continuing with ${name}, as recorded in this sequencer's store`, {});
+    return cluster;
+  }
+  await cluster.close();
+  const text =
+    `waiting, because the nodes are empty and this copied store belongs to ${name}, most of whose members are not ` +
+    'in the node list. To join that cluster, list its nodes. To start a separate one here, run seq cluster recover';
+  log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'copied store');
+  return undefined;
 }
 
 /** False: not yet; ask again. An object: the nodes are empty, and the sequencers will recover them. */
