@@ -44,6 +44,17 @@ export const FAULTS = {
     ['change/recovery/next-generation.ts', '[fenceAbove, BigInt(roster?.fence ?? 0), ...floors]', '[fenceAbove]'],
   ],
   'empty-store-joins': [['host/recovery/roster-keeper.ts', 'return this.home.isWhole;', 'return true;']],
+  'drill-starts': [['host/start/store-origin.ts', 'if (!stored?.lineages.length) return true;', 'return true;']],
+  'drill-heartbeat-merged': [['nodes/roster-posts.ts', "originOf(post) === 'local'", 'true']],
+  'later-generation-trusted': [['nodes/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
+  'other-addresses-trusted': [['nodes/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
+  'voting-quorum-dropped': [['change/recovery/plan.ts', '...droppedCommits(scene, whole),', '']],
+  'forgotten-store-posts': [
+    ['host/recovery/roster-keeper.ts', 'await this.own.learn(seen, [], this.generation);', "return 'post';"],
+  ],
+  'copy-leaves-its-list': [['nodes/address-scope.ts', '!this.store.isConfined ||', 'true ||']],
+  'dump-frees-copy': [['nodes/address-scope.ts', "admission !== 'admitted' ||", '']],
+  'restart-frees-copy': [['host/start/copied-store.ts', 'nodeList?.isCopy ??', '']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],

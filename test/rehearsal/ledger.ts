@@ -32,7 +32,10 @@ export class Ledger {
   private watched = new Map<Service, { id: string; round: number }>();
   private hasLed = false;
 
-  constructor(private readonly site: Site) {
+  constructor(
+    private readonly site: Site,
+    private readonly keyPrefix = 'k',
+  ) {
     site.beforeStart = () => void this.hasForgottenLed();
   }
 
@@ -42,7 +45,7 @@ export class Ledger {
 
   /** False: the lane gave no receipt within that time. `verifies`: all earlier receipts are checked, too. */
   async submit(lane: string, patienceMs: number, verifies = false): Promise<boolean> {
-    const key = `k${++this.keys}`;
+    const key = `${this.keyPrefix}${++this.keys}`;
     const given = await this.send(lane, key, patienceMs);
     if (given === undefined) return false;
     const { receipt, by } = given;

@@ -3,10 +3,11 @@ import { LATE_MS } from '../../src/core/inspect/view/power-cut.js';
 import { answerOf, wordsOf, type Answer } from './answer.js';
 import { Changes } from './changes.js';
 import { changeOf } from './commands.js';
+import { Drill } from './drill.js';
 import { Ledger, nameOf } from './ledger.js';
 import { Operator, statusOf } from './operator.js';
 import { EndsEarly, Failure, lineOf, type Service, type Site } from './site.js';
-import { pick, THOROUGH, type Event, type Manner, type PowerCut } from './story.js';
+import { pick, THOROUGH, type Event, type Manner, type PowerCut, type WrongNodes } from './story.js';
 
 /** A lease runs out, and another sequencer takes over, well within this time. */
 const FAILOVER_MS = 15_000;
@@ -103,6 +104,8 @@ export class Play {
       }
       case 'move stores':
         return this.moveStores();
+      case 'wrong nodes':
+        return this.wrongNodes(event);
       case 'change':
         return this.change(event);
       case 'refused start':
@@ -253,7 +256,21 @@ export class Play {
       throw new Failure(4, `a start that is refused with ${answer.code} has put its store on the roster`);
   }
 
-  private async powerCut(cut: PowerCut): Promise<void> {
+  private async wrongNodes(event: WrongNodes): Promise<void> {
+    const { site } = this;
+    if ((await this.stalledLane(1000)) !== undefined) return;
+    const drill = new Drill(site, event);
+    if (!(await drill.prepare())) return;
+    for (const lane of site.servedLanes()) await this.items(lane, event.count);
+    if (event.cut) await this.powerCut(event.cut, () => drill.startOnProduction());
+    else await drill.startOnHealthyProduction();
+    await drill.end();
+    if (!event.cut && (await this.stalledLane(LEASE_MS)) !== undefined)
+      throw new Failure(8, 'a drill stops a healthy cluster');
+  }
+
+  /** `afterNodes` comes between the boot of the nodes and that of the sequencers. */
+  private async powerCut(cut: PowerCut, afterNodes?: () => Promise<void>): Promise<void> {
     const { site, ledger } = this;
     const { stage } = site;
     this.lastSync();
@@ -275,7 +292,7 @@ export class Play {
     site.setClocksBack(site.clockBackMs + cut.clockBackMs);
     if ((cut.clockBackMs > 0 && this.needsPerson) || (site.wereClocksBack && this.hasLostStore)) ledger.forgetFences();
     const isMountedLate = cut.unmountedAt !== undefined && cut.hitsSequencers && isPromised && !casualty;
-    await this.switchOn(cut, casualty, isMountedLate ? pick(ran, cut.unmountedAt!) : undefined);
+    await this.switchOn(cut, casualty, isMountedLate ? pick(ran, cut.unmountedAt!) : undefined, afterNodes);
     if (cut.againAfterMs !== undefined) {
       this.lastSync();
       await stage.sleep(cut.againAfterMs);
@@ -338,6 +355,7 @@ export class Play {
     { lateNodeMs, apartMs, bootsAll, downMs, deadNodesAt, bootingBits }: PowerCut,
     casualty: Service | undefined,
     unmounted?: Service,
+    afterNodes?: () => Promise<void>,
   ): Promise<void> {
     const { site } = this;
     const names = deadNodesAt === undefined ? [...site.servers.keys()] : this.survivors(deadNodesAt, bootingBits);
@@ -348,6 +366,7 @@ export class Play {
     (await this.ledger.review())();
     const lateStart = late && site.stage.sleep(lateNodeMs).then(() => site.startServer(late));
     this.ledger.watchForgotten();
+    if (afterNodes) await afterNodes();
     const mounted = unmounted?.dir;
     if (unmounted) unmounted.dir = site.newDir('unmounted');
     for (const service of site.services) {

@@ -14,7 +14,7 @@ import type { NodePort, Receipt } from '../../src/core/base/ports.js';
 import { freePort } from '../../src/lab/free-port.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { bin, environment } from '../support/spawn-seq.js';
-import type { Ended, Published, Running, Stage } from './stage.js';
+import type { CopyKind, Ended, Published, Running, Stage } from './stage.js';
 import type { Story } from './story.js';
 
 const HTTP_LIMIT_MS = 5000;
@@ -144,6 +144,10 @@ export class RealStage implements Stage {
     await redis.save().finally(() => redis.disconnect());
   }
 
+  loadDump(): void {
+    throw new Error('a story on real processes loads no dump into another server');
+  }
+
   openNode(name: string, lane: string): NodePort {
     return new RedisNode({
       id: name,
@@ -166,7 +170,8 @@ export class RealStage implements Stage {
     }
   }
 
-  copyStore(from: string, to: string): void {
+  copyStore(from: string, to: string, kind: CopyKind = 'copy'): void {
+    if (kind !== 'copy') throw new Error(`a story on real processes makes no ${kind}`);
     mkdirSync(to, { recursive: true });
     for (const path of [journalPath, lanesPath]) if (existsSync(path(from))) copyFileSync(path(from), path(to));
   }

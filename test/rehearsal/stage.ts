@@ -25,8 +25,13 @@ export interface Ended extends Published {
 
 export interface Running {
   ended: Promise<Ended>;
+  /** The URLs of the servers that it has sent a request to. Only a stage in memory knows them. */
+  contacted?: ReadonlySet<string>;
   signal(name: 'SIGKILL' | 'SIGTERM'): void;
 }
+
+/** `cp -r`, a restored backup, or a snapshot of the volume, which keeps the inode. */
+export type CopyKind = 'copy' | 'restore' | 'snapshot';
 
 export interface Stage {
   /** Whatever waits for something gives it this many times as long. */
@@ -49,6 +54,8 @@ export interface Stage {
   setClocksBack(ms: number): void;
   /** SAVE. */
   dump(name: string): Promise<void>;
+  /** Restarts a server with the present data of another one. */
+  loadDump(from: string, to: string): void;
   /** Its append-only file is synced for the last time: the next kill takes what is written from now on. */
   lastSync(name: string): void;
   /** For the judge: it reads a lane of any cluster. */
@@ -58,6 +65,6 @@ export interface Stage {
   dirOf(name: string): string;
   /** Undefined: there is no store. */
   readStore(dir: string): StoreFolder | undefined;
-  copyStore(from: string, to: string): void;
+  copyStore(from: string, to: string, kind?: CopyKind): void;
   removeStore(dir: string): void;
 }

@@ -1,6 +1,7 @@
 // What a seed draws: a deployment, and ordinary events. A story is data, so it can be shortened and played again.
 // An event names a sequencer, lane or node by a number that is taken modulo those that exist when it happens.
 import { Prng } from '../sim/random.js';
+import type { CopyKind } from './stage.js';
 
 /** A sequencer runs one lane ('' is the default lane), or the lanes that fit a pattern. */
 export type Duty = { lane: string } | { lanes: string };
@@ -72,6 +73,22 @@ export interface PowerCut {
   manner: Manner;
 }
 
+/** Copies of the stores are started on spare servers, recovered there as a drill, and then given production's nodes. */
+export interface WrongNodes {
+  is: 'wrong nodes';
+  /** A drill from a `copy` forgets the stores of production. */
+  store: CopyKind;
+  /** The spare servers are empty, are empty and have other ids, or have loaded dumps of production. */
+  nodes: 'empty' | 'renamed' | 'dumps';
+  rehearsesPowerCut: boolean;
+  /** The drill's stores send their heartbeats without any check, as with an earlier release. */
+  isUnchecked: boolean;
+  /** Production commits this many items in each lane after the drill. */
+  count: number;
+  /** The drill's sequencers are the first to start after this power cut of production. */
+  cut?: PowerCut;
+}
+
 const CHANGES = [
   'set window',
   'switch recovery',
@@ -94,6 +111,7 @@ const REFUSALS = ['port', 'id', 'store', 'settings', 'lane'] as const;
 
 export type Event =
   | PowerCut
+  | WrongNodes
   | { is: 'items'; at: number; count: number }
   | { is: 'wait'; ms: number }
   | { is: 'dump'; all: boolean; at: number }
@@ -119,7 +137,7 @@ export const pick = <T>(from: readonly T[], at: number): T | undefined => from[a
 /** Sizes are those of `--retain-bytes 4MiB` and blocks of 900 kB, divided by 256. */
 const SMALL = { retainBytes: 16_384, maxBlockBytes: 4096, itemBytes: 3500, spareBytes: 256 * 1024 };
 
-type DrawnKind = Exclude<Event['is'], 'move stores'>;
+type DrawnKind = Exclude<Event['is'], 'move stores' | 'wrong nodes'>;
 
 /** How often each kind is drawn. A story draws from some of the kinds only, so that those meet more often. */
 const WEIGHTS: Record<DrawnKind, number> = {
@@ -171,7 +189,30 @@ export function drawStory(seed: number, isShort = false): Story {
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
-  return { seed, deployment, events: [...events, ...(isShort ? [] : drawHardware(seed, deployment))] };
+  if (!isShort) events.push(...drawHardware(seed, deployment), ...drawWrongNodes(seed, deployment));
+  return { seed, deployment, events };
+}
+
+function drawWrongNodes(seed: number, deployment: Deployment): Event[] {
+  if (seed % 4 !== 2) return [];
+  const random = new Prng(seed, 'wrong nodes');
+  const store = random.pick(['copy', 'copy', 'restore', 'restore', 'snapshot'] as const);
+  const event: WrongNodes = {
+    is: 'wrong nodes',
+    store,
+    nodes: 'empty',
+    rehearsesPowerCut: random.chance(0.6),
+    isUnchecked: false,
+    count: random.pick([0, 3, 25]),
+  };
+  // Only a healthy cluster can tell a snapshot from its original (docs/GUARANTEES.md).
+  if (store !== 'snapshot') {
+    event.nodes = random.pick(['empty', 'empty', 'renamed', 'renamed', 'dumps'] as const);
+    event.isUnchecked = random.chance(0.3);
+    const { casualty: _none, ...cut } = drawEvent('power cut', random, deployment) as PowerCut;
+    if (random.chance(0.5)) event.cut = cut;
+  }
+  return [{ is: 'operator', manner: THOROUGH }, event];
 }
 
 /**

@@ -1,15 +1,18 @@
 // The stores of a story: the shipped store on LMDB's tables in memory. As in LMDB, the writes of one turn share a
 // transaction, nobody reads them before it is synced, and a process that ends before that has written nothing.
+import { META } from '../../../src/core/adapters/store/chain-file.js';
 import { laneFile, type Environment } from '../../../src/core/adapters/store/environment.js';
 import { LaneStores } from '../../../src/core/adapters/store/lane-stores.js';
 import { folderIn } from '../../../src/core/adapters/store/lmdb-reader.js';
-import { readRosterRecord } from '../../../src/core/adapters/store/roster-record.js';
+import { readNodeList, readRosterRecord } from '../../../src/core/adapters/store/roster-record.js';
 import { absent, locked } from '../../../src/core/adapters/store/store-errors.js';
 import type { StoreFolder } from '../../../src/core/base/store-folder.js';
+import type { CopyKind } from '../stage.js';
 import type { Life } from './time.js';
 
 const SYNC_MS = 2;
 const TABLES = ['meta', 'headers', 'blocks', 'keys'] as const;
+const NOT_IN_BACKUP = [META.roster, META.nodeList, META.owner, META.proof].map(String);
 
 interface Range {
   start?: Buffer;
@@ -69,6 +72,7 @@ class Table {
 interface StoreFile {
   inode: bigint;
   tables: Table[];
+  restoredAtMs?: number;
   writer?: Life | undefined;
 }
 
@@ -93,13 +97,22 @@ export class Disks {
     const file = this.files.get(dir);
     if (file === undefined) throw absent(dir);
     const environment = environmentOf(file);
-    const { text: roster, isCopy } = readRosterRecord(laneFile(environment, '')) ?? {};
-    return { ...folderIn(environment, dir), roster, isCopy, close: async () => undefined };
+    const home = laneFile(environment, '');
+    const { text: roster, isCopy } = readRosterRecord(home) ?? {};
+    const records = { roster, isCopy, nodeList: readNodeList(home), restoredAtMs: file.restoredAtMs };
+    return { ...folderIn(environment, dir), ...records, close: async () => undefined };
   }
 
-  copy(from: string, to: string): void {
-    const tables = this.files.get(from)?.tables.map((table) => table.copy());
-    if (tables) this.files.set(to, { inode: ++this.inodes, tables });
+  copy(from: string, to: string, kind: CopyKind): void {
+    const original = this.files.get(from);
+    if (original === undefined) return;
+    const tables = original.tables.map((table) => table.copy());
+    const file: StoreFile = { inode: kind === 'snapshot' ? original.inode : ++this.inodes, tables };
+    this.files.set(to, file);
+    if (kind !== 'restore') return;
+    file.restoredAtMs = Date.now();
+    const meta = tables[TABLES.indexOf('meta')]!;
+    for (const key of [...meta.values.keys()]) if (NOT_IN_BACKUP.some((name) => key.endsWith(name))) meta.remove(key);
   }
 
   remove(dir: string): void {

@@ -70,6 +70,12 @@ export class Server {
     if (this.lanes) this.saved = new Map([...this.lanes].map(([lane, { state }]) => [lane, copyOf(state)]));
   }
 
+  load(other: Server): void {
+    this.kill();
+    this.saved = new Map([...(other.lanes ?? [])].map(([lane, { state }]) => [lane, copyOf(state)]));
+    this.start();
+  }
+
   lane(name: string): MemoryServer {
     const known = this.lanes!.get(name);
     if (known !== undefined) return known;
@@ -236,6 +242,7 @@ export class ServerPort implements NodePort {
   }
 
   private ask<T>(answer: (server: Server) => T): Promise<T | typeof DOWN> {
+    this.life.contacted.add(this.url);
     const server = this.servers.get(this.url);
     return new Promise((resolve) =>
       this.life.after(server?.latencyMs ?? 1, () => resolve(server?.lanes ? answer(server) : DOWN)),

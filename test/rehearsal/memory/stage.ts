@@ -8,7 +8,7 @@ import type { SeqEvent } from '../../../src/core/base/events.js';
 import type { Item, NodePort, Receipt } from '../../../src/core/base/ports.js';
 import { Prng } from '../../sim/random.js';
 import { SimClock } from '../../sim/sim-clock.js';
-import type { Running, Stage } from '../stage.js';
+import type { CopyKind, Running, Stage } from '../stage.js';
 import type { Story } from '../story.js';
 import { runCommand, type Commands } from './commands.js';
 import { Disks } from './disks.js';
@@ -80,6 +80,7 @@ export class MemoryStage implements Stage {
         life.end();
         this.lives.delete(life);
       }),
+      contacted: life.contacted,
       signal: (name) => (name === 'SIGKILL' ? life.end() : stop.abort(new Interrupted(name, 143))),
     };
   }
@@ -123,6 +124,10 @@ export class MemoryStage implements Stage {
     this.servers.get(urlOf(name))!.dump();
   }
 
+  loadDump(from: string, to: string): void {
+    this.servers.get(urlOf(to))!.load(this.servers.get(urlOf(from))!);
+  }
+
   lastSync(name: string): void {
     this.servers.get(urlOf(name))!.lastSync();
   }
@@ -140,8 +145,8 @@ export class MemoryStage implements Stage {
     return this.disks.has(dir) ? this.disks.read(dir) : undefined;
   }
 
-  copyStore(from: string, to: string): void {
-    this.disks.copy(from, to);
+  copyStore(from: string, to: string, kind: CopyKind = 'copy'): void {
+    this.disks.copy(from, to, kind);
   }
 
   removeStore(dir: string): void {

@@ -12,6 +12,8 @@ const WALL_START = Date.UTC(2030, 0, 1);
 /** One process of a story. Nothing of it runs after its end. */
 export class Life implements Clock {
   isOver = false;
+  /** The URLs of the servers that it has sent a request to. */
+  readonly contacted = new Set<string>();
   private readonly endings = new Set<() => void>();
 
   constructor(private readonly time: SimClock) {}
