@@ -140,6 +140,7 @@ export const LONG = {
   'test/rehearsal/rehearsal.test.ts': SEARCH,
   'test/sim/lanes/lanes.test.ts': SEARCH,
   'test/scenarios/fleet.test.ts': DETAILS,
+  'test/scenarios/overload.test.ts': DETAILS,
   'test/scenarios/deploys.test.ts': DETAILS,
   'test/terminal/ctrl-c.test.ts': COMMANDS,
   'test/integration/backup.test.ts': DETAILS,

@@ -37,11 +37,15 @@ test.each([
       await clock.advance(1000);
       if (hasItems) sound.add('1');
     }
-    // At once, and after pauses of 30 s and 2 minutes. The next pause is 8 minutes.
-    expect(sound.failures).toEqual(Array(3).fill(expect.stringMatching(/it was serving another lane, hanging$/)));
+    // At once, and after pauses of 30 s and 2 minutes. The next pause is 8 minutes. From the second attempt on, the
+    // timeout is longer than the 10 s after which a waiting lane hands over.
+    const failed = expect.stringMatching(/it was serving another lane, hanging$/);
+    const delayed = hasItems ? [expect.stringMatching(/^the child process is busy/)] : [];
+    expect(sound.failures).toEqual([failed, ...delayed, failed, ...delayed, failed]);
     const { failure } = sound.producer.machine.replica.report();
     expect(stepsAfter('sound', failure)).toMatchObject([{ command: 'status', lane: 'hanging' }]);
-    expect(new Set(hanging.failures).size).toBeLessThanOrEqual(2);
+    const timeouts = hanging.failures.flatMap((why) => /within (\d+) ms/.exec(why)?.[1] ?? []);
+    expect([...new Set(timeouts)]).toEqual(['10000', '20000', '40000']);
     for (const why of hanging.failures) expect(why).toContain('it was applying block 1');
     expect([sound.producer.ready(), hanging.producer.ready()]).toEqual([
       { ready: true },

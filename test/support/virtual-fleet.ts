@@ -9,7 +9,7 @@ import { lanePattern } from '../../src/core/fleet/pattern.js';
 import { FleetProcess } from '../../src/core/host/fleet/fleet-process.js';
 import { HostedLane } from '../../src/core/host/hosted-lane.js';
 import { pause } from '../../src/core/nodes/pause.js';
-import type { Clock, NodePort, Producer } from '../../src/core/base/ports.js';
+import type { ChainStore, Clock, NodePort, Producer } from '../../src/core/base/ports.js';
 import { batchProducer } from '../../src/core/produce/batch.js';
 import type { Sequencer } from '../../src/core/lane/sequencer.js';
 import { agreedOn, hostSettings, lanePorts } from './host-parts.js';
@@ -39,7 +39,8 @@ export interface VirtualProcess {
 interface ProcessOptions {
   capacity?: number;
   pattern?: string;
-  producer?: Partial<Producer> | ((lane: string) => Producer);
+  producer?: Partial<Producer> | ((lane: string, store: ChainStore) => Producer);
+  maxQueueMs?: number | undefined;
   eager?: boolean;
 }
 
@@ -123,17 +124,19 @@ export class VirtualFleet {
   }
 
   private startLane(one: VirtualProcess, instance: string, lane: string, options: ProcessOptions): void {
-    const { producer = {}, eager = true } = options;
+    const { producer = {}, eager = true, maxQueueMs } = options;
     const { id } = one;
     const clock = this.clockOf(one);
     const hosted = new HostedLane({
       instance,
-      settings: hostSettings({ id, timing, retention: DEFAULT_LIMITS, eager, rests: true }),
+      settings: hostSettings({ id, timing, retention: DEFAULT_LIMITS, eager, maxQueueMs, rests: true }),
       ports: lanePorts({
         clock,
         random: this.random,
-        makeProducer: () =>
-          typeof producer === 'function' ? producer(lane) : Object.assign(batchProducer(DEFAULT_LIMITS), producer),
+        makeProducer: ({ store }) =>
+          typeof producer === 'function'
+            ? producer(lane, store)
+            : Object.assign(batchProducer(DEFAULT_LIMITS), producer),
       }),
       seat: {
         identity: { ...IDENTITY, lane },

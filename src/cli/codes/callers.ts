@@ -80,10 +80,15 @@ export const CALLERS = {
       'item, even when the item was on its own. The sequencer now skips the item so that it does not ' +
       "block others. The error includes the producer's reason. " +
       OTHERS,
-    causes: ['the child process cannot handle this item', 'the child process has a bug'],
+    causes: [
+      'the child process cannot handle this item',
+      'the child process has a bug',
+      'a service that the child process needs was down',
+    ],
     todo: [
       CHANGE_ITEM,
-      "or fix the child process and restart the sequencers, which clears the sequencers' list of " + 'skipped items',
+      'or fix the cause and submit the item again; it gets another trial after 30 s, and the pause doubles with ' +
+        'each failed trial',
     ],
   },
   ITEM_TOO_LARGE: {

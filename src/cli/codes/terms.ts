@@ -276,6 +276,13 @@ export const TERMS = {
     causes: ['an operator ran `seq repair` while there was no leader'],
     todo: ['no action is needed', 'run `seq repair verify` to confirm the result'],
   },
+  PRODUCER_UNAVAILABLE: {
+    meaning:
+      'The child process has reported that it is unavailable, with a reason. It keeps running and no item is ' +
+      'blamed, but its sequencer does not lead until the child process reports that it is available again.',
+    causes: ['a service that the child process needs, such as a signer, is down or unreachable'],
+    todo: ['run `seq status` to see the reason, and restore that service; no restart is needed'],
+  },
   PRODUCER_REVOKED: {
     meaning:
       'A block that the sequencer requested from its block producer is no longer needed, because the ' +

@@ -33,6 +33,8 @@ export interface ChildReport {
   failure?: ChildFailure | undefined;
   /** How far it is behind its sequencer's store, while that matters. */
   behind?: string | undefined;
+  /** The child's reason, quoted, while it says that it cannot lead. */
+  unavailable?: string | undefined;
   /** Blocks wait for it, and it is not known yet whether it keeps up. */
   busy?: true | undefined;
   /** It is starting, loading its state or catching up, and has not failed at that. */

@@ -33,6 +33,8 @@ export const DEFAULT_TIMING: Timing = {
   pollMs: 500,
   pollJitterMs: 200,
 };
+/** As long as a submission waits for its outcome, so that only requests that would time out are refused. */
+export const DEFAULT_MAX_QUEUE_MS = 30_000;
 export const MIB = 1024 * 1024;
 export const DEFAULT_LIMITS: Limits = { maxBlockBytes: MIB, retainBlocks: 1000, retainBytes: 256 * MIB };
 /** The largest block any configuration may allow. */

@@ -241,6 +241,7 @@ export const ERROR_CODES = {
   STORE_OF_FLEET: 'precondition',
   STORE_OVER_BOUND: null,
   PRODUCER_BEHIND: null,
+  PRODUCER_UNAVAILABLE: null,
   STORE_TRIMMED: 'precondition',
   STORE_UNREADABLE: 'config',
   STORE_WRITE_FAILED: 'output',

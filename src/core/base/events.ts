@@ -83,7 +83,12 @@ export type SeqEvent =
    */
   | { type: 'window'; from: number; to: number; of: number; why: string }
   /** `replay`: the command that shows a failure again. */
-  | { type: 'producer'; state: 'ready' | 'failed' | 'restarted'; why: string; replay?: string }
+  | {
+      type: 'producer';
+      state: 'ready' | 'failed' | 'restarted' | 'unavailable' | 'available';
+      why: string;
+      replay?: string;
+    }
   /** Of the child's state. `offered`: to the child, in `open`. */
   | { type: 'snapshot'; state: 'taken' | 'fetching' | 'offered'; height: Height; why: string }
   | { type: 'request'; id: string; kind: string; outcome: string; by: string }

@@ -148,6 +148,10 @@ export interface ChildState {
   readonly version: string | undefined;
   /** It is up, but a hand-over would wait for it: how far it is behind. */
   readonly behind: string | undefined;
+  /** The child's reason, while it says that it cannot lead. */
+  readonly unavailable?: string | undefined;
+  /** The child's last failure was a `failed` in reply to `produce`. */
+  readonly hasRefusedToBuild?: boolean;
   /** It has applied every block of the store, and wants one with at least this timestamp. */
   readonly wakeAt: number | undefined;
   report(): ChildReport;

@@ -1,6 +1,7 @@
 // The port of an application's state: what an item led to, and what the state answers (docs/APPLICATIONS.md).
 // Values are JSON text and are passed on as the application wrote them, so that a 64-bit number keeps its digits.
 import type { Height } from '../protocol/types.js';
+import type { ChildPace } from './child-pace.js';
 import type { ChildState } from './snapshots.js';
 
 /** Why a receipt has no result (docs/APPLICATIONS.md), and whether asking again with its key can help. */
@@ -41,6 +42,8 @@ export type QueryOutcome =
 export interface StateMachine {
   /** Its snapshots and digests. */
   readonly replica?: ChildState;
+  /** Absent: blocks are not limited by time. */
+  readonly pace?: ChildPace;
   /** Why this state may differ from the one that gives the results, so that no read of it is linearizable; or ''. */
   readonly doubted: string;
   /** One for each place. It waits up to `limitMs` for blocks that are not applied yet. */

@@ -11,11 +11,12 @@ import type { ChildFailure, ChildReport, ReplayPlan } from '../base/child-report
 export function readChildReport(text: string): ChildReport | undefined {
   const fields = parseObject(text);
   if (fields === undefined) return undefined;
-  const { version, failure, behind, busy, loading, warnings, snapshots, rewrite } = fields;
+  const { version, failure, behind, unavailable, busy, loading, warnings, snapshots, rewrite } = fields;
   const report: ChildReport = {};
   if (isText(version)) report.version = version;
   if (isFailure(failure)) report.failure = failure;
   if (isText(behind)) report.behind = behind;
+  if (isText(unavailable)) report.unavailable = unavailable;
   if (busy === true) report.busy = busy;
   if (loading === true) report.loading = loading;
   if (isTexts(warnings)) report.warnings = warnings;
@@ -56,6 +57,10 @@ export function withLastWords(text: string, failure: ChildFailure | undefined): 
   if (failure?.lastWords === undefined) return text;
   const quoted = JSON.stringify(failure.lastWords);
   return text.replace(failure.why, (why) => (why.includes(quoted) ? why : `${why}; its stderr ended with ${quoted}`));
+}
+
+export function describeUnavailable(reason: string): string {
+  return `the child process reports that it is unavailable: ${reason}`;
 }
 
 /** The failure that the child has not got over. */

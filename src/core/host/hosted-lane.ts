@@ -1,7 +1,7 @@
 // One lane in a host: its sequencer, joined with its nodes, chain, inbox and producer. Every sequencer is made here, so
 // a lane has the same parts and its own agreed settings wherever it runs.
 import { NO_PEERS } from '../base/peer-port.js';
-import { MIB } from '../base/config.js';
+import { DEFAULT_MAX_QUEUE_MS, MIB } from '../base/config.js';
 import type { SeqError } from '../base/errors.js';
 import type { EmitEvent, StopCode } from '../base/events.js';
 import type { ChainStore, ClusterIdentity, NodePort, Producer } from '../base/ports.js';
@@ -13,6 +13,7 @@ import type { Schedule } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 import { generationOf } from '../format/generation.js';
 import { Inbox } from '../lane/lead/inbox.js';
+import { QueueTime } from '../lane/lead/queue-time.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
 import type { RunningLane } from './lane-set.js';
 import { NeededBlocks } from './needed-blocks.js';
@@ -192,7 +193,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
 }
 
 function inboxOf(
-  { timing }: LaneSettings,
+  { timing, maxQueueMs = DEFAULT_MAX_QUEUE_MS }: LaneSettings,
   lane: Pick<LanePorts, 'clock'> & { store: ChainStore; producer: Producer; maxBlockBytes: number },
 ): Inbox {
   const { store, clock, producer, maxBlockBytes } = lane;
@@ -203,6 +204,7 @@ function inboxOf(
     maxBytes: Math.max(INBOX_BYTES, 4 * maxBlockBytes),
     maxItemBytes: largestItem(maxBlockBytes),
     ...(producer.refusal && { refusal: (item) => producer.refusal!(item) }),
+    queueTime: new QueueTime(maxQueueMs, producer.machine?.pace),
     retryAfterMs: timing.blockTimeMs,
     unknownAfterMs: UNKNOWN_AFTER_LEASES * timing.ttlMs,
   });

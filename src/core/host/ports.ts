@@ -29,6 +29,8 @@ export interface LaneSettings {
   /** `--keep`. */
   keep?: Bound | undefined;
   eager: boolean;
+  /** `--max-queue-time`. */
+  maxQueueMs?: number | undefined;
   /** A lane without work extends its lease, and makes no empty blocks. */
   rests: boolean;
   priority: number;

@@ -125,13 +125,14 @@ export class ElectionDriver {
   }
 
   private async hold(votes: Vote[]): Promise<void> {
-    const { clock, random, store, emit } = this.options;
+    const { clock, random, store, producer, emit } = this.options;
     const { leadership, contradictions, role } = this.parts;
     const from = store.head().height;
     const { end, everLed: led } = await leadership.hold(votes);
     const now = clock.now();
     const progressed = store.head().height > from;
-    this.feed({ type: 'ended', now, end, led, progressed, urgent: role.awaited, random: random.unit() });
+    const transient = end.code === 'PRODUCER_FAILED' && producer.machine?.replica?.hasRefusedToBuild === true;
+    this.feed({ type: 'ended', now, end, led, progressed, transient, urgent: role.awaited, random: random.unit() });
     if (end.code === 'CHAIN_MISMATCH') return contradictions.fail(end.reason);
     const reason = whyBackingOff(this.state, now);
     if (reason !== '') emit({ type: 'alarm', code: 'RETRY_BACKOFF', reason });

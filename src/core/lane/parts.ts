@@ -335,6 +335,7 @@ function makeBlockBuilder(options: SequencerOptions, { pipeline, times }: Commit
     chainTime: () => parts.chainTime.peek(store.head().timestamp, clock.now()),
     caughtUp: () => (producer.needsChain ? pipeline.drained() : pipeline.room()),
     syncing: () => pipeline.syncing(),
+    onChildWait: (turn) => parts.load.applying(turn),
     onProposed: ({ height, hash }, items) => {
       times.proposed({ height, hash });
       emit({ type: 'proposed', height, hash, epoch: parts.leadership.driver?.state.epoch ?? 0, items });

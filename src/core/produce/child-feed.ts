@@ -5,6 +5,7 @@ import type { LendBlocks } from '../base/snapshots.js';
 import { decodeBlockData } from '../format/items.js';
 import type { Height } from '../protocol/types.js';
 import type { SeqMessage } from './child-messages.js';
+import { applyTimeoutMs, type Timeouts } from './timeouts.js';
 
 /** The local store. A child that starts gets its missing blocks from here. */
 export interface FeedChain {
@@ -21,6 +22,9 @@ export interface FeedOptions {
   clock: Clock;
   /** A producing child gets a block's data. A child of `--apply` gets its items. */
   produces: boolean;
+  timeouts: Partial<Timeouts>;
+  /** No block is sent a second time, so each gets its longest timeout at once. */
+  isOnlyAttempt?: boolean;
   isOpen(): boolean;
   /** The next block may be sent now. If not, `tell` is called again when it may. */
   isAdmitted(): boolean;
@@ -54,6 +58,9 @@ export class ChildFeed {
   target: Height;
   /** The last block that the present child was sent, or that was skipped. */
   told: Height = 0;
+  unackedItems = 0;
+  /** The timeouts so far. A new child applies earlier blocks again, so they count for all blocks up to `upTo`. */
+  private timedOut = { count: 0, upTo: 0 };
   private unacked: SentBlock[] = [];
   private unackedBytes = 0;
   private cancelSkipping = (): void => {};
@@ -78,7 +85,14 @@ export class ChildFeed {
     this.unacked = [];
   }
 
+  /** The child has run out of time for the block that it owes. */
+  extendTimeouts(): void {
+    if (this.owed === undefined) return;
+    this.timedOut = { count: this.countTimeouts(this.owed.height) + 1, upTo: this.target };
+  }
+
   stop(): void {
+    this.unackedItems = 0;
     this.cancelSkipping();
   }
 
@@ -86,6 +100,7 @@ export class ChildFeed {
   acknowledged(): SentBlock | undefined {
     const block = this.unacked.shift();
     this.unackedBytes -= block?.bytes ?? 0;
+    this.unackedItems -= block?.items ?? 0;
     return block;
   }
 
@@ -112,6 +127,11 @@ export class ChildFeed {
     options.fed();
   }
 
+  private countTimeouts(height: Height): number {
+    if (this.options.isOnlyAttempt === true) return Infinity;
+    return height <= this.timedOut.upTo ? this.timedOut.count : 0;
+  }
+
   private get hasRoom(): boolean {
     return this.unacked.length < MAX_UNACKED_BLOCKS && this.unackedBytes < MAX_UNACKED_BYTES;
   }
@@ -136,9 +156,12 @@ export class ChildFeed {
     const data = content.format === 'exec' ? content.data : block.data;
     this.unacked.push({ height, bytes: data.length, items: items.length });
     this.unackedBytes += data.length;
+    this.unackedItems += items.length;
+    const timeoutMs = applyTimeoutMs(items.length, this.countTimeouts(height), options.timeouts);
     const digest = options.needsDigest(height) || undefined;
-    if (options.produces) options.send({ type: 'committed', block, digest, data });
-    else if (content.format === 'items') options.send({ type: 'committed', block, digest, items: content.items });
+    if (options.produces) options.send({ type: 'committed', block, digest, timeoutMs, data });
+    else if (content.format === 'items')
+      options.send({ type: 'committed', block, digest, timeoutMs, items: content.items });
     else
       return options.fail(
         `block ${height} was not built by the batch producer, and --apply works only in a lane that uses ` +

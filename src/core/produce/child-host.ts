@@ -6,9 +6,18 @@ import type { Interruptible } from '../base/interruptible.js';
 import type { Clock } from '../base/ports.js';
 import type { Cancel } from '../base/schedule.js';
 import type { SnapshotOffer } from '../base/snapshots.js';
-import { lineOf, NEWEST_PROTOCOL, parseLongLine, readChildLine, RESULTS_BYTES } from './child-messages.js';
-import type { ChildMessage, Feature, Hello, LaneMessage, SeqMessage } from './child-messages.js';
+import { Availability } from './availability.js';
+import {
+  lineOf,
+  NEWEST_PROTOCOL,
+  parseLongLine,
+  readChildLine,
+  RESULTS_BYTES,
+  SEQUENCER_FEATURES,
+} from './child-messages.js';
+import type { AvailabilityMessage, ChildMessage, Feature, Hello, LaneMessage, SeqMessage } from './child-messages.js';
 import { ChildScheduler } from './child-scheduler.js';
+import { ChildTurns } from './child-turns.js';
 import { ChildWarnings } from './child-warnings.js';
 import { LateDigests } from './late-digests.js';
 import { watchLoading, type LoadProgress } from './load-progress.js';
@@ -34,8 +43,8 @@ export interface HostOptions {
   progress?: (progress: LoadProgress) => void;
 }
 
-/** `killed`: by a signal from outside, so no query is to blame. */
-export type FailureKind = 'failed' | 'timeout' | 'killed';
+/** `killed`: by a signal from outside, so no query is to blame. `reported`: the child has sent `failed`. */
+export type FailureKind = 'failed' | 'timeout' | 'killed' | 'reported';
 
 /** What a lane's failure is attributed to. `unknown`: the child was working for several lanes, or for none. */
 export type Cause = 'own' | 'previous session' | 'unknown' | { otherLane: string };
@@ -53,7 +62,10 @@ export interface Session {
   queued?(): void;
   /** It is the lane's turn, and `open` is being sent. */
   opening?(): void;
-  hear(message: LaneMessage): void;
+  /** `workMs`: how long the child has worked on the request that this message answers. */
+  hear(message: LaneMessage, workMs: number): void;
+  /** The child has sent `unavailable` or `available`. */
+  availabilityChanged?(): void;
   /** A request has timed out, or the child has failed as a whole. The session must call `close`. */
   broken(why: string, kind?: FailureKind): void;
   /** The lane may send blocks again. */
@@ -82,6 +94,7 @@ interface Run {
   opening: Map<string, boolean>;
   /** The lanes that have caught up. */
   serving: Set<string>;
+  availability: Availability;
   pending: PendingRequests;
   scheduler: ChildScheduler;
   cancelHello: Cancel;
@@ -96,6 +109,7 @@ const REQUEST_OF_REPLY: Partial<Record<LaneMessage['type'], RequestKind>> = {
   opened: 'open',
   ack: 'committed',
   block: 'produce',
+  'no block': 'produce',
   answer: 'query',
   snapshotted: 'snapshot',
   digested: 'digest',
@@ -109,7 +123,8 @@ export class ChildHost {
   readonly warnings = new ChildWarnings((text) => this.options.warn?.(text));
   readonly quarantine: Quarantine;
   readonly digests: LateDigests;
-  private readonly traits: ChildTraits = { isConcurrent: false };
+  private readonly traits: ChildTraits = { isConcurrent: false, overlapsBlocks: false };
+  readonly turns: ChildTurns = new ChildTurns(this.traits);
   private run: Run | null = null;
   /** They wait for the next child. */
   private readonly waiting = new Set<Session>();
@@ -125,6 +140,15 @@ export class ChildHost {
   get isIdle(): boolean {
     const { run } = this;
     return run === null || (run.pending.head === undefined && !run.scheduler.wasJustBusy);
+  }
+
+  get isShared(): boolean {
+    return (this.run?.sessions.size ?? 0) > 1;
+  }
+
+  /** The child's reason, while it says that it cannot lead this lane. */
+  whyUnavailable({ lane }: Session): string | undefined {
+    return this.run?.availability.reasonFor(lane);
   }
 
   /** The previous session of the lane must have ended. A session whose snapshot was declined is opened once more. */
@@ -215,6 +239,7 @@ export class ChildHost {
     if (run.opening.has(lane)) this.send(session, { type: 'close' });
     run.sessions.delete(lane);
     run.serving.delete(lane);
+    run.availability.forget(lane);
     run.scheduler.cancel(lane);
     run.pending.cancel(lane);
     session.ended();
@@ -260,6 +285,7 @@ export class ChildHost {
       sessions: new Map(sessions.map((session) => [session.lane, session])),
       opening: new Map(),
       serving: new Set(),
+      availability: new Availability(),
       pending: new PendingRequests(clock, traits, {
         settled: (request, ownMs) => {
           if (!run.serving.has(request.lane)) run.reloadMs += ownMs ?? 0;
@@ -298,7 +324,7 @@ export class ChildHost {
     const { spawn, maxBlockBytes } = this.options;
     const maxLineBytes = Math.ceil(maxBlockBytes / 3) * 4 + LINE_MARGIN_BYTES;
     return spawn(
-      { env: { SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL) }, maxLineBytes },
+      { env: { SEQUENCER_PROTOCOL: String(NEWEST_PROTOCOL), SEQUENCER_FEATURES }, maxLineBytes },
       {
         line: (text) => this.read(runOf(), text),
         tooLong: (start, maxBytes) => {
@@ -326,12 +352,21 @@ export class ChildHost {
     if (run.ending) return;
     if (message.type === 'hello') return this.hello(run, message);
     const [lane] = run.protocol === 1 ? run.sessions.keys() : [message.lane];
+    if (message.type === 'unavailable' || message.type === 'available') return this.setAvailability(run, lane, message);
     if (lane === undefined || !run.opening.has(lane)) {
       const when = run.protocol === null ? 'before its hello' : 'that does not refer to an open lane';
       return this.fail(run, `it wrote ${message.type === 'garbage' ? message.why : `${message.type} ${when}`}`);
     }
-    if (this.settle(run, lane, message)) run.sessions.get(lane)?.hear(message);
+    if (this.settle(run, lane, message)) run.sessions.get(lane)?.hear(message, run.pending.lastWorkMs);
     run.scheduler.dispatch();
+  }
+
+  private setAvailability(run: Run, lane: string | undefined, message: AvailabilityMessage): void {
+    const { reason, height } = message.type === 'unavailable' ? message : { reason: undefined, height: undefined };
+    const session = lane === undefined ? undefined : run.sessions.get(lane);
+    if (lane === undefined || session !== undefined) run.availability.set(lane, reason);
+    for (const one of lane === undefined ? run.sessions.values() : [session]) one?.availabilityChanged?.();
+    if (height !== undefined && lane !== undefined) this.hear(run, { type: 'no block', lane, height });
   }
 
   /** Matches a message to its request. Returns false when it is a late reply to the lane's previous session. */
@@ -369,7 +404,7 @@ export class ChildHost {
       if (protocol === 2) this.greet(run, session);
       else {
         run.opening.set(session.lane, false);
-        session.hear({ type: 'opened', height });
+        session.hear({ type: 'opened', height }, 0);
       }
     }
   }

@@ -1,10 +1,11 @@
 // The life of one lane in a child process (docs/EXEC.md): it starts, catches up, is up, fails, and is opened again
 // (child-host.ts says in which child). A failure is a crash, a missed deadline or a malformed answer. It ends the term
 // with the reason, never the chain. The blocks, results, queries, deadlines and pauses have a file each.
-import type { ClusterIdentity, CommittedBlock, Producer } from '../base/ports.js';
+import type { ClusterIdentity, CommittedBlock, Producer, ProduceRequest } from '../base/ports.js';
 import type { ItemResult, QueryOutcome, StateMachine } from '../base/state-machine.js';
 import type { ChildFailure, ReplayPlan } from '../base/child-report.js';
 import type { Applied } from '../base/state-history.js';
+import { describeUnavailable } from '../format/child-report.js';
 import type { Height } from '../protocol/types.js';
 import { BlockWaiters } from './block-waiters.js';
 import { ChildFeed, type FeedChain } from './child-feed.js';
@@ -16,11 +17,12 @@ import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
 import { describeFailure, workOf, type Work } from './child-work.js';
+import { LanePace } from './lane-pace.js';
 import type { DigestLane } from './late-digests.js';
 import { Queries } from './queries.js';
 import { DEFAULT_TIMEOUTS, type Timeouts } from './timeouts.js';
 
-/** A block's own timeout comes first, so that a lane is only called delayed when it waits for other work. */
+/** The first timeout of a small block comes first, so that a hang is reported as a failure and not as a delay. */
 const DELAY_MARGIN_MS = 250;
 
 export interface MachineOptions extends Partial<Timeouts>, RestartTimes {
@@ -39,18 +41,19 @@ export interface MachineOptions extends Partial<Timeouts>, RestartTimes {
 
 /** The part of a child that makes blocks. A child of `--apply` has none. */
 export interface BlockMaker {
-  made(message: Extract<LaneMessage, { type: 'block' }>): void;
+  made(message: Extract<LaneMessage, { type: 'block' | 'no block' }>, workMs: number): void;
   /** The child has applied a block. */
   applied(): void;
   /** Called before the session ends. */
-  failed(why: string): void;
+  failed(why: string, kind?: FailureKind): void;
   /** The block that the child was asked for, and has not made yet. */
-  asked(): Height | undefined;
+  asked(): ProduceRequest | undefined;
 }
 
 export class ChildMachine implements StateMachine {
   readonly session: Session;
   readonly replica: ChildReplica;
+  readonly pace: LanePace;
   private readonly feed: ChildFeed;
   private state: Phase = { phase: 'starting' };
   /** The last block that the present child has applied. Skipped blocks count as applied. */
@@ -68,8 +71,8 @@ export class ChildMachine implements StateMachine {
   /** The last block that the child has acknowledged, if its digest may follow. */
   private undigested: { height: Height; applied: Applied } | undefined;
   private failure: ChildFailure | undefined;
-  /** A request has waited too long behind other work, and the child has said nothing about this lane since. */
-  private isDelayed = false;
+  /** What the child is busy with, from when a request is overdue until the child's next message about this lane. */
+  private delay: string | undefined;
   private distrusted = '';
   private readonly failureListeners: ((why: string) => void)[] = [];
 
@@ -83,14 +86,22 @@ export class ChildMachine implements StateMachine {
       chain: options.chain,
       clock,
       produces: maker !== null,
+      timeouts: options,
       isOpen: () => this.isOpen,
-      isAdmitted: () => host.admitBlock(this.session),
+      isAdmitted: () => !this.pace.hasFilledChild && host.admitBlock(this.session),
       wantsEmptyBlocks: () => this.has('empty-blocks'),
       needsDigest: (height) => this.has('digest') && this.replica.needsDigest(height),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
       beginsToOwe: () => this.watchDelay(),
       fed: () => this.advance(),
+    });
+    this.pace = new LanePace({
+      clock,
+      turns: host.turns,
+      produces: maker !== null,
+      isShared: () => host.isShared,
+      unackedItems: () => this.feed.unackedItems,
     });
     this.waiters = new BlockWaiters(clock);
     this.kept = new ChildResults(host.resultMemory, options.warn);
@@ -120,8 +131,9 @@ export class ChildMachine implements StateMachine {
       isAtHead: () => this.acked >= head(),
       behind: () => (this.lag.isBehind ? `the child process has applied block ${this.acked} of ${head()}` : undefined),
       isBusy: () => this.lag.isBusy,
-      isLoading: () => isLoading(this.state) && !this.isDelayed && this.failure?.isOver !== false && !this.distrusted,
+      isLoading: () => isLoading(this.state) && !this.delay && this.failure?.isOver !== false && !this.distrusted,
       failure: () => this.failure,
+      unavailable: () => (this.isEnded ? undefined : host.whyUnavailable(this.session)),
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
@@ -135,7 +147,8 @@ export class ChildMachine implements StateMachine {
       snapshot: () => this.prepare(),
       queued: () => (this.state = { phase: 'starting', step: 'queued' }),
       opening: () => (this.state = { phase: 'starting', step: 'loading' }),
-      hear: (message) => this.hear(message),
+      hear: (message, workMs) => this.hear(message, workMs),
+      availabilityChanged: () => this.replica.changed('readiness'),
       broken: (why, kind) => this.fail(why, kind),
       resume: () => this.feed.tell(),
       ended: () => this.restartLater(),
@@ -162,12 +175,14 @@ export class ChildMachine implements StateMachine {
 
   ready(): ReturnType<Producer['ready']> {
     if (this.distrusted !== '') return { ready: false, why: this.distrusted };
+    const { unavailable } = this.replica;
+    if (unavailable !== undefined) return { ready: false, why: describeUnavailable(unavailable) };
     if (this.state.phase === 'up') return { ready: true };
     const why = whyNotUp(this.state, {
       snapshot: this.replica.offered?.height,
       applied: this.acked,
       target: this.feed.target,
-      isDelayed: this.isDelayed,
+      delay: this.delay,
       failure: this.failure,
     });
     return { ready: false, why };
@@ -202,7 +217,7 @@ export class ChildMachine implements StateMachine {
   query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
     const eligibility = this.ready();
     if (this.distrusted !== '') return Promise.resolve({ outcome: 'diverged', why: this.distrusted });
-    if (!eligibility.ready && (!this.isOpen || this.isDelayed))
+    if (!eligibility.ready && (!this.isOpen || this.delay))
       return Promise.resolve({ outcome: 'down', why: eligibility.why });
     if (!this.has('query'))
       return Promise.resolve({
@@ -243,7 +258,7 @@ export class ChildMachine implements StateMachine {
     this.restarts.started();
     this.feed.reset();
     this.acked = 0;
-    this.isDelayed = false;
+    this.delay = undefined;
     this.options.host.open(this.session);
   }
 
@@ -257,16 +272,17 @@ export class ChildMachine implements StateMachine {
   }
 
   /**
-   * A request is late because it waits behind other work in the child. That is no failure of this lane, so the session
-   * goes on. The sequencer only gives up the lead, so that another one can serve the lane meanwhile.
+   * A request is late, but has not timed out: it is a large block, or waits behind other work. So the session goes on.
+   * The sequencer only gives up the lead, so that another one can serve the lane meanwhile.
    */
   delayed(why: string): void {
     if (this.state.phase !== 'up') return;
-    this.isDelayed = true;
+    const slow = this.options.host.isWorkingOn(this.session, 'committed') ? this.feed.owed : undefined;
+    const delay = (this.delay = slow ? `the child process is still applying block ${slow.height}` : BUSY);
     this.state = { phase: 'catching-up' };
     this.lag.stop();
     this.waiters.childIsAway();
-    for (const listener of this.failureListeners) listener(`${BUSY}: ${why}`);
+    for (const listener of this.failureListeners) listener(`${delay}: ${why}`);
   }
 
   /** Ends the session. The next one begins when the host says that this one has ended. */
@@ -282,8 +298,11 @@ export class ChildMachine implements StateMachine {
     this.state = { phase: 'down', why: told };
     // The next child does not meet that query again. A few mistyped queries must not cost a cool-down.
     if (this.queries.failed(why, kind !== 'killed')) this.restarts.forgive();
-    this.restarts.failed();
-    this.maker?.failed(why);
+    if (kind === 'timeout' && (cause === 'own' || cause === 'unknown')) this.feed.extendTimeouts();
+    const refused = kind === 'reported' ? this.maker?.asked() : undefined;
+    this.replica.hasRefusedToBuild = refused !== undefined;
+    this.restarts.failed(refused && refused.deadlineMs / 3);
+    this.maker?.failed(why, kind);
     this.endSession(told);
     void this.options.host.close(this.session);
     for (const listener of this.failureListeners) listener(this.failure.why);
@@ -328,7 +347,7 @@ export class ChildMachine implements StateMachine {
       query: this.queries.isInWork,
       block: this.feed.owed?.height,
       applied: this.acked,
-      produce: this.maker?.asked(),
+      produce: this.maker?.asked()?.height,
       snapshot: this.replica.writes,
       digest: this.options.host.isWorkingOn(this.session, 'digest'),
     });
@@ -339,24 +358,25 @@ export class ChildMachine implements StateMachine {
     return this.replica.offer();
   }
 
-  private hear(message: LaneMessage): void {
+  private hear(message: LaneMessage, workMs: number): void {
     if (this.isEnded) return;
-    if (this.isDelayed) {
-      this.isDelayed = false;
+    if (this.delay) {
+      this.delay = undefined;
       this.advance();
     }
     switch (message.type) {
       case 'garbage':
         return this.fail(`it wrote ${message.why}`);
       case 'failed':
-        return this.fail(`the child process reported a failure in this lane: ${message.reason}`);
+        return this.fail(`the child process reported a failure in this lane: ${message.reason}`, 'reported');
       case 'opened':
         return message.declined ? this.declined() : this.opened(message);
       case 'ack':
-        return this.ack(message);
+        return this.ack(message, workMs);
       case 'block':
+      case 'no block':
         return this.maker
-          ? this.maker.made(message)
+          ? this.maker.made(message, workMs)
           : this.fail(`the child process sent block ${message.height} without a request`);
       case 'answer':
         return this.answered(message.id, message.json);
@@ -397,11 +417,12 @@ export class ChildMachine implements StateMachine {
     this.feed.tell();
   }
 
-  private ack(message: Ack): void {
+  private ack(message: Ack, workMs: number): void {
     const { results, wakeAt } = message;
     const block = this.feed.acknowledged();
     if (block === undefined) return this.fail('the child process acknowledged a block that it was not sent');
     const { height, items } = block;
+    this.pace.applied(height, items, workMs);
     const applied = appliedOf(message, items);
     const lacksDigest = applied.digest === undefined && this.has('digest');
     this.undigested = lacksDigest ? { height, applied } : undefined;
@@ -439,9 +460,10 @@ export class ChildMachine implements StateMachine {
 
   private advance(digest?: { height: Height; state: string }): void {
     if (!this.isOpen) return;
+    this.pace.publishLoad();
     const before = this.acked;
     this.acked = this.feed.applied;
-    if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.isDelayed) {
+    if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.delay) {
       // From now on the child can lead while it keeps acknowledging. Whether it should is for `lag` to say.
       this.state = { phase: 'up' };
       this.options.host.caughtUp(this.session);
@@ -475,6 +497,7 @@ export class ChildMachine implements StateMachine {
   private endSession(why: string): void {
     this.cancelDelayCheck();
     this.feed.stop();
+    this.pace.cancelTurns();
     this.options.host.digests.forget(this.digestLane);
     this.lag.stop();
     this.waiters.childIsAway();

@@ -12,6 +12,8 @@ import type { Applied } from '../base/state-history.js';
 import { CutAnswer, CutResults, parseLine } from './child-line.js';
 
 export const NEWEST_PROTOCOL = 2;
+/** The optional messages that a child may send. An earlier release would treat them as garbage. */
+export const SEQUENCER_FEATURES = 'availability';
 const MAX_REASON_LENGTH = 300;
 const HEAD_LENGTH = 1000;
 const LINE_SEPARATORS = /[\u2028\u2029]/g;
@@ -60,6 +62,8 @@ export type LaneMessage =
   | { type: 'snapshotted'; state?: string; declined?: true }
   | { type: 'digested'; state?: string }
   | { type: 'failed'; reason: string }
+  /** An `unavailable` in reply to `produce`. */
+  | { type: 'no block'; height: number }
   | { type: 'garbage'; why: string };
 
 /** `protocol`: the newest version that both sides speak. Only version 1 has a height in its hello. */
@@ -76,16 +80,19 @@ export interface Hello {
 
 export type Ack = Extract<LaneMessage, { type: 'ack' }>;
 
-export type ChildMessage = (LaneMessage | Hello) & { lane?: string };
+/** `height`: the message is the reply to the `produce` of that block. */
+export type AvailabilityMessage = { type: 'unavailable'; reason: string; height?: number } | { type: 'available' };
+
+export type ChildMessage = (LaneMessage | Hello | AvailabilityMessage) & { lane?: string };
 
 /** What `seq` says about one lane. */
 export type SeqMessage =
   /** `bytes`, the size of the snapshot, is not sent. */
   | { type: 'open'; cluster: string; id: string; snapshot?: SnapshotPlace | undefined; bytes?: number | undefined }
-  /** `digest`: the acknowledgement should have one. */
-  | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; data: Uint8Array }
+  /** `digest`: the acknowledgement should have one. `timeoutMs` is not sent. */
+  | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; timeoutMs?: number; data: Uint8Array }
   /** To a child of `--apply`. */
-  | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; items: readonly Item[] }
+  | { type: 'committed'; block: CommittedBlock; digest?: true | undefined; timeoutMs?: number; items: readonly Item[] }
   | { type: 'digest' }
   /** `json` is one line. */
   | { type: 'query'; id: number; json: string }
@@ -189,6 +196,12 @@ function parseFields(message: Record<string, unknown>, line: string): ChildMessa
       return { type: 'opened', height: message.height, ...digestOf(message.state), ...wishOf(message.wakeAt) };
     case 'failed':
       return { type: 'failed', reason: excerpt(words(message.reason), 300) };
+    case 'unavailable': {
+      const reason = excerpt(words(message.reason ?? 'no reason was given'), MAX_REASON_LENGTH);
+      return { type: 'unavailable', reason, ...(isCount(message.height) && { height: message.height }) };
+    }
+    case 'available':
+      return { type: 'available' };
     case 'ack':
       return parseAck(message, line);
     case 'answer':

@@ -16,6 +16,7 @@ export interface ReplicaOptions {
   /** Whether the child has applied every block of the store. */
   isAtHead(): boolean;
   behind(): string | undefined;
+  unavailable(): string | undefined;
   isBusy(): boolean;
   isLoading(): boolean;
   failure(): ChildFailure | undefined;
@@ -35,6 +36,7 @@ interface SnapshotWrite {
 
 export class ChildReplica implements ChildState {
   doubted = '';
+  hasRefusedToBuild = false;
   /** The snapshot that the last `open` named. */
   offered: SnapshotOffer | undefined;
   private wish: number | undefined;
@@ -60,6 +62,10 @@ export class ChildReplica implements ChildState {
     return this.options.behind();
   }
 
+  get unavailable(): string | undefined {
+    return this.options.unavailable();
+  }
+
   /** A block that the child has yet to apply may be the one that it wished for. */
   get wakeAt(): number | undefined {
     return this.wish !== undefined && this.options.isAtHead() ? this.wish : undefined;
@@ -74,8 +80,8 @@ export class ChildReplica implements ChildState {
     const { host, failure, isBusy, isLoading } = this.options;
     const busy = isBusy() || undefined;
     const loading = isLoading() || undefined;
-    const { version, behind } = this;
-    return { version, failure: failure(), behind, busy, loading, warnings: host.warnings.all };
+    const { version, behind, unavailable } = this;
+    return { version, failure: failure(), behind, unavailable, busy, loading, warnings: host.warnings.all };
   }
 
   watch(watcher: ChildWatcher): void {

@@ -1,5 +1,6 @@
 // When is a lane opened again after its child has failed (docs/EXEC.md, "Rules of both versions")? The pause doubles
-// with each failure in a row, and after five it is a cool-down.
+// with each failure in a row, and after five it is a cool-down. A producer that only reports that it cannot build a
+// block is retried within a lease instead, because that is how an outage of its signer looks.
 import type { Clock } from '../base/ports.js';
 import { backoffMs } from '../protocol/backoff.js';
 
@@ -19,6 +20,7 @@ export interface RestartTimes {
 export class ChildRestarts {
   hasRestarted = false;
   private failures = 0;
+  private maxPauseMs: number | undefined;
   private startedAt = 0;
   private cancelTimer = (): void => {};
 
@@ -26,7 +28,7 @@ export class ChildRestarts {
 
   /** What to add to the reason of the failure, when the next start waits for the cool-down. */
   get coolDown(): string | undefined {
-    if (this.failures < MAX_FAILURES) return undefined;
+    if (this.failures < MAX_FAILURES || this.maxPauseMs !== undefined) return undefined;
     return `${this.failures} failures in a row; the next restart is in ${this.coolDownMs} ms`;
   }
 
@@ -34,7 +36,9 @@ export class ChildRestarts {
     this.startedAt = this.times.clock.now();
   }
 
-  failed(): void {
+  /** `maxPauseMs` limits the pause after this failure, and rules out a cool-down. */
+  failed(maxPauseMs?: number): void {
+    this.maxPauseMs = maxPauseMs;
     // When a child ran well for long before it failed, the count of failures starts anew.
     if (this.times.clock.now() - this.startedAt >= this.coolDownMs) this.failures = 0;
     this.failures++;
@@ -47,8 +51,9 @@ export class ChildRestarts {
 
   later(start: () => void, afterMs?: number): void {
     const { clock, restartMs = RESTART_MS } = this.times;
-    const pauseMs = backoffMs({ firstMs: restartMs, mostMs: LONGEST_RESTART_MS }, this.failures);
-    this.cancelTimer = clock.after(afterMs ?? (this.failures < MAX_FAILURES ? pauseMs : this.coolDownMs), () => {
+    const mostMs = Math.min(LONGEST_RESTART_MS, this.maxPauseMs ?? Infinity);
+    const pauseMs = backoffMs({ firstMs: restartMs, mostMs }, this.failures);
+    this.cancelTimer = clock.after(afterMs ?? (this.coolDown === undefined ? pauseMs : this.coolDownMs), () => {
       this.hasRestarted = true;
       start();
     });

@@ -1,6 +1,7 @@
 // Decides when work that can wait is sent to one child process (docs/EXEC.md, "Scheduling and timeouts"). The blocks
-// and queries of serving lanes are never held back. Opens, snapshots and the blocks of lanes that are catching up are
-// admitted a few at a time, so that those blocks and queries find a short queue in the child.
+// and queries of serving lanes are not held back here, because those lanes wait before they commit (child-turns.ts).
+// Opens, snapshots and the blocks of lanes that are catching up are admitted a few at a time, so that the serving lanes
+// find a short queue in the child.
 import type { Clock } from '../base/ports.js';
 import type { Cancel } from '../base/schedule.js';
 import type { ChildTraits, Request } from './pending-requests.js';

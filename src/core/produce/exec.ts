@@ -5,6 +5,7 @@ import { encodeExec, execOverhead, itemDigest, type TakenItem } from '../format/
 import { SeqError } from '../base/errors.js';
 import type { CommittedBlock, Item, Produced, Producer, ProduceRequest } from '../base/ports.js';
 import type { Epoch, Height } from '../protocol/types.js';
+import type { FailureKind } from './child-host.js';
 import { ChildMachine, type MachineOptions } from './child-machine.js';
 import type { LaneMessage } from './child-messages.js';
 import { Suspects } from './suspects.js';
@@ -35,14 +36,15 @@ class ExecProducer implements Producer {
   private build: BuildRequest | null = null;
   /** A question of a term that is gone. The child still owes the answer, and the next question waits for it. */
   private voidBuild: BuildRequest | null = null;
-  private readonly suspects = new Suspects();
+  private readonly suspects: Suspects;
 
   constructor(private readonly options: ExecOptions) {
+    this.suspects = new Suspects(options.clock);
     this.machine = new ChildMachine(options, {
-      made: (message) => this.answer(message),
+      made: (message, workMs) => this.answer(message, workMs),
       applied: () => this.ask(),
-      failed: (why) => this.childFailed(why),
-      asked: () => this.asked?.request.height,
+      failed: (why, kind) => this.childFailed(why, kind),
+      asked: () => this.asked?.request,
     });
     this.machine.start();
   }
@@ -128,10 +130,13 @@ class ExecProducer implements Producer {
     machine.send({ type: 'produce', request, items, maxBytes: this.options.maxBlockBytes - execOverhead(items) });
   }
 
-  private answer({ height, taken, refused, data: own }: Extract<LaneMessage, { type: 'block' }>): void {
+  private answer(message: Extract<LaneMessage, { type: 'block' | 'no block' }>, workMs: number): void {
+    const { height } = message;
     const { build, machine } = this;
     const { maxBlockBytes } = this.options;
     if (this.voidBuild !== null) {
+      const { request, offered } = this.voidBuild;
+      if (message.type === 'block' && workMs > request.deadlineMs / 2) machine.pace.overran(offered.length);
       this.voidBuild = null;
       return this.ask();
     }
@@ -139,6 +144,8 @@ class ExecProducer implements Producer {
     const { request, offered } = build;
     if (height !== request.height)
       return machine.fail(`the child process sent block ${height} when asked for ${request.height}`);
+    if (message.type === 'no block') return this.dropBuilds('the child process is unavailable');
+    const { taken, refused, data: own } = message;
     if (taken > offered.length)
       return machine.fail(
         `the child process reports that it took ${taken} items, but it was offered ${offered.length}`,
@@ -151,6 +158,7 @@ class ExecProducer implements Producer {
     build.cancelDeadline();
     this.build = null;
     this.suspects.passed(offered, taken);
+    machine.pace.built(height, offered.length, taken, workMs);
     machine.worked();
     build.resolve({ data, taken, ...(refused && { refused }) });
   }
@@ -168,10 +176,15 @@ class ExecProducer implements Producer {
     return this.voidBuild ?? (this.build?.sent === true ? this.build : null);
   }
 
-  private childFailed(why: string): void {
+  private childFailed(why: string, kind: FailureKind | undefined): void {
     const { asked } = this;
-    if (asked !== null && !this.options.host.isBehindOthers(this.machine.session))
-      this.suspects.failed(asked.offered, why);
+    const { host } = this.options;
+    const { session, pace } = this.machine;
+    if (asked !== null) {
+      const mayBeCause = !host.isBehindOthers(session) && host.whyUnavailable(session) === undefined;
+      this.suspects.failed(asked.offered, why, mayBeCause);
+      if (kind === 'timeout') pace.overran(asked.offered.length);
+    }
     this.leads = null;
     this.dropBuilds(`the producer failed: ${why}`);
   }

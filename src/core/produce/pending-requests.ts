@@ -23,12 +23,16 @@ export interface Request {
   isOvertaken?: true;
   /** A reply was matched to the lane's previous session, but may have been meant for this request. */
   mayBeAnswered?: true;
+  /** When the previous block of its lane was answered, if it had to wait for that. */
+  unblockedAt?: number;
 }
 
 /** What `seq` has learned about the child's program. It outlives a restart of the child. */
 export interface ChildTraits {
   /** It has answered out of order, so the head need not be what it is working on. */
   isConcurrent: boolean;
+  /** One block has overtaken another. A child that only writes snapshots in the background never does that. */
+  overlapsBlocks: boolean;
 }
 
 export interface PendingEvents {
@@ -49,7 +53,11 @@ const MAX_CREDIT_MS = 600_000;
 /** A child that has owed a reply for this long without any output may be hanging. */
 const SILENT_MS = 250;
 
+const isBlockWork = ({ kind }: Request): boolean => kind === 'committed' || kind === 'produce';
+
 export class PendingRequests {
+  /** How long the child has worked on the request that it answered last, without the wait for other requests. */
+  lastWorkMs = 0;
   private readonly queue = new Set<Request>();
   private readonly byLane = new Map<string, Request[]>();
   private current: { request: Request; since: number; creditMs: number } | undefined;
@@ -108,6 +116,7 @@ export class PendingRequests {
     const isLive = request.state === 'live';
     if (this.queue.has(request) && current?.request !== request) this.overtake(request, now);
     this.remove(request);
+    this.measure(request, now);
     this.lastLineAt = now;
     if (isLive) this.events.settled(request, current?.request === request ? now - current.since : 0);
     if (kind === 'open') {
@@ -166,6 +175,12 @@ export class PendingRequests {
     return this.byLane.get(lane)?.find((one) => one.kind === kind && (queryId === undefined || one.id === queryId));
   }
 
+  private measure({ lane, sentAt, unblockedAt = sentAt }: Request, now: number): void {
+    this.lastWorkMs = now - Math.max(sentAt, this.traits.overlapsBlocks ? unblockedAt : this.lastLineAt);
+    const next = this.byLane.get(lane)!.find(isBlockWork);
+    if (next !== undefined) next.unblockedAt = now;
+  }
+
   private oldestLive(): Request | undefined {
     for (const request of this.queue) if (request.state === 'live') return request;
     return undefined;
@@ -199,6 +214,7 @@ export class PendingRequests {
   private overtake(request: Request, now: number): void {
     for (const older of this.queue) {
       if (older === request) break;
+      if (older.state === 'live' && isBlockWork(older) && isBlockWork(request)) this.traits.overlapsBlocks = true;
       if (older.state === 'live') older.isOvertaken = this.traits.isConcurrent = true;
       // A concurrent child may still answer it, so the lane remembers it.
       else if (this.traits.isConcurrent) this.queue.delete(older);

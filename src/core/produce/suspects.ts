@@ -1,53 +1,78 @@
 // Finds the items that make the child fail. A client sends its item again until it has a receipt, so one item that the
 // child cannot take would end one term after another. Items that were there twice when the child failed are suspects. A
 // suspect is offered alone, after a block without it has shown that the child works. If the child fails once more, the
-// item is set aside: it is refused from then on, with the child's reason.
+// item is set aside and refused with the child's reason. An outage can look the same, so after a pause the item gets
+// another trial.
 import { itemDigest } from '../format/items.js';
-import type { Item } from '../base/ports.js';
+import type { Clock, Item } from '../base/ports.js';
+import { backoffMs } from '../protocol/backoff.js';
 
 /** Failures with an item that make it a suspect. */
 const SUSPECT = 2;
 const MOST_SUSPECTS = 50_000;
 const MOST_SET_ASIDE = 1000;
+const TRIAL_PAUSE = { firstMs: 30_000, mostMs: 3_600_000 };
 
 export class Suspects {
   /** How often the child failed while it was offered this item. */
   private readonly failures = new Map<string, number>();
-  private readonly aside = new Map<string, string>();
-  /** The child has made a block since its last failure. */
-  private works = true;
+  private readonly aside = new Map<string, { why: string; trials: number; until: number }>();
+  /** `down`: since its last block, the child has failed without any item. */
+  private child: 'working' | 'failed' | 'down' = 'working';
+  /** The lane's budget: after a failed trial, no item gets one until then. */
+  private nextTrialAt = -Infinity;
+
+  constructor(private readonly clock: Clock) {}
 
   /** How many items, from the front, may be offered now. */
   offerable(items: readonly Item[]): number {
-    if (this.failures.size === 0) return items.length;
-    const first = items.findIndex((item) => (this.failures.get(nameOf(item)) ?? 0) >= SUSPECT);
+    if (this.isEmpty) return items.length;
+    const first = items.findIndex((item) => this.isSuspect(nameOf(item)));
     if (first < 0) return items.length;
     if (first > 0) return first;
-    return this.works ? 1 : 0;
+    return this.child === 'working' ? 1 : 0;
   }
 
   /** The child answered for these items. */
   passed(offered: readonly Item[], taken: number): void {
-    this.works = true;
-    if (this.failures.size > 0) for (const item of offered.slice(0, taken)) this.failures.delete(nameOf(item));
-  }
-
-  /** The child failed while it was asked for a block of these items. */
-  failed(offered: readonly Item[], why: string): void {
-    const { works } = this;
-    this.works = false;
-    for (const item of offered) {
-      const name = nameOf(item);
-      const before = this.failures.get(name) ?? 0;
+    this.child = 'working';
+    if (this.isEmpty) return;
+    for (const name of offered.slice(0, taken).map(nameOf)) {
       this.failures.delete(name);
-      if (works && offered.length === 1 && before >= SUSPECT) keep(this.aside, name, why, MOST_SET_ASIDE);
-      else keep(this.failures, name, before + 1, MOST_SUSPECTS);
+      this.aside.delete(name);
     }
   }
 
-  /** Why this item is refused; null when it is not. */
+  /** The child failed while it was asked for a block of these items. `mayBeCause`: nothing else explains it. */
+  failed(offered: readonly Item[], why: string, mayBeCause: boolean): void {
+    const now = this.clock.now();
+    const alone = offered.length === 1 ? nameOf(offered[0]!) : '';
+    if (this.aside.has(alone)) this.nextTrialAt = now + TRIAL_PAUSE.firstMs;
+    if (!mayBeCause || this.child === 'down') return;
+    this.child = offered.length === 0 ? 'down' : 'failed';
+    // Otherwise every item that waited during an outage would need a block of its own afterwards.
+    if (this.child === 'down') return this.failures.clear();
+    if (this.isSuspect(alone)) {
+      const trials = (this.aside.get(alone)?.trials ?? 0) + 1;
+      this.failures.delete(alone);
+      return keep(this.aside, alone, { why, trials, until: now + backoffMs(TRIAL_PAUSE, trials) }, MOST_SET_ASIDE);
+    }
+    for (const name of offered.map(nameOf))
+      keep(this.failures, name, (this.failures.get(name) ?? 0) + 1, MOST_SUSPECTS);
+  }
+
+  /** Why this item is refused now; null when it is not. */
   refusal(item: Item): string | null {
-    return this.aside.size === 0 ? null : (this.aside.get(nameOf(item)) ?? null);
+    const found = this.aside.size === 0 ? undefined : this.aside.get(nameOf(item));
+    return found !== undefined && this.clock.now() < Math.max(found.until, this.nextTrialAt) ? found.why : null;
+  }
+
+  private get isEmpty(): boolean {
+    return this.failures.size + this.aside.size === 0;
+  }
+
+  private isSuspect(name: string): boolean {
+    return this.aside.has(name) || (this.failures.get(name) ?? 0) >= SUSPECT;
   }
 }
 
@@ -57,6 +82,7 @@ function nameOf({ key, data }: Item): string {
 
 /** The oldest ones are forgotten. */
 function keep<T>(map: Map<string, T>, name: string, value: T, most: number): void {
+  map.delete(name);
   map.set(name, value);
   for (const oldest of map.keys()) {
     if (map.size <= most) return;

@@ -6,13 +6,20 @@ import type { Request } from './pending-requests.js';
 export interface Timeouts {
   /** For `hello`, and for `opened` without a snapshot. */
   helloMs: number;
+  /** For a small block, at the first attempt. */
   ackMs: number;
+  /** `--max-apply-time`. */
+  maxAckMs?: number | undefined;
   answerMs: number;
   snapshotMs: number;
 }
 
 export const DEFAULT_TIMEOUTS: Timeouts = { helloMs: 10_000, ackMs: 10_000, answerMs: 5000, snapshotMs: 600_000 };
 const DIGEST_MS = 60_000;
+/** A block gets one more second for this many items. */
+const ITEMS_PER_SECOND = 100;
+/** Without `--max-apply-time`. Each attempt at a block that really hangs also stops the child's other lanes. */
+const MAX_ACK_GROWTH = 8;
 /** A child gets one more millisecond to open a lane for this many bytes of its snapshot. */
 const LOAD_BYTES_PER_MS = 1000;
 /** A `produce` that had to wait gets at least this long, because the wait has used up the lease. */
@@ -20,6 +27,12 @@ const MIN_DELAYED_PRODUCE_MS = 1000;
 
 export const FLUSH_HINT =
   'if the child process did write its reply, it must flush its output after each line (Python: flush=True)';
+
+/** The timeout of a committed block. It doubles with each earlier timeout, because the block cannot be skipped. */
+export function applyTimeoutMs(items: number, earlierTimeouts: number, timeouts: Partial<Timeouts>): number {
+  const firstMs = (timeouts.ackMs ?? DEFAULT_TIMEOUTS.ackMs) + 1000 * Math.floor(items / ITEMS_PER_SECOND);
+  return Math.min(firstMs * 2 ** earlierTimeouts, timeouts.maxAckMs ?? MAX_ACK_GROWTH * firstMs);
+}
 
 /** Undefined for a message that needs no reply. `isDelayed`: the child has other work, or has just had some. */
 export function requestOf(
@@ -34,7 +47,7 @@ export function requestOf(
       return { kind: 'open', bytes, timeoutMs };
     }
     case 'committed':
-      return { kind: 'committed', id: message.block.height, timeoutMs: timeouts.ackMs ?? DEFAULT_TIMEOUTS.ackMs };
+      return { kind: 'committed', id: message.block.height, timeoutMs: message.timeoutMs ?? DEFAULT_TIMEOUTS.ackMs };
     case 'produce': {
       const { height, deadlineMs } = message.request;
       const timeoutMs = Math.max(Math.floor(deadlineMs), isDelayed ? MIN_DELAYED_PRODUCE_MS : 0);
@@ -62,8 +75,10 @@ export function describeTimeout({ kind, id, bytes = 0, timeoutMs }: Request, has
       const rule = `${baseMs / 1000} s plus 1 s per MB, and the snapshot has ${bytes} bytes`;
       return `the child process did not load the snapshot ${within} (the timeout is ${rule})`;
     }
-    case 'committed':
-      return `the child process did not acknowledge block ${id} ${within}${hint}`;
+    case 'committed': {
+      const limit = timeoutMs > DEFAULT_TIMEOUTS.ackMs ? ' (--max-apply-time sets the longest timeout)' : '';
+      return `the child process did not acknowledge block ${id} ${within}${limit}${hint}`;
+    }
     case 'produce':
       return `the child process did not answer the request to build block ${id} ${within}`;
     case 'query':

@@ -71,8 +71,19 @@ export type ElectionEvent = { now: number } & (
   | { type: 'nodes'; nodes: string }
   /** The host allows the promotion that was queued. */
   | { type: 'allowed'; ready: boolean }
-  /** The locks are released. `led`: the attempt came to lead. `progressed`: the store has grown meanwhile. */
-  | { type: 'ended'; end: TermEnd; led: boolean; progressed: boolean; urgent: boolean; random: number }
+  /**
+   * The locks are released. `led`: the attempt came to lead. `progressed`: the store has grown meanwhile. `transient`:
+   * the producer has reported that it cannot build a block, which the next attempt may well find cured.
+   */
+  | {
+      type: 'ended';
+      end: TermEnd;
+      led: boolean;
+      progressed: boolean;
+      transient?: boolean;
+      urgent: boolean;
+      random: number;
+    }
   | { type: 'stop' }
 );
 
@@ -176,7 +187,7 @@ function ended(state: ElectionState, event: EventOf<'ended'>, settings: Election
 /** Every attempt raises epochs, and takes locks from sequencers that might succeed. So hopeless ones wait. */
 function afterEnd(before: Failures | null, event: EventOf<'ended'>, settings: ElectionSettings): Failures | null {
   const { code, reason } = event.end;
-  if (event.progressed || !LASTING.includes(code)) return null;
+  if (event.progressed || event.transient === true || !LASTING.includes(code)) return null;
   const count = before?.code === code ? before.count + 1 : 1;
   const backoffs = count - FAILURES_TO_BACK_OFF + 1;
   return { code, reason, count, until: backoffs > 0 ? event.now + settings.backoffMs(backoffs) : 0, nodes: null };

@@ -12,7 +12,10 @@ import { decodeBlockData } from '../format/items.js';
 import { bytesOf, decodeManifest, heightOfSnapshot, snapshotDamaged } from '../format/snapshot.js';
 import type { Height } from '../protocol/types.js';
 
-export interface ReplayRequest extends Pick<ReplayOptions, 'spawn' | 'clock' | 'signal' | 'progress' | 'warn'> {
+export interface ReplayRequest extends Pick<
+  ReplayOptions,
+  'spawn' | 'maxAckMs' | 'clock' | 'signal' | 'progress' | 'warn'
+> {
   /** The child's command line, for suggested commands. */
   child: readonly string[];
   scratch(): Promise<ScratchFolder>;

@@ -12,6 +12,7 @@ import type { Height } from '../protocol/types.js';
 import { ChildFeed } from '../produce/child-feed.js';
 import { ChildHost, type Session } from '../produce/child-host.js';
 import { appliedOf, type Ack, type LaneMessage, type SeqMessage } from '../produce/child-messages.js';
+import { applyTimeoutMs } from '../produce/timeouts.js';
 import { ReadAhead, type RecordedBlock } from './read-ahead.js';
 
 export interface ReplayOptions {
@@ -29,6 +30,8 @@ export interface ReplayOptions {
   trialFolder: string | undefined;
   /** The record of the block at which the child begins. */
   recordAt(height: Height): Promise<Applied | undefined>;
+  /** `--max-apply-time`. */
+  maxAckMs?: number | undefined;
   clock: Clock;
   signal: AbortSignal;
   progress(done: number, total: number): void;
@@ -67,6 +70,7 @@ class Replay {
   private hasDroppedWish = false;
   private isSaving = false;
   private isOver = false;
+  private cancelSlowWarning = (): void => {};
   private settle: (outcome: ReplayEnd | Error) => void = () => {};
 
   constructor(private readonly options: ReplayOptions) {
@@ -84,6 +88,9 @@ class Replay {
       chain: this.blocks,
       clock,
       produces,
+      timeouts: options,
+      isOnlyAttempt: true,
+      beginsToOwe: () => this.watchSlowBlock(),
       isOpen: () => this.openedAt !== undefined && !this.isOver,
       isAdmitted: () => this.host.admitBlock(this.session),
       wantsEmptyBlocks: () => this.host.has('empty-blocks'),
@@ -231,7 +238,25 @@ class Replay {
       this.compareWish(block.height, record, replayed);
     }
     this.feed.acknowledged();
+    this.watchSlowBlock();
     this.feed.tell();
+  }
+
+  /** A sequencer would restart the child at this point, and try again with a longer timeout. */
+  private watchSlowBlock(): void {
+    const { options } = this;
+    const { owed } = this.feed;
+    this.cancelSlowWarning();
+    if (owed === undefined) return;
+    const firstMs = applyTimeoutMs(owed.items, 0, options);
+    const maxMs = applyTimeoutMs(owed.items, Infinity, options);
+    if (firstMs === maxMs) return;
+    this.cancelSlowWarning = options.clock.after(firstMs, () =>
+      options.warn(
+        `block ${owed.height} takes longer than ${firstMs / 1000} s, after which a sequencer would restart the ` +
+          `child process; the replay waits for up to ${maxMs / 1000} s (--max-apply-time)`,
+      ),
+    );
   }
 
   private warnOfEarlierCause(height: Height): void {
@@ -300,6 +325,7 @@ class Replay {
   private finish(outcome: ReplayEnd | Error): void {
     if (this.isOver) return;
     this.isOver = true;
+    this.cancelSlowWarning();
     this.feed.stop();
     this.settle(outcome);
   }

@@ -117,7 +117,7 @@ const REFUSED: Record<
     code: 'ITEM_SET_ASIDE',
     message: 'the block producer fails on this item, so it was not sequenced',
     retryable: false,
-    next: 'change the item and send it alone, or fix the child process that builds blocks and restart the sequencers',
+    next: 'change the item and send it alone, or fix the child process and send the item again after 30 s or more',
   },
   'by-producer': {
     status: 422,

@@ -35,6 +35,8 @@ const LEAST_BUSY_BYTES = 64 * 1024;
 const LARGE_BYTES = 64 * 1024;
 /** A large batch that takes longer than this is followed by a smaller one, and only half of it lets batches grow. */
 const SLOW_MS = 30_000;
+/** The first items of a batch that timed out are probably committed, and a small batch fetches their receipts. */
+const UNCONFIRMED_ITEMS = 32;
 /** A batch that fails sooner has not failed for its size. */
 const SLOW_FAILURE_MS = 2000;
 /** On a slower line, a batch that leaves behind a batch of this size tends to arrive first, and is refused. */
@@ -77,6 +79,12 @@ export class Batcher {
     if (tookMs <= SLOW_FAILURE_MS) return false;
     this.#shrinkBelow(batch);
     return batch.items > 1 && batch.bytes > this.#size.bytes;
+  }
+
+  /** The outcome of this batch is unknown. After so long, the lane may be too slow to commit that many items in time. */
+  unconfirmed({ items }: BatchSize, tookMs: number): void {
+    if (tookMs <= SLOW_MS / 2) return;
+    this.#size = { ...this.#size, items: Math.min(this.#size.items, items, UNCONFIRMED_ITEMS) };
   }
 
   /** This batch was sent in vain, because the one before it had not been taken when it arrived. */

@@ -186,6 +186,7 @@ export class Session {
     this.#link = undefined;
     if (wasDeserted) return;
     const hasShrunk = this.#batcher.failed(batch, tookMs);
+    if (miss.unknown) this.#batcher.unconfirmed(batch, tookMs);
     if (miss.error) this.sequencers.forwarding.noteMove(flight.options.url, miss.error);
     for (const { call } of batch.parts) call.retries += 1;
     // Its bytes were moving, only too slowly for a limit on the way. That is no reason to give up.

@@ -148,7 +148,7 @@ export function lineOf(event: SeqEvent): LogLine {
       };
     case 'producer':
       return {
-        level: event.state === 'failed' ? 'error' : 'info',
+        level: event.state === 'failed' ? 'error' : event.state === 'unavailable' ? 'warn' : 'info',
         message:
           `producer ${event.state}${event.why ? `: ${event.why}` : ''}` +
           (event.replay ? `; to reproduce it: ${event.replay}` : ''),

@@ -239,7 +239,7 @@ function answer(
   if (!batch && first) throw new HttpError(first);
   failed?.forEach((count, code) => load?.recordFailure(code, count));
   reply.header('seq-duplicates', duplicates);
-  if (first && committed === 0) {
+  if (first && (committed === 0 || first.code === 'BUSY')) {
     const wait = retryAfter(first);
     if (wait !== undefined) reply.header('retry-after', wait);
   }

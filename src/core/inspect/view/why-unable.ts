@@ -38,6 +38,8 @@ export function isLockedOut({ ready, why }: SequencerRow): boolean {
 export function helpUnready(unready: readonly SequencerRow[], lane: string): NextStep {
   const [toCause] = unready.flatMap(({ child }) => stepsAfter(lane, lastingFailure(child)));
   if (toCause !== undefined) return toCause;
+  const unavailable = unready.filter(({ child }) => child?.unavailable !== undefined);
+  if (unavailable.length > 0) return restoreDependency(unavailable.map(({ id }) => id).join(', '));
   const rewriters = unready.filter(({ child }) => child?.rewrite?.replayed.version !== undefined);
   if (rewriters[0]?.child?.rewrite !== undefined)
     return helpRewriters(rewriters.map(({ id }) => id).join(', '), rewriters[0].child.rewrite);
@@ -48,6 +50,10 @@ export function helpUnready(unready: readonly SequencerRow[], lane: string): Nex
     : advice(
         `fix the reason why ${ids} ${unready.length === 1 ? 'is' : 'are'} not ready; the sequencer's log has details`,
       );
+}
+
+export function restoreDependency(ids: string): NextStep {
+  return advice(`restore the service that the child process of ${ids} needs; no restart is necessary`);
 }
 
 function helpRewriters(ids: string, { recorded, replayed, isOfLoad, lacksSnapshot }: Rewrite): NextStep {

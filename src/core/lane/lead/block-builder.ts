@@ -2,7 +2,8 @@
 // builds one block each blockTime, empty ones too, because work is the heartbeat (I8). A lane that may rest makes no
 // empty blocks, unless its child's `wakeAt` is due: its lease is extended instead.
 // With `eager` it builds at once when there is work
-// that the producer takes. It builds one block at a time.
+// that the producer takes. It builds one block at a time. With a child, a block holds only what the child can apply
+// in one turn, and the rest follows in the next turn.
 import { makeBlock } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import type { Clock, Produced, Producer } from '../../base/ports.js';
@@ -47,6 +48,8 @@ export interface BlockBuilderOptions {
   caughtUp(): Promise<void> | undefined;
   /** Undefined when no block is being synced. Otherwise resolves when those under way are synced and reported. */
   syncing(): Promise<void> | undefined;
+  /** Queued items wait for the child until `turn` resolves. */
+  onChildWait?(turn: Promise<void>): void;
   onProposed(block: Block, items: number): void;
 }
 
@@ -54,6 +57,11 @@ export class BlockBuilder {
   private wanted: { driver: TermDriver; height: Height; parent: Hash } | null = null;
   private making = false;
   private gathering = false;
+  private awaitsChild = false;
+  /** The last block left items behind only because of the child's time. */
+  private isSplit = false;
+  /** From the first part of a split block to the last. The block time counts from the first. */
+  private splitMs = 0;
   /**
    * The producer took none of the items that it was offered. To ask again at once would make empty blocks as fast as
    * nodes and disk allow.
@@ -114,7 +122,8 @@ export class BlockBuilder {
     const ready = producer.ready();
     if (!ready.ready) return `its block producer is not ready: ${ready.why}`;
     const waitedMs = clock.now() - this.lastAt;
-    const overdue = this.making && waitedMs > Math.max(2 * blockTimeMs, TIMES.stalledMs);
+    const expectedMs = Math.max(blockTimeMs, producer.machine?.pace?.grantedMs ?? 0);
+    const overdue = this.making && !this.awaitsChild && waitedMs > Math.max(2 * expectedMs, TIMES.stalledMs);
     return overdue ? `it has waited ${Math.round(waitedMs)} ms for its block producer` : '';
   }
 
@@ -123,6 +132,9 @@ export class BlockBuilder {
     this.wanted = null;
     this.declined = false;
     this.resting = false;
+    this.isSplit = false;
+    this.splitMs = 0;
+    this.options.producer.machine?.pace?.cancelTurns();
     this.cancelTimer();
     this.endWait();
   }
@@ -132,7 +144,7 @@ export class BlockBuilder {
     if (!this.wanted || this.making) return;
     const { clock, blockTimeMs, eager, inbox, syncing } = this.options;
     if (this.resting && inbox.queued === 0) return this.awaitRestBeat();
-    const dueInMs = this.lastAt + blockTimeMs - clock.now();
+    const dueInMs = this.isSplit ? 0 : this.lastAt - this.splitMs + blockTimeMs - clock.now();
     const hurries = eager && inbox.queued > 0 && !this.declined;
     const mayWait = eager && dueInMs > 0 && inbox.queuedBytes < this.options.maxItemsBytes;
     const unsynced = mayWait ? syncing() : undefined;
@@ -231,8 +243,14 @@ export class BlockBuilder {
     try {
       const waiting = this.options.caughtUp();
       if (waiting) await waiting;
-      const mostItems = inbox.queued > SMALL_BLOCK_ITEMS ? await this.awaitTurn(wanted.driver) : SMALL_BLOCK_ITEMS;
       if (this.wanted !== wanted) return;
+      const turn = this.requestChildTurn(wanted.driver);
+      const childItems = typeof turn === 'number' ? turn : await turn;
+      const count = Math.min(inbox.queued, childItems, MOST_BLOCK_ITEMS);
+      const mostItems = count > SMALL_BLOCK_ITEMS ? await this.awaitTurn(wanted.driver, count) : count;
+      if (this.wanted !== wanted) return this.options.producer.machine?.pace?.cancelTurns();
+      this.splitMs = this.isSplit && !this.options.eager ? this.splitMs + clock.now() - this.lastAt : 0;
+      const isLimited = inbox.queued > childItems;
       this.lastAt = clock.now();
       const { driver, height, parent } = wanted;
       const items = inbox.peek(this.options.maxItemsBytes, mostItems);
@@ -250,6 +268,7 @@ export class BlockBuilder {
       );
       if (this.wanted !== wanted) return;
       this.declined = items.length > 0 && made.taken === 0;
+      this.isSplit = isLimited && made.taken === childItems;
       this.propose(wanted, made);
     } catch (error) {
       if (this.wanted === wanted) {
@@ -263,10 +282,29 @@ export class BlockBuilder {
     }
   }
 
+  /** How many items the child has time for. The wait leaves enough of the lease to commit a block (I8). */
+  private requestChildTurn(driver: TermDriver): number | Promise<number> {
+    const { producer, inbox, eager, blockTimeMs, onChildWait } = this.options;
+    const pace = producer.machine?.pace;
+    if (pace === undefined || inbox.queued === 0) return Infinity;
+    const leaseMs = driver.leaseMs();
+    const turn = pace.requestTurn({
+      queued: () => inbox.queued,
+      blockTimeMs: eager ? 0 : blockTimeMs,
+      leaseMs,
+      // The previous leader is watching for the first block of a term.
+      timeoutMs: this.begun === driver ? leaseMs / (producer.needsChain ? 4 : 2) : 0,
+    });
+    if (typeof turn === 'number') return turn;
+    this.awaitsChild = true;
+    const waited = turn.then(() => void (this.awaitsChild = false));
+    onChildWait?.(waited);
+    return turn;
+  }
+
   /** How many items the block may have. The lease needs a block in time, so without a turn it is a small one. */
-  private awaitTurn(driver: TermDriver): Promise<number> {
-    const { inbox, clock, blockTimeMs, largeBlock } = this.options;
-    const items = Math.min(inbox.queued, MOST_BLOCK_ITEMS);
+  private awaitTurn(driver: TermDriver, items: number): Promise<number> {
+    const { clock, blockTimeMs, largeBlock } = this.options;
     return new Promise((resolve) => {
       const cancelTimer = clock.after(Math.max(0, Math.min(blockTimeMs / 2, driver.leaseMs() / 4)), () => {
         leaveQueue();
@@ -284,6 +322,7 @@ export class BlockBuilder {
     const { rests, inbox, clock } = this.options;
     if (!rests || this.begun !== driver || inbox.queued > 0 || this.wakeInMs <= 0) return false;
     const { lastAt } = this;
+    this.splitMs = 0;
     this.lastAt = clock.now();
     this.cancelTimer();
     // The extension may fail: then this asks again, until the lease ends.
@@ -316,6 +355,7 @@ export class BlockBuilder {
     this.endWait();
     this.lastTaken = inbox.submissionsOf(taken);
     if (!inbox.propose(block, taken, refused)) return;
+    this.options.producer.machine?.pace?.proposed(height, taken);
     this.options.onProposed(block, taken - (refused?.size ?? 0));
     driver.propose(block);
   }

@@ -6,6 +6,7 @@ import { invariant } from '../../base/errors.js';
 import type { BatchOrder, ChainStore, Clock, CommittedBlock, Item, Receipt, SubmitOutcome } from '../../base/ports.js';
 import { MOST_BLOCK_ITEMS } from '../../base/schedule.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
+import type { QueueTime } from './queue-time.js';
 import { Refusals } from './refusals.js';
 
 export interface InboxOptions {
@@ -18,6 +19,8 @@ export interface InboxOptions {
   maxItemBytes: number;
   /** Why the producer takes an item in no block; null when it may. */
   refusal?(item: Item): string | null;
+  /** Absent: the queue is bounded only by count and bytes. */
+  queueTime?: QueueTime;
   /** A refusal for lack of room suggests this delay. */
   retryAfterMs: number;
   /** After the end of a term, its proposed items wait this long for their outcome. */
@@ -174,16 +177,18 @@ export class Inbox {
       const now = this.options.clock.now();
       // Once one item found no room, no later item is accepted, so that a submitter's order survives its retry.
       let full = false;
+      // Decided once for the request, so that either all or none of its new items are refused.
+      const overload = this.options.queueTime?.check(before, this.queueBytes);
       let isWhole = this.closed === null;
       items.forEach((item, at) => {
         const answer: Answer = (outcome) => {
           outcomes[at] = outcome;
           if ((open -= 1) === 0) resolve(outcomes);
         };
-        const taken = full ? 'full' : this.take(item, head, now, answer);
+        const taken = full ? 'full' : this.take(item, head, now, answer, overload);
         if (taken === 'waits') return;
         full = taken === 'full';
-        if (typeof taken === 'string' || taken.outcome === 'unknown') isWhole = false;
+        if (typeof taken === 'string' || taken === overload || taken.outcome === 'unknown') isWhole = false;
         if (taken !== 'waits-for-earlier-term') answer(taken === 'full' ? this.busy() : taken);
       });
       if (order && isWhole) this.remember(order.batch);
@@ -239,6 +244,8 @@ export class Inbox {
       offeredAt,
       isFull: isFull && taken === this.peeked,
     });
+    const isAtCapacity = taken > 0 && (isFull || taken < this.peeked);
+    const bytesBefore = this.queueBytes;
     this.peeked = 0;
     if (taken > 0) {
       const entries = this.queue.slice(0, taken);
@@ -253,6 +260,9 @@ export class Inbox {
         cancelTimer: () => {},
       });
     }
+    const { queueTime } = this.options;
+    if (isAtCapacity) queueTime?.recordFullBlock({ items: taken, bytes: bytesBefore - this.queueBytes }, offeredAt);
+    else queueTime?.reset();
     return true;
   }
 
@@ -332,6 +342,7 @@ export class Inbox {
     this.peeked = 0;
     this.epoch = 0;
     this.batches.clear();
+    this.options.queueTime?.reset();
     const queue = this.queue;
     this.queue = [];
     this.queueBytes = 0;
@@ -361,6 +372,7 @@ export class Inbox {
     head: Height,
     now: number,
     answer: Answer,
+    overload: SubmitOutcome | undefined,
   ): SubmitOutcome | 'waits' | 'waits-for-earlier-term' | 'full' {
     if (item.key !== undefined) {
       const waiting = this.byKey.get(item.key);
@@ -393,6 +405,7 @@ export class Inbox {
         why: `the item needs ${size} bytes, but the maximum for one block is ${this.options.maxItemBytes}`,
       };
     }
+    if (overload !== undefined) return overload;
     if (this.count >= this.options.maxItems || this.bytes + size > this.options.maxBytes) return 'full';
     const entry: Entry = {
       item,

@@ -2,6 +2,7 @@
 // standing among the replicas changes. A lane without a child has neither.
 import type { ChildState } from '../../base/snapshots.js';
 import type { ChildReport } from '../../base/child-report.js';
+import { describeUnavailable } from '../../format/child-report.js';
 import type { ProbeResult } from '../../nodes/probe.js';
 import type { Eligibility } from '../follow/eligibility.js';
 import type { Follower } from '../follow/follower.js';
@@ -27,6 +28,7 @@ export class LaneChild {
   readonly snapshots: Snapshots | undefined;
   private readonly replica: ChildState | undefined;
   private isRunning = false;
+  private wasUnavailable = false;
 
   constructor(
     private readonly options: SequencerOptions,
@@ -54,8 +56,9 @@ export class LaneChild {
       wasApplied: (height) => states.history?.wasApplied(height) ?? false,
       needsDigest: (height) => states.needsDigest(height),
       changed: (what) => {
-        if (what === 'wakeAt') parts.blockBuilder.wishChanged();
-        else this.readinessChanged(replica.behind);
+        if (what === 'wakeAt') return parts.blockBuilder.wishChanged();
+        this.checkAvailability(replica);
+        this.readinessChanged(replica.behind);
       },
       applied(height, digest) {
         states.applied(height, digest);
@@ -121,6 +124,19 @@ export class LaneChild {
       follower.probeAfter(0);
     }
     presences.announceSoon();
+  }
+
+  private checkAvailability({ unavailable }: ChildState): void {
+    const { eligibility, leadership } = this.parts;
+    if (unavailable !== undefined) {
+      const why = describeUnavailable(unavailable);
+      if (eligibility.mayTry) eligibility.prevented(`its block producer is not ready: ${why}`);
+      leadership.driver?.stepdown('PRODUCER_UNAVAILABLE', why);
+    }
+    if (this.wasUnavailable === (unavailable !== undefined)) return;
+    this.wasUnavailable = !this.wasUnavailable;
+    const state = this.wasUnavailable ? 'unavailable' : 'available';
+    this.options.emit({ type: 'producer', state, why: unavailable ?? '' });
   }
 
   private standingChanged(replica: ChildState, { isWrong, obstacle }: StateWatch): void {

@@ -4,12 +4,13 @@ import { advice, seq } from '../../../base/steps.js';
 import { describeRewrite, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../../format/child-report.js';
 import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
-import { afterWrongSnapshot, withoutSnapshot } from '../why-unable.js';
+import { afterWrongSnapshot, restoreDependency, withoutSnapshot } from '../why-unable.js';
 import { list, type Facts } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
   PRODUCER_FAILED: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
+  PRODUCER_UNAVAILABLE: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
   PRODUCER_BEHIND: {
     kind: 'availability',
     severity: 'WARN',
@@ -76,6 +77,16 @@ function childFindings({ sequencers, lane }: Facts): Observation[] {
       ({ failure }) => (failure?.isOver === false ? withLastWords(failure.why, failure) : undefined),
       (ids, why, { failure }) =>
         observed('PRODUCER_FAILED', `the child process of ${ids} failed: ${why}`, [], stepsAfter(lane, failure)),
+    ),
+    ...each(
+      ({ unavailable }) => unavailable,
+      (ids, why) =>
+        observed(
+          'PRODUCER_UNAVAILABLE',
+          `the child process of ${ids} is unavailable: ${why}`,
+          [],
+          [restoreDependency(ids)],
+        ),
     ),
     ...each(
       ({ snapshots }) => snapshots,

@@ -1,0 +1,193 @@
+// One lane's use of the child's time (docs/EXEC.md, "Block size and turns"): how many items its next block may have,
+// and when. block-cost.ts measures the child, and child-turns.ts decides between the lanes.
+import type { ChildPace, TurnRequest } from '../base/child-pace.js';
+import type { Clock } from '../base/ports.js';
+import type { Height } from '../protocol/types.js';
+import { BlockCost, FIRST_BLOCK_ITEMS } from './block-cost.js';
+import { BUSY_LANE_MS, WINDOW_MS, type ChildTurns, type TurnTaker } from './child-turns.js';
+
+/** The work in a block of a lane that has the child to itself. */
+const LONE_BLOCK_MS = { usual: 1000, max: 2000 };
+/** Items get this many times the fixed time of a block if possible, so that splitting costs less than 5 %. */
+const ITEMS_PER_FIXED_TIME = 20;
+
+export interface PaceOptions {
+  clock: Clock;
+  turns: ChildTurns;
+  /** The child also builds the blocks, so the lease depends on its replies. */
+  produces: boolean;
+  /** The child serves other lanes too. */
+  isShared(): boolean;
+  /** The items that the child was sent and has not acknowledged. */
+  unackedItems(): number;
+}
+
+interface Turn {
+  /** Infinity until the block is proposed. */
+  height: Height;
+  items: number;
+}
+
+export class LanePace implements ChildPace, TurnTaker {
+  finishedAt = -Infinity;
+  private cost = new BlockCost();
+  private firstItems = FIRST_BLOCK_ITEMS;
+  /** A producer that takes nothing may be waiting for a larger batch. */
+  private minItems = 1;
+  /** The turns whose blocks the child has not applied, the oldest first. */
+  private granted: Turn[] = [];
+  private waiting: { request: TurnRequest; resolve(items: number): void } | undefined;
+  private lastBuilt: { height: Height; items: number; ms: number } | undefined;
+
+  constructor(private readonly options: PaceOptions) {}
+
+  get grantedMs(): number {
+    return this.granted.reduce((sum, { items }) => sum + this.estimateMs(items), 0);
+  }
+
+  /** Another committed block would only wait in the child, in front of the other lanes. */
+  get hasFilledChild(): boolean {
+    const { turns, isShared, unackedItems } = this.options;
+    return isShared() && !turns.isParallel && unackedItems() * (this.cost.itemMs ?? 0) >= BUSY_LANE_MS;
+  }
+
+  requestTurn(request: TurnRequest): number | Promise<number> {
+    const { turns, clock } = this.options;
+    let immediate: number | undefined;
+    const waiting = (this.waiting = { request, resolve: (items: number): void => void (immediate = items) });
+    turns.enqueue(this);
+    if (immediate !== undefined) return immediate;
+    this.publishLoad();
+    const { progress } = turns;
+    return new Promise((resolve) => {
+      const cancelTimer = clock.after(request.timeoutMs, () => {
+        // Only a lane that has sent a block notices a child that is stuck, and hands over.
+        const isStuck = request.timeoutMs > 0 && turns.progress === progress && this.granted.length === 0;
+        this.endWait(isStuck ? 1 : 0);
+      });
+      waiting.resolve = (items) => {
+        cancelTimer();
+        resolve(items);
+      };
+    });
+  }
+
+  /** One block may wait behind the one in work, so that the child is never idle. So may several small ones. */
+  hasRoom(): boolean {
+    if (this.granted.length <= (this.cost.covers(this.grantedItems) ? 1 : 0)) return true;
+    if (this.options.isShared() && this.grantedMs >= WINDOW_MS) return false;
+    return this.grantedItems < this.countMaxItems(this.waiting!.request);
+  }
+
+  grant(): number {
+    return this.estimateMs(this.endWait(this.countMaxItems(this.waiting!.request)));
+  }
+
+  proposed(height: Height, items: number): void {
+    if (this.granted.at(-1)?.height !== Infinity) return;
+    this.granted.pop();
+    if (items > 0) this.granted.push({ height, items });
+    this.reschedule();
+  }
+
+  cancelTurns(): void {
+    this.granted = [];
+    this.endWait(0);
+    this.options.turns.dispatch();
+  }
+
+  estimateWaitMs(queued: number): number {
+    const { turns } = this.options;
+    // The items of a block that is not proposed yet are still queued.
+    const unapplied = this.granted.reduce((sum, { height, items }) => (height === Infinity ? sum : sum + items), 0);
+    const itemMs = this.cost.typicalItemMs ?? Math.min(this.cost.itemMs ?? Infinity, turns.cost.typicalItemMs ?? 0);
+    return (queued + unapplied) * itemMs * (turns.isParallel ? 1 : turns.countCompetitors(this));
+  }
+
+  /** The producer has answered a `produce`. */
+  built(height: Height, offered: number, taken: number, ms: number): void {
+    this.minItems = taken === 0 ? Math.max(1, 2 * offered) : 1;
+    this.lastBuilt = { height, items: taken, ms };
+  }
+
+  /** The producer ran out of time for this many items, so the measurements are wrong. */
+  overran(items: number): void {
+    if (items === 0) return;
+    this.cost = new BlockCost();
+    this.minItems = 1;
+    this.firstItems = Math.min(FIRST_BLOCK_ITEMS, Math.ceil(items / FIRST_BLOCK_ITEMS));
+  }
+
+  /** The child has acknowledged a block after working on it for `ms`. */
+  applied(height: Height, items: number, ms: number): void {
+    const { turns, produces } = this.options;
+    const { lastBuilt } = this;
+    // A producer's time includes building the block, which only the leader sees.
+    if (!produces) this.record(items, ms);
+    else if (lastBuilt?.height === height) this.record(lastBuilt.items, lastBuilt.ms + ms);
+    if (items > 0) turns.progress++;
+    while ((this.granted[0]?.height ?? Infinity) <= height) this.granted.shift();
+    this.reschedule();
+  }
+
+  /** Call this when the lane's work in the child has changed. */
+  publishLoad(): void {
+    const { turns, unackedItems } = this.options;
+    const { grantedMs } = this;
+    const otherMs = this.estimateMs(unackedItems() + (this.waiting?.request.queued() ?? 0));
+    turns.setLoad(this, grantedMs, Math.max(grantedMs, otherMs));
+  }
+
+  private get grantedItems(): number {
+    return this.granted.reduce((sum, { items }) => sum + items, 0);
+  }
+
+  private record(items: number, ms: number): void {
+    this.cost.record(items, ms);
+    this.options.turns.cost.record(items, ms);
+  }
+
+  private reschedule(): void {
+    this.publishLoad();
+    this.options.turns.dispatch();
+  }
+
+  /** Returns the number of items that the turn is expected to take. */
+  private endWait(maxItems: number): number {
+    const { waiting } = this;
+    const items = Math.min(maxItems, waiting?.request.queued() ?? 0);
+    this.waiting = undefined;
+    this.options.turns.remove(this);
+    if (items > 0) this.granted.push({ height: Infinity, items });
+    this.publishLoad();
+    waiting?.resolve(maxItems);
+    return items;
+  }
+
+  private estimateMs(items: number): number {
+    const itemMs = this.cost.itemMs ?? this.options.turns.cost.itemMs ?? WINDOW_MS / FIRST_BLOCK_ITEMS;
+    return items === 0 ? 0 : this.cost.fixedMs + items * itemMs;
+  }
+
+  private countMaxItems(request: TurnRequest): number {
+    const budgetMs = Math.max(1, this.computeBudgetMs(request));
+    const unmeasured = Math.min(this.firstItems, this.options.turns.cost.countItemsWithin(budgetMs) ?? Infinity);
+    return Math.max(this.minItems, this.cost.countItemsWithin(budgetMs) ?? unmeasured);
+  }
+
+  /** The time for the items of one block. */
+  private computeBudgetMs({ blockTimeMs, leaseMs }: TurnRequest): number {
+    const { turns, isShared, produces } = this.options;
+    const { fixedMs } = this.cost;
+    const efficientMs = ITEMS_PER_FIXED_TIME * fixedMs;
+    if (!isShared()) {
+      const usualMs = Math.min(LONE_BLOCK_MS.usual, leaseMs / 3);
+      const wantedMs = Math.max(usualMs, blockTimeMs, Math.min(efficientMs, LONE_BLOCK_MS.max));
+      return produces ? Math.min(wantedMs, Math.max(leaseMs / 6, (leaseMs - fixedMs) / 2)) : wantedMs;
+    }
+    const shareMs = Math.max(WINDOW_MS, blockTimeMs) / turns.countCompetitors(this);
+    const wantedMs = Math.max(shareMs, BUSY_LANE_MS, Math.min(efficientMs, WINDOW_MS));
+    // The `produce` of another lane waits behind this block, on a lease that may be half over.
+    return produces ? Math.min(wantedMs, leaseMs / 8) : wantedMs;
+  }
+}
