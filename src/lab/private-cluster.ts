@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { httpCall } from '../core/base/http-call.js';
+import { NUMERIC_SETTINGS } from '../core/protocol/lane-settings.js';
 import { isPortTaken, START_LIMIT_MS, waitUntilAnswering } from './answering.js';
 import { freePorts } from './free-port.js';
 import { getJson } from './http-get.js';
@@ -529,7 +530,7 @@ function withFlags(runArgs: readonly string[], flags: readonly string[]): string
 
 /** The arguments of `seq run` that the cluster fixes when it is made. */
 function agreedArgs(runArgs: readonly string[]): string[] {
-  const given = ['--max-block-bytes', '--dedup-window', '--dedup-items', '--producer'].flatMap((flag) => {
+  const given = [...NUMERIC_SETTINGS.map(({ flag }) => `--${flag}`), '--producer'].flatMap((flag) => {
     const at = runArgs.indexOf(flag);
     return at < 0 ? [] : runArgs.slice(at, at + 2);
   });

@@ -56,7 +56,7 @@ describe('open settings', () => {
     const b = lane.start('b', undefined, { chosen: { dedupItems: 7 }, priority: 1 });
     await lane.until(() => failureOf(b) !== '', 5000, 'the end of b');
     expect(failureOf(b)).toBe(
-      'SETTINGS_DIFFER: this lane uses 5 remembered keys, but this sequencer was started with 7 remembered keys',
+      'SETTINGS_DIFFER: the number of remembered keys is 5 in this lane, but this sequencer was started with 7',
     );
   });
 

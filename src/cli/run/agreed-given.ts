@@ -1,31 +1,52 @@
 // Reads the settings that a cluster agrees on (core/host/start/agreed-settings.ts) from flags, variables and files.
+import type { Interfaces } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
-import { MAX_BLOCK_BYTES } from '../../core/base/config.js';
+import { formatSettingValue } from '../../core/base/setting-text.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { AgreedGiven } from '../../core/host/start/agreed-settings.js';
+import {
+  mapNumericSettings,
+  NUMERIC_SETTINGS,
+  type NamedNumericSetting,
+  type NumericFlag,
+} from '../../core/protocol/lane-settings.js';
 import { AGREED_PRODUCERS } from '../../core/protocol/producers.js';
 import { setting, type Sources } from '../config/settings.js';
+import { usageError } from '../support/failure.js';
+import { durationFlag, positiveFlag, sizeFlag } from '../support/flags.js';
 
 export { firstSettings } from '../../core/host/start/agreed-settings.js';
+
+const FLAG_OF_UNIT = { ms: durationFlag, bytes: sizeFlag, count: positiveFlag };
+
+/** The flags of the numeric lane settings, for the commands that write them to the nodes. */
+export function laneSettingFlags(options: {
+  showDefaults: boolean;
+}): Record<NumericFlag, Interfaces.OptionFlag<number | undefined>> {
+  return mapNumericSettings('flag', (one) => {
+    const suffix = options.showDefaults ? ` (${formatSettingValue(one, one.default)})` : '';
+    return FLAG_OF_UNIT[one.unit]({ description: one.help + suffix });
+  });
+}
 
 /** `producer`: the one that is meant when none is named. */
 export function agreedGiven(sources: Sources, producer?: 'batch' | 'exec'): AgreedGiven {
   const named = setting(sources, 'producer');
   const chosen = named.value ?? producer;
   const given = {
-    keepMs: setting(sources, 'dedup-window'),
-    keepItems: setting(sources, 'dedup-items'),
-    maxBlockBytes: setting(sources, 'max-block-bytes'),
+    ...mapNumericSettings('name', ({ flag }) => setting(sources, flag)),
     producer: { ...named, value: chosen === undefined ? '' : AGREED_PRODUCERS[chosen] },
   };
-  const { value } = given.maxBlockBytes;
-  if (value < 1024 || value > MAX_BLOCK_BYTES)
-    throw new SeqError({
-      code: 'BAD_BLOCK_SIZE',
-      message: `--max-block-bytes is ${value}; it must be between 1KiB and 16MiB`,
-      why: 'a block must be small enough to write within the node timeout',
-      changed: 'nothing',
-      next: [seq('run', { help: true })],
-    });
+  const invalid = NUMERIC_SETTINGS.find((one) => !one.accepts(given[one.name].value));
+  if (invalid) throw outOfRange(invalid, given[invalid.name].value);
   return given;
+}
+
+function outOfRange(invalid: NamedNumericSetting, value: number): SeqError {
+  const [min, max] = [invalid.min, invalid.max].map((limit) => formatSettingValue(invalid, limit));
+  const message = `--${invalid.flag} is ${value}; it must be between ${min} and ${max}`;
+  const next = [seq('run', { help: true })];
+  if (invalid.name !== 'maxBlockBytes') return usageError(message, next);
+  const why = 'a block must be small enough to write within the node timeout';
+  return new SeqError({ code: 'BAD_BLOCK_SIZE', message, why, changed: 'nothing', next });
 }

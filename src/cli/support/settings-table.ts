@@ -2,7 +2,7 @@
 // `seq config show`, the environment of printed services and docs/SETTINGS.md.
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
+import { mapNumericSettings } from '../../core/protocol/lane-settings.js';
 import * as types from './setting-types.js';
 import { AGE, BOUND, choice, COUNT, DURATION, SIZE, SWITCH, text, type SettingType } from './setting-types.js';
 
@@ -71,7 +71,15 @@ export const SHARED_GROUPS = {
   },
 };
 
-const OF_CLUSTER = { defaultHelp: "the cluster's value", flagMin: 1 } as const;
+const TYPE_OF_UNIT = { ms: DURATION, bytes: SIZE, count: COUNT };
+
+const AGREED_BY_LANE = mapNumericSettings('flag', (setting) =>
+  declare(TYPE_OF_UNIT[setting.unit], setting.default, setting.help, {
+    defaultHelp: "the cluster's value",
+    ...(setting.unit === 'count' && { flagMin: 1 }),
+    ...(setting.isInConfigFile && EVERYWHERE),
+  }),
+);
 
 /** The groups of `seq run`. */
 export const RUN_GROUPS = {
@@ -97,14 +105,7 @@ export const RUN_GROUPS = {
       'produce no empty blocks; when idle, only renew the lease (implied by --lanes)',
       SERVICE,
     ),
-    'max-block-bytes': declare(SIZE, DEFAULT_LIMITS.maxBlockBytes, 'maximum payload of a block, up to 16MiB', {
-      ...EVERYWHERE,
-      defaultHelp: OF_CLUSTER.defaultHelp,
-    }),
-    'dedup-items': declare(COUNT, DEFAULT_AGREED.dedupItems, 'maximum idempotency keys to remember', OF_CLUSTER),
-    'dedup-window': declare(DURATION, DEFAULT_AGREED.dedupMs, 'how long an idempotency key is remembered', {
-      defaultHelp: OF_CLUSTER.defaultHelp,
-    }),
+    ...AGREED_BY_LANE,
   },
   HTTP: {
     http: declare(text('HOST:PORT'), '', 'listen address for the HTTP API (port 0 picks a free port)', FILE),

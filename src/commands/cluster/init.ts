@@ -4,10 +4,9 @@ import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { marginText } from '../../core/inspect/view/restart-safety.js';
 import type { Result } from '../../cli/present/result.js';
-import { agreedGiven, firstSettings } from '../../cli/run/agreed-given.js';
+import { agreedGiven, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
-import { durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { firstHttpAddress, runStep } from '../../core/inspect/view/findings/facts.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
@@ -31,9 +30,7 @@ export default class ClusterInit extends SeqCommand {
   ];
   static override flags = {
     'dry-run': Flags.boolean({ char: 'n', helpGroup: 'CHANGE', description: 'check everything, write nothing' }),
-    'dedup-window': durationFlag({ description: 'how long an idempotency key is remembered (24h)' }),
-    'dedup-items': positiveFlag({ description: 'maximum number of remembered keys (1000000)' }),
-    'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1MiB; at most 16MiB)' }),
+    ...laneSettingFlags({ showDefaults: true }),
     'auto-recover': Flags.boolean({
       description:
         'recommended: after a power cut, the sequencers rebuild the nodes by themselves if no data would be lost',

@@ -3,14 +3,15 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { namesText } from '../../core/base/names-text.js';
 import { seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
-import { agreedGiven } from '../../cli/run/agreed-given.js';
+import { agreedGiven, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { switchAutoRecover } from '../../core/change/auto-recover.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
-import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../../cli/support/flags.js';
+import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { changingSettings } from '../../core/change/members/lane-changes.js';
+import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 
 export default class ClusterSet extends ChangeCommand {
   static override summary = 'Change shared settings: automatic recovery, de-duplication, block size, producer';
@@ -37,16 +38,14 @@ export default class ClusterSet extends ChangeCommand {
       description: "change every lane that matches ('*' for all, including the default lane)",
       exclusive: ['lane', 'expect-leader', 'expect-epoch'],
     }),
-    'dedup-window': durationFlag({ description: 'how long an idempotency key is remembered' }),
-    'dedup-items': positiveFlag({ description: 'maximum number of remembered keys' }),
-    'max-block-bytes': sizeFlag({ description: 'maximum payload of a block (1KiB to 16MiB)' }),
+    ...laneSettingFlags({ showDefaults: false }),
     'auto-recover': Flags.string({
       helpValue: 'on|off',
       options: ['on', 'off'],
       description:
         'whether the sequencers recover the nodes by themselves after a power cut; covers the default ' +
         'lane and lanes created by seq lane add',
-      exclusive: ['lane', 'lanes', 'dedup-window', 'dedup-items', 'max-block-bytes', 'producer'],
+      exclusive: ['lane', 'lanes', ...NUMERIC_SETTINGS.map(({ flag }) => flag), 'producer'],
     }),
     producer: Flags.string({
       helpValue: 'batch|exec',
@@ -61,11 +60,10 @@ export default class ClusterSet extends ChangeCommand {
     const around = await this.surroundings();
     const given = agreedGiven(around.sources);
     const on = flags['auto-recover'] === undefined ? undefined : flags['auto-recover'] === 'on';
+    const named = NUMERIC_SETTINGS.filter(({ flag }) => flags[flag] !== undefined);
     const settings = {
       ...(on === undefined ? {} : { autoRecover: on }),
-      ...(flags['dedup-window'] === undefined ? {} : { dedupMs: given.keepMs.value }),
-      ...(flags['dedup-items'] === undefined ? {} : { dedupItems: given.keepItems.value }),
-      ...(flags['max-block-bytes'] === undefined ? {} : { maxBlockBytes: given.maxBlockBytes.value }),
+      ...Object.fromEntries(named.map(({ name }) => [name, given[name].value])),
       ...(flags.producer === undefined ? {} : { producer: given.producer.value }),
     };
     if (Object.keys(settings).length === 0)

@@ -1,7 +1,6 @@
 // The types of the ports that the package exports. They stand apart, so that its declarations reach no other port and
 // need no types of Node.
-import type { Standing } from '../protocol/node-progress.js';
-import type { Provenance } from '../protocol/provenance.js';
+import type { Standing } from '../protocol/standing.js';
 import type { AdmissionState, Block, Epoch, Hash, Height } from '../protocol/types.js';
 
 export interface CommittedBlock extends Block {
@@ -57,7 +56,7 @@ export interface SequencerStatus {
   /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
   lossless?: string;
   /** Which generation the head of its store is of. A recovery ranks chains by it. */
-  provenance?: Provenance;
+  provenance?: { generation: number; timeUs?: string | undefined };
   inbox: { items: number; bytes: number; limitBytes: number };
   startedAtMs: number;
   /** Monotonic ms since the last turn of the main loop (livez). */

@@ -146,6 +146,8 @@ export class LeaderRequests {
   private async changeMembers(request: LeaderRequest, driver: TermDriver): Promise<LeaderAnswer> {
     const { readmit, membership } = this.options;
     const change = changeOfRequest(request);
+    if (change === null && request.kind === 'set')
+      return refused("the leader's release does not support one of the requested settings or values");
     if (change === null) return refused('the request does not specify a membership change');
     const { configuration } = driver.state;
     if (configuration === null) return refused('the leader does not know the membership');

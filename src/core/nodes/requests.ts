@@ -3,7 +3,7 @@
 import { askAll, tellAll } from './ask-all.js';
 import { answerText, readAnswer, type LeaderAnswer } from '../format/leader-answer.js';
 import { FORMAT_LEVEL } from '../format/level.js';
-import { isProducerWord } from '../protocol/producers.js';
+import { parseSettingsChange } from '../protocol/lane-settings.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import type { MembersChange } from '../protocol/configuration.js';
 import type { LeaderRequest } from '../protocol/types.js';
@@ -43,28 +43,16 @@ export function changeOfRequest({ kind, to, plan }: LeaderRequest): MembersChang
     const told = JSON.parse(plan) as { remove?: unknown; margin?: unknown; settings?: Record<string, unknown> };
     const margin = typeof told.margin === 'number' && told.margin > 0 ? told.margin : 0;
     if (Number(told.settings?.['level']) > FORMAT_LEVEL) return null;
-    if (kind === 'set') return told.settings ? { kind: 'set', settings: settingsIn(told.settings) } : null;
+    if (kind === 'set') {
+      const settings = told.settings && parseSettingsChange(told.settings);
+      return settings ? { kind, settings } : null;
+    }
     if (told.remove === true) return { kind: 'remove', id: to, margin };
     const url = urlOfPlan(plan);
     return url === null || !/^[^\s=@|]{1,255}$/.test(to) ? null : { kind: 'add', id: to, url, margin };
   } catch {
     return null;
   }
-}
-
-function settingsIn(told: Record<string, unknown>): Extract<MembersChange, { kind: 'set' }>['settings'] {
-  const counts = Object.fromEntries(
-    (['dedupMs', 'dedupItems', 'maxBlockBytes', 'level'] as const).flatMap((name) => {
-      const value = told[name];
-      return typeof value === 'number' && Number.isSafeInteger(value) && value > 0 ? [[name, value]] : [];
-    }),
-  );
-  const { producer, autoRecover } = told;
-  return {
-    ...counts,
-    ...(isProducerWord(producer) && { producer }),
-    ...(typeof autoRecover === 'boolean' && { autoRecover }),
-  };
 }
 
 /**

@@ -4,9 +4,12 @@
 // dedup-ms=86400000 dedup-items=1000000 max-block=1048576 | r1=ab12@redis://10.0.0.1:6379 r3=-@redis://10.0.0.3` The
 // version (epoch and turn of the term that made it) comes first, then the settings, then the members. A member is
 // `<id>=<incarnation>@<address>`. A node that was replaced, or that joined, has `#<version>` behind its address.
-import { isFenceBase, type FenceBase } from './fence.js';
+import { LANE_SETTINGS, type AgreedSettings, type SettingsChange } from './lane-settings.js';
 import { quorumOf } from './quorum.js';
 import { MAX_NUMBER, type Epoch } from './types.js';
+
+export { LARGEST_BLOCK_BYTES } from './lane-settings.js';
+export type { AgreedSettings, SettingsChange };
 
 export interface Version {
   /** The epoch of the term that made it; 0: a bootstrap made it. */
@@ -25,37 +28,6 @@ export interface Member {
   since?: string;
 }
 
-/** Settings that must be the same on every sequencer of the cluster. */
-export interface AgreedSettings {
-  /** How long, and how many, keys are remembered to find duplicates. */
-  dedupMs: number;
-  dedupItems: number;
-  maxBlockBytes: number;
-  /** Who makes the blocks of the lane, and the format of their data (producers.ts). '': nobody has said yet. */
-  producer: string;
-  /** The settings that nobody has chosen yet (open-settings.ts). Absent: there are none. */
-  open?: readonly CountSetting[];
-  /** The format level of the lane (format/level.ts). Absent: level 1. */
-  level?: number;
-  /** What is added to an epoch to make a fence (fence.ts). Absent: nothing. Older releases keep it in `other`. */
-  fence?: FenceBase;
-  /** Only a store of the roster may lead (roster.ts). */
-  autoRecover?: boolean;
-  /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
-  lossless?: string;
-  /** `<a>-<b>:<time>`: each recovery from a to b has read every store on its roster (fork.ts). a began at `time`. */
-  losslessFrom?: string;
-  /** The block at which a generation began (provenance.ts). */
-  began?: string;
-  /** Settings that this version does not know. They are kept, so that an older version of the program drops none. */
-  other: Readonly<Record<string, string>>;
-}
-
-export type CountSetting = 'dedupMs' | 'dedupItems' | 'maxBlockBytes';
-export type SettingsChange = Readonly<
-  Partial<Omit<AgreedSettings, 'open' | 'other' | 'fence' | 'lossless' | 'losslessFrom' | 'began'>>
->;
-
 export interface Configuration {
   version: Version;
   settings: AgreedSettings;
@@ -63,50 +35,19 @@ export interface Configuration {
   members: readonly Member[];
 }
 
-export const DEFAULT_AGREED: AgreedSettings = {
-  dedupMs: 86_400_000,
-  dedupItems: 1_000_000,
-  maxBlockBytes: 1_048_576,
-  producer: '',
-  other: {},
-};
-export const LARGEST_BLOCK_BYTES = 16_777_216;
+export const DEFAULT_AGREED: AgreedSettings = withValues(
+  LANE_SETTINGS.map((setting) => setting.default),
+  {},
+);
 /** The most members, because a proof keeps one bit for each node. */
 const MAX_MEMBERS = 15;
 const MAX_CONFIGURATION_BYTES = 16_384;
 /** A term that has made this many is renewed before it makes another (VERSION has six digits for them). */
 export const MAX_TURN = 999_999;
 
-/** The settings that are numbers, and what each may be. */
-const COUNTS = [
-  { setting: 'dedupMs', name: 'dedup-ms', least: 0, most: MAX_NUMBER },
-  { setting: 'dedupItems', name: 'dedup-items', least: 0, most: MAX_NUMBER },
-  { setting: 'maxBlockBytes', name: 'max-block', least: 1024, most: LARGEST_BLOCK_BYTES },
-] as const;
-export const COUNT_SETTINGS: readonly CountSetting[] = COUNTS.map(({ setting }) => setting);
-const PRODUCER = 'producer';
-const OPEN = 'open';
-const LEVEL = 'format';
-const FENCE = 'fence';
-const AUTO = 'auto-recover';
-const LOSSLESS = 'lossless';
-const LOSSLESS_FROM = 'lossless-from';
-const BEGAN = 'began';
-const KNOWN_NAMES: readonly string[] = [
-  ...COUNTS.map(({ name }) => name),
-  PRODUCER,
-  OPEN,
-  LEVEL,
-  FENCE,
-  AUTO,
-  LOSSLESS,
-  LOSSLESS_FROM,
-  BEGAN,
-];
 const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
 const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,256})$/;
 const MEMBER = /^([^\s=@|]{1,255})=([^\s=@|]{1,512})@([^\s|#]{1,512})(?:#(\d{1,16}\.\d{1,6}))?$/;
-const WHOLE = /^(0|[1-9]\d{0,15})$/;
 
 /** null: the text is empty or unreadable. An unreadable text on an admitted node is damage. */
 export function parseConfiguration(text: string): Configuration | null {
@@ -167,50 +108,30 @@ function readSettings(words: readonly string[]): AgreedSettings | null {
     if (name === undefined || values.has(name)) return null;
     values.set(name, value!);
   }
-  const [dedupMs, dedupItems, maxBlockBytes] = COUNTS.map(({ name, least, most }) => {
-    const value = values.get(name) ?? '';
-    return WHOLE.test(value) && Number(value) >= least && Number(value) <= most ? Number(value) : null;
+  const known = LANE_SETTINGS.map((setting) => {
+    const text = values.get(setting.stored);
+    if (text === undefined) return setting.isRequired ? null : setting.default;
+    return setting.parse(text);
   });
-  if (dedupMs == null || dedupItems == null || maxBlockBytes == null) return null;
-  const other = Object.fromEntries([...values].filter(([name]) => !KNOWN_NAMES.includes(name)));
-  const marked = values.get(OPEN)?.split(',') ?? [];
-  const open = COUNTS.filter(({ name }) => marked.includes(name)).map(({ setting }) => setting);
-  const level = values.get(LEVEL);
-  if (level !== undefined && !/^[1-9]\d{0,5}$/.test(level)) return null;
-  const fence = values.get(FENCE);
-  if (fence !== undefined && !isFenceBase(fence)) return null;
-  return {
-    dedupMs,
-    dedupItems,
-    maxBlockBytes,
-    producer: values.get(PRODUCER) ?? '',
-    other,
-    ...(open.length > 0 && { open }),
-    ...(level !== undefined && { level: Number(level) }),
-    ...(fence !== undefined && { fence }),
-    ...(values.has(AUTO) && { autoRecover: true }),
-    ...(values.has(LOSSLESS) && { lossless: values.get(LOSSLESS)! }),
-    ...(values.has(LOSSLESS_FROM) && { losslessFrom: values.get(LOSSLESS_FROM)! }),
-    ...(values.has(BEGAN) && { began: values.get(BEGAN)! }),
-  };
+  const unknown = [...values].filter(([name]) => !LANE_SETTINGS.some(({ stored }) => stored === name));
+  return known.includes(null) ? null : withValues(known, Object.fromEntries(unknown));
+}
+
+/** `values` has the order of LANE_SETTINGS. */
+function withValues(values: readonly unknown[], other: AgreedSettings['other']): AgreedSettings {
+  const entries = LANE_SETTINGS.map(({ name }, at) => [name, values[at]] as const);
+  return { ...Object.fromEntries(entries.filter(([, value]) => value !== undefined)), other } as AgreedSettings;
 }
 
 /** The settings as a configuration holds them. */
 export function settingsText(settings: AgreedSettings): string {
-  const open = COUNTS.filter(({ setting }) => settings.open?.includes(setting)).map(({ name }) => name);
-  return [
-    ...COUNTS.map(({ name, setting }) => `${name}=${settings[setting]}`),
-    ...(settings.producer === '' ? [] : [`${PRODUCER}=${settings.producer}`]),
-    ...(open.length === 0 ? [] : [`${OPEN}=${open.join(',')}`]),
-    ...((settings.level ?? 1) === 1 ? [] : [`${LEVEL}=${settings.level}`]),
-    ...(settings.fence === undefined ? [] : [`${FENCE}=${settings.fence}`]),
-    ...(settings.autoRecover ? [`${AUTO}=on`] : []),
-    ...(settings.lossless === undefined ? [] : [`${LOSSLESS}=${settings.lossless}`]),
-    ...(settings.began === undefined ? [] : [`${BEGAN}=${settings.began}`]),
-    // New settings come last, where older releases write back those that they do not know.
-    ...(settings.losslessFrom === undefined ? [] : [`${LOSSLESS_FROM}=${settings.losslessFrom}`]),
-    ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`),
-  ].join(' ');
+  const known = LANE_SETTINGS.flatMap((setting) => {
+    const value = settings[setting.name];
+    if (value === undefined || (value === setting.default && !setting.isRequired)) return [];
+    const text = setting.format ? setting.format(value) : String(value);
+    return text === undefined ? [] : `${setting.stored}=${text}`;
+  });
+  return [...known, ...Object.entries(settings.other).map(([name, value]) => `${name}=${value}`)].join(' ');
 }
 
 /** Reads the result of `settingsText`. null: the text is empty or unreadable. */

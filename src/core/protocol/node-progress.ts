@@ -4,25 +4,13 @@
 import { backoffMs } from './backoff.js';
 import type { Configuration } from './configuration.js';
 import type { FillChase } from './fill-chase.js';
+import type { Standing } from './standing.js';
 import type { Epoch, Hash, HeadFacts, Height, Incarnation } from './types.js';
 
 /** Index of a node in the configured list, 0 … N−1. */
 export type NodeIndex = number;
 
-/** What a node's answers are worth to a term. */
-export type Standing =
-  /** promote_leader is under way. */
-  | 'promoting'
-  /** The node acknowledged its promotion before the first claim was sent. */
-  | 'promoted'
-  /** The node accepted the claim: what it accepts from now on counts. */
-  | 'claimed'
-  /** The node does not count for now. It is probed again later. */
-  | 'unclaimed'
-  /**
-   * The node is damaged, or contradicts this term. It does not count again in this term, unless a repair asks for it.
-   */
-  | 'quarantined';
+export type { Standing };
 
 /** The one call that is under way at a node. `id` grows with every call of the term. */
 type Busy =

@@ -2,8 +2,7 @@
 // contract (schemas/cluster.resize.json, schemas/cluster.set.json).
 import { withFlags } from '../../../core/base/given-step.js';
 import { advice, seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
-import { producerText } from '../../../core/protocol/producers.js';
-import { duration } from '../../../core/base/duration.js';
+import { describeSettings } from '../../../core/base/setting-text.js';
 import type { ChangeDone, ChangePlan, Retired } from '../../../core/change/operate/change-members.js';
 import type { MembersChange } from '../../../core/protocol/configuration.js';
 import type { Result } from '../result.js';
@@ -28,23 +27,7 @@ const ALREADY: Record<MembersChange['kind'], string> = {
 export function changeText(change: MembersChange): string {
   if (change.kind === 'add') return `add ${change.id} at ${change.url}`;
   if (change.kind === 'remove') return `remove ${change.id}`;
-  return `set ${settingsText(change.settings).join(', ')}`;
-}
-
-function settingsText({
-  dedupMs,
-  dedupItems,
-  maxBlockBytes,
-  producer,
-  autoRecover,
-}: Extract<MembersChange, { kind: 'set' }>['settings']): string[] {
-  return [
-    ...(dedupMs === undefined ? [] : [`de-duplication window ${duration(dedupMs)}`]),
-    ...(dedupItems === undefined ? [] : [`${dedupItems} keys in the de-duplication window`]),
-    ...(maxBlockBytes === undefined ? [] : [`max block size ${maxBlockBytes} bytes`]),
-    ...(producer === undefined ? [] : [`producer ${producerText(producer)}`]),
-    ...(autoRecover === undefined ? [] : [`automatic recovery ${autoRecover ? 'on' : 'off'}`]),
-  ];
+  return `set ${describeSettings(change.settings).join(', ')}`;
 }
 
 /** The question and the answer of a change of members or settings, for the home lane. */

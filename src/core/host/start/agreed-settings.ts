@@ -1,7 +1,8 @@
 // The settings that decide what a block means: the de-duplication window, how many keys it holds, the largest block,
 // and the producer of the lane. They are part of the cluster's configuration, so that every sequencer uses the same
 // values (docs/PROTOCOL.md section 10). With two different windows an item could be sequenced twice after a hand-over.
-import { formatDuration, formatSize } from '../../base/units.js';
+import { formatSettingValue } from '../../base/setting-text.js';
+import { NUMERIC_SETTINGS, type NamedNumericSetting, type NumericName } from '../../protocol/lane-settings.js';
 import { producerText } from '../../protocol/producers.js';
 import { FORMAT_LEVEL } from '../../format/level.js';
 import { newest, type AgreedSettings } from '../../protocol/configuration.js';
@@ -16,33 +17,15 @@ interface Given<T> {
   from: string;
 }
 
-export interface AgreedGiven {
-  keepMs: Given<number>;
-  keepItems: Given<number>;
-  maxBlockBytes: Given<number>;
+export interface AgreedGiven extends Record<NumericName, Given<number>> {
   /** As a lane agrees on it. '': nobody says. */
   producer: Given<string>;
 }
 
-const COUNTS = [
-  { name: 'dedupMs', key: 'keepMs', flag: 'dedup-window', what: 'de-duplication window', text: formatDuration },
-  {
-    name: 'dedupItems',
-    key: 'keepItems',
-    flag: 'dedup-items',
-    what: 'number of remembered keys for de-duplication',
-    text: String,
-  },
-  { name: 'maxBlockBytes', key: 'maxBlockBytes', flag: 'max-block-bytes', what: 'largest block', text: formatSize },
-] as const;
-
 /** The values that were named by a flag, a variable or a file. */
-export function chosenSettings({ keepMs, keepItems, maxBlockBytes }: AgreedGiven): ChosenSettings {
-  return {
-    ...(keepMs.origin !== 'default' && { dedupMs: keepMs.value }),
-    ...(keepItems.origin !== 'default' && { dedupItems: keepItems.value }),
-    ...(maxBlockBytes.origin !== 'default' && { maxBlockBytes: maxBlockBytes.value }),
-  };
+export function chosenSettings(given: AgreedGiven): ChosenSettings {
+  const named = NUMERIC_SETTINGS.filter(({ name }) => given[name].origin !== 'default');
+  return Object.fromEntries(named.map(({ name }) => [name, given[name].value]));
 }
 
 /** The settings that a new cluster starts with. */
@@ -62,14 +45,14 @@ export function agreedBy(
 ): AgreedSettings {
   const agreed = newest(...views.map(({ config }) => config))?.settings ?? null;
   const working = workingSettings(agreed, chosen);
-  const differing = COUNTS.filter(({ name }) => (chosen[name] ?? working[name]) !== working[name]);
+  const differing = NUMERIC_SETTINGS.filter(({ name }) => (chosen[name] ?? working[name]) !== working[name]);
   if (differing.length > 0)
     throw otherSettings(
       differing
         .map(
-          ({ name, key, what, text }) =>
-            `the ${what} is ${text(working[name])} in this cluster, but ${given[key].from} sets it to ` +
-            `${text(given[key].value)}`,
+          (one) =>
+            `the ${one.label} is ${formatSettingValue(one, working[one.name])} in this cluster, but ` +
+            `${given[one.name].from} sets it to ${formatSettingValue(one, given[one.name].value)}`,
         )
         .join('; '),
       flagsOf(differing, given),
@@ -87,7 +70,7 @@ export function agreedForNow(given: AgreedGiven, views: readonly Pick<NodeView, 
 
 /** What `--adopt-nodes` agrees on by default. '' when every setting was named. */
 export function adoptedDefaults(given: AgreedGiven): string {
-  const defaults = COUNTS.filter(({ key }) => given[key].origin === 'default');
+  const defaults = NUMERIC_SETTINGS.filter(({ name }) => given[name].origin === 'default');
   if (defaults.length === 0) return '';
   return (
     `--adopt-nodes records the default settings ${flagsOf(defaults, given)}. If the former ` +
@@ -96,8 +79,8 @@ export function adoptedDefaults(given: AgreedGiven): string {
   );
 }
 
-function flagsOf(counts: readonly (typeof COUNTS)[number][], given: AgreedGiven): string {
-  return counts.map(({ key, flag, text }) => `--${flag} ${text(given[key].value)}`).join(' ');
+function flagsOf(settings: readonly NamedNumericSetting[], given: AgreedGiven): string {
+  return settings.map((one) => `--${one.flag} ${formatSettingValue(one, given[one.name].value)}`).join(' ');
 }
 
 /** A sequencer always has a producer, so it is compared also when nobody named one. */

@@ -1,16 +1,12 @@
 // Completes the agreed settings of a lane, and detects when this sequencer contradicts them (docs/PROTOCOL.md section
 // 10). The first leader records on the nodes what is still undecided: the producer, the open settings, and a format
 // level that was raised while nobody led. All of it goes into one change, so it costs one renewal of the term.
-import { COUNT_SETTINGS, type Configuration, type CountSetting } from '../../protocol/configuration.js';
+import { formatSettingValue } from '../../base/setting-text.js';
+import type { Configuration } from '../../protocol/configuration.js';
+import { NUMERIC_SETTINGS, type NamedNumericSetting } from '../../protocol/lane-settings.js';
 import { closing, isOpen, type ChosenSettings } from '../../protocol/open-settings.js';
 import type { LaneProducer } from './lane-producer.js';
 import type { TermDriver } from './term-driver.js';
-
-const IN_WORDS: Record<CountSetting, (value: number) => string> = {
-  dedupMs: (value) => `a de-duplication window of ${value} ms`,
-  dedupItems: (value) => `${value} remembered keys`,
-  maxBlockBytes: (value) => `a maximum block size of ${value} bytes`,
-};
 
 export interface LaneSettingsOptions {
   /** Null: this sequencer only holds the lane, and its producer does not concern it. */
@@ -25,25 +21,31 @@ export interface LaneSettingsOptions {
 
 export class LaneSettings {
   /** Its chosen values that the lane has not confirmed yet. After that an operator may change them under it. */
-  private unconfirmed: CountSetting[];
+  private unconfirmed: NamedNumericSetting[];
 
   constructor(private readonly options: LaneSettingsOptions) {
-    this.unconfirmed = COUNT_SETTINGS.filter((name) => options.chosen[name] !== undefined);
+    this.unconfirmed = NUMERIC_SETTINGS.filter(({ name }) => options.chosen[name] !== undefined);
   }
 
   /** Why this sequencer must make no blocks here, if there is a reason. `atHead`: its store has what was committed. */
   conflict(atHead: boolean): { about: 'producer' | 'count'; why: string } | undefined {
     const { producer, chosen, configuration } = this.options;
     const settings = configuration()?.settings ?? null;
-    this.unconfirmed = this.unconfirmed.filter((name) => isOpen(settings, name) || settings![name] !== chosen[name]);
+    this.unconfirmed = this.unconfirmed.filter(
+      ({ name }) => isOpen(settings, name) || settings![name] !== chosen[name],
+    );
     if (this.unconfirmed.length === 0) this.options.confirmed?.();
-    const name = this.unconfirmed.find((one) => !isOpen(settings, one));
-    if (name === undefined) {
+    const differing = this.unconfirmed.find(({ name }) => !isOpen(settings, name));
+    if (differing === undefined) {
       const why = producer?.conflict(atHead);
       return why ? { about: 'producer', why } : undefined;
     }
-    const [agreed, own] = [settings![name], chosen[name]!].map(IN_WORDS[name]);
-    return { about: 'count', why: `this lane uses ${agreed}, but this sequencer was started with ${own}` };
+    const { name, label } = differing;
+    const [agreed, own] = [settings![name], chosen[name]!].map((value) => formatSettingValue(differing, value));
+    return {
+      about: 'count',
+      why: `the ${label} is ${agreed} in this lane, but this sequencer was started with ${own}`,
+    };
   }
 
   /** A leader calls it after each commit, until the nodes have noted everything. */
