@@ -73,10 +73,10 @@ export async function openRunStore(
     });
   // A fleet only holds the default lane, without its child.
   const hasOwnChild = (lane: string): boolean => settings.exec !== null && !(isFleet && lane === DEFAULT_LANE);
-  const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, agreed) => {
+  const openStore: RunStore['openStore'] = async ({ cluster: name, lane }, agreed, fetchHead) => {
     const about = { cluster: familyOf(name), lane, generation: generationOf(name) };
     const options = { ...about, keepItems: agreed.dedupItems, keepMs: agreed.dedupMs, agreed };
-    const store = await stores.lane(options);
+    const store = await stores.lane({ ...options, fetchHead });
     // Only now, so that a start on the wrong store does not take its name.
     await stores.noteOwner(settings.id);
     if (hasOwnChild(lane)) await stores.noteChild(lane, true);

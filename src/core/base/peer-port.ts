@@ -1,5 +1,5 @@
 // The port through which a lane reads from other sequencers. adapters/serve/http-peers.ts implements it over HTTP.
-import type { Height } from '../protocol/types.js';
+import type { Hash, Height } from '../protocol/types.js';
 import type { CommittedBlock } from './public-types.js';
 
 export interface PeerPort {
@@ -11,6 +11,9 @@ export interface PeerPort {
   /** The peer's lowest stored block, and the first block of its de-duplication window. Throws if it does not answer. */
   lowestHeights(url: string, signal: AbortSignal): Promise<{ firstHeight: Height; keysFrom: Height }>;
 }
+
+/** Finds a block by its hash outside the local store. Returns undefined when no copy has it. */
+export type FetchBlock = (height: Height, hash: Hash) => Promise<CommittedBlock | undefined>;
 
 function unreachable(url: string): never {
   throw new Error(`this process has no connection to the peer ${url}`);

@@ -108,7 +108,7 @@ function answerOf(value: unknown): Answer {
 
 function headsOf(value: unknown): Map<string, Head> {
   const head = { cluster: word, height: whole, hash: word, config: word, provenance: optional(provenanceOf) };
-  return mapOf(value, (one) => shaped<Head>(one, head));
+  return mapOf(value, (one) => shaped<Head>(one, { ...head, isIntact: optional((flag) => flag === true) }));
 }
 
 function provenanceOf(value: unknown): Provenance {
@@ -120,7 +120,7 @@ export function parseStoredHeads(rows: unknown): Map<string, Head> | undefined {
   if (!Array.isArray(rows)) return undefined;
   const head = { lane: word, cluster: word, height: whole, hash: word, provenance: optional(provenanceOf) };
   return unlessDamaged(() => {
-    const heads = rows.map((row) => shaped<Omit<Head, 'config'> & { lane: string }>(row, head));
+    const heads = rows.map((row) => shaped<Omit<Head, 'config' | 'isIntact'> & { lane: string }>(row, head));
     return new Map(heads.map(({ lane, ...one }) => [lane, { ...one, config: '' }]));
   });
 }

@@ -184,7 +184,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,
     eventLoop: ports.eventLoop,
-    peers: path === null ? [] : settings.peers.map((peer) => below(peer, path)),
+    peers: peersOf(settings, seat),
     ...(comparesProducer && { agreedProducer: { own: settings.producer, adopts: settings.adoptProducer } }),
     ...(instance !== undefined && { instance }),
     peerPort,
@@ -208,6 +208,11 @@ function inboxOf(
     retryAfterMs: timing.blockTimeMs,
     unknownAfterMs: UNKNOWN_AFTER_LEASES * timing.ttlMs,
   });
+}
+
+/** The addresses of the lane at the hosts of `--peer`. */
+export function peersOf({ peers }: LaneSettings, { path }: LaneSeat): string[] {
+  return path === null ? [] : peers.map((peer) => below(peer, path));
 }
 
 function below(url: string, path: string): string {

@@ -10,7 +10,7 @@ import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
 import type { CatchUpOptions } from '../lane/follow/catch-up.js';
 import type { ClientTls } from '../base/http-call.js';
-import type { PeerPort } from '../base/peer-port.js';
+import type { FetchBlock, PeerPort } from '../base/peer-port.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
 import type { FolderAtHand } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../base/trimmed.js';
@@ -104,7 +104,7 @@ export interface HostPorts extends LanePorts {
   peerToken?: () => string;
   peerTls?: () => ClientTls;
   /** A lane's chain in the host's one store. Closing that store closes the chains that are still open. */
-  openStore(identity: ClusterIdentity, agreed: AgreedSettings): Promise<ChainStore>;
+  openStore(identity: ClusterIdentity, agreed: AgreedSettings, fetchHead?: FetchBlock): Promise<ChainStore>;
   /** Resolves when the store has synced this copy of the lane registry. */
   keepRegistry?(copy: RegistryCopy): Promise<void>;
   /** The store notes whether any sequencer of a lane has a child. It knows already where this host has one. */

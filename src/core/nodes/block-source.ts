@@ -73,7 +73,7 @@ export interface AnchoredRange {
 /** The trusted hash at a height, if there is one. */
 type HashLookup = (height: Height) => Hash | undefined;
 
-interface SuppliedBlock {
+export interface SuppliedBlock {
   block: CommittedBlock;
   copy: BlockCopy;
 }

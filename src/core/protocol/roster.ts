@@ -104,6 +104,8 @@ export interface Head {
   config: string;
   /** Absent in a post of release 0.2.0, and for a head that cannot be read. */
   provenance?: Provenance | undefined;
+  /** In an answer: whether the block at the head matches its hash. Absent before release 0.5.0. */
+  isIntact?: boolean | undefined;
 }
 
 export interface Answer {
@@ -306,5 +308,9 @@ export function recovererOf(lane: string, answers: ReadonlyMap<string, Answer>):
   };
   const top = Math.max(...[...answers.keys()].map(heightAt));
   const highest = [...answers.keys()].filter((id) => heightAt(id) === top).sort();
-  return highest[[...lane].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % highest.length]!;
+  const chosen = highest[[...lane].reduce((sum, letter) => sum + letter.charCodeAt(0), 0) % highest.length]!;
+  const headAt = (id: string): Head | undefined => answers.get(id)!.heads.get(lane);
+  if (headAt(chosen)?.isIntact !== false) return chosen;
+  // Older releases ignore `isIntact`. Only stores that report it give up or take over a lane, so no two recover it.
+  return highest.find((id) => headAt(id)?.isIntact && headAt(id)?.hash === headAt(chosen)?.hash) ?? chosen;
 }

@@ -3,6 +3,7 @@
 // own window of keys, and its own check when it is opened.
 import { existsSync } from 'node:fs';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
+import type { FetchBlock } from '../../base/peer-port.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import type { NodeListRecord } from '../../base/store-folder.js';
 import { genesisHash } from '../../format/block.js';
@@ -20,6 +21,7 @@ import { RecentRecords } from './recent-records.js';
 import { noteOwner } from './owner-record.js';
 import { createStoreDirectory } from './permissions.js';
 import { readProof, writeProof } from './proof-record.js';
+import { repairHead } from './proven.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { readRosterRecord, writeNodeList, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
@@ -41,7 +43,11 @@ export interface StoreOpening extends StoreWatcher {
 }
 
 /** `agreed`: the settings of `generation`. Without them the chain's generation stays unproven. */
-type LaneOptions = Omit<StoreOptions, 'dir'> & { agreed?: Pick<AgreedSettings, 'lossless' | 'began' | 'fence'> };
+type LaneOptions = Omit<StoreOptions, 'dir'> & {
+  agreed?: Pick<AgreedSettings, 'lossless' | 'began' | 'fence'>;
+  /** Called when the head block is damaged. Without an intact copy, the chain is refused. */
+  fetchHead?: FetchBlock | undefined;
+};
 
 export class LaneStores {
   private readonly open = new Set<LmdbStore>();
@@ -131,10 +137,11 @@ export class LaneStores {
   /** The generation and its proof share a transaction. */
   private async claim(
     file: ChainFile,
-    { cluster, lane, generation = 0, agreed }: LaneOptions,
+    { cluster, lane, generation = 0, agreed, fetchHead }: LaneOptions,
   ): Promise<{ head: StoredHeader | undefined; proof: GenerationProof | undefined }> {
     const about = readAbout(file, this.dir);
     if (about !== undefined) requireOwn(about, this.dir, { cluster, lane });
+    if (about && fetchHead) await repairHead(file, this.dir, fetchHead);
     const head = about && verifiedHead(file, this.dir, { cluster, lane });
     const { height, hash } = head ?? { height: 0, hash: genesisHash(cluster, lane) };
     const kept = readProof(file);

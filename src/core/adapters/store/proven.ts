@@ -3,11 +3,21 @@
 // block or none. The height of a damaged block is remembered until the block is repaired.
 import { blockHash } from '../../format/block.js';
 import { keysOf } from '../../format/items.js';
+import type { FetchBlock } from '../../base/peer-port.js';
 import type { CommittedBlock, DamagedBlock } from '../../base/ports.js';
 import type { Block, Hash, Height } from '../../protocol/types.js';
-import { putBlock, readBlock, readHeader, type ChainFile } from './chain-file.js';
+import { lastHeight, putBlock, readBlock, readHeader, written, type ChainFile } from './chain-file.js';
 import { headerOf, type StoredHeader } from './records.js';
 import { lmdbSays } from './store-errors.js';
+
+/** Replaces a damaged head block with a copy that has the hash in the stored header. Throws STORE_WRITE_FAILED. */
+export async function repairHead(file: ChainFile, dir: string, fetch: FetchBlock): Promise<void> {
+  const blocks = new ProvenBlocks(file);
+  const header = blocks.header(lastHeight(file));
+  if (header === undefined || blocks.read(header.height) !== undefined) return;
+  const copy = await fetch(header.height, header.hash);
+  if (copy !== undefined && blocks.proves(copy, undefined)) await written(dir, blocks.repair(copy));
+}
 
 export class ProvenBlocks {
   private readonly known = new Map<Height, DamagedBlock>();

@@ -5,7 +5,6 @@ import { generationOf } from '../../format/generation.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { beginningOf, generationTime, isEarlier, type Provenance } from '../../protocol/provenance.js';
 import type { Fork } from '../../protocol/roster.js';
-import type { Height } from '../../protocol/types.js';
 import { hashAt, topOf, type AnsweringNode, type Chain, type Retention, type StoreEvidence } from './evidence.js';
 
 /** A chain that a node or a store shows. */
@@ -19,8 +18,8 @@ export interface Candidate {
 
 export interface Chosen {
   chain: Chain;
-  /** Where payloads come from: the node, and from `storeFrom` on the store. */
-  source: { node: string; store: string; storeFrom: Height };
+  /** The node and the store that showed the chain, or ''. They are asked first for its payloads. */
+  source: { node: string; store: string };
 }
 
 /** What Redis stores for each block besides its payload. */
@@ -96,8 +95,7 @@ export function chooseChain(all: readonly Candidate[]): Chosen | null {
       );
     });
   if (best === undefined) return null;
-  if (!best.store)
-    return { chain: best.chain, source: { node: best.id, store: '', storeFrom: Number.MAX_SAFE_INTEGER } };
+  if (!best.store) return { chain: best.chain, source: { node: best.id, store: '' } };
   // A store shows only its newest blocks here. The blocks below come from a node whose chain it continues.
   const { floor, floorHash, links } = best.chain;
   const below = readable
@@ -111,7 +109,7 @@ export function chooseChain(all: readonly Candidate[]): Chosen | null {
           floorHash: below.chain.floorHash,
           links: [...below.chain.links.filter((link) => link.height <= floor), ...links],
         };
-  return { chain, source: { node: below?.id ?? '', store: best.id, storeFrom: floor + 1 } };
+  return { chain, source: { node: below?.id ?? '', store: best.id } };
 }
 
 /**
@@ -136,12 +134,13 @@ export function outdoing(all: readonly Candidate[], chosen: Chosen | null): Stor
   );
 }
 
-/** The newest blocks of the chain that fit the retention and the memory of every node: at least the head. */
+/** The newest intact blocks that fit the retention and the memory of every node: at least the head. */
 export function retained(chain: Chain, room: number, retention: Retention | undefined): Chain {
   const { retainBlocks = Infinity, retainBytes = DEFAULT_LIMITS.retainBytes } = retention ?? {};
   let count = 0;
   let bytes = 0;
   for (const link of chain.links.toReversed()) {
+    if (link.isDamaged) break;
     bytes += link.bytes ?? 0;
     if (count > 0 && (count >= retainBlocks || bytes > retainBytes || bytes + count * ENTRY_BYTES > room)) break;
     count += 1;

@@ -14,6 +14,14 @@ export interface Link {
   parent: Hash;
   epoch: Epoch;
   bytes?: number | undefined;
+  /** No intact copy of the block was read. Its hash comes from the next block, and its other fields are unknown. */
+  isDamaged?: boolean;
+}
+
+export interface StoreDamage {
+  height: Height;
+  /** The node or store that has supplied an intact copy of the block. */
+  suppliedBy: string | undefined;
 }
 
 /** Blocks floor+1 … top, linked, every hash recomputed. */
@@ -60,6 +68,8 @@ export interface StoreEvidence {
   seat?: (Seat & { isRunning: boolean }) | undefined;
   /** The id of the sequencer that runs on it, or did so last. */
   owner?: string | undefined;
+  /** In ascending order. When its head is damaged and has no intact copy, `chain` ends below the head. */
+  damaged?: readonly StoreDamage[];
   /** The time of its newest block. */
   timeMs?: number | undefined;
 }

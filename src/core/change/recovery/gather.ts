@@ -4,6 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { NodePort } from '../../base/ports.js';
 import { memberOf, newest } from '../../protocol/configuration.js';
 import type { Presence } from '../../protocol/types.js';
+import { recoverySource, replaceDamagedBlocks } from './damaged-blocks.js';
 import { topOf, type Evidence, type NodeEvidence, type StoreEvidence } from './evidence.js';
 import { headEvidence, leastRetention, withAnnounced, type KnownStore, type ReadHere } from './known-stores.js';
 import { nodeEvidence, runIdAt, type NodeReading } from './read-node.js';
@@ -69,9 +70,12 @@ export async function gather(options: GatherOptions): Promise<Gathered> {
     ...(reported ? [...reported, ...asked.filter(({ leads }) => leads)] : asked.filter(isOpen)),
     ...shown.flatMap(({ store, evidence }) => (evidence === null ? [] : { ...evidence, seat: store.seat })),
   ];
+  const distinct = stores.filter((store, at) => stores.findIndex((other) => other.id === store.id) === at);
+  const holding = options.readers.filter(({ id }) => nodes.some((node) => node.id === id && node.view?.length));
+  const source = recoverySource(blocks, holding);
   return {
     nodes,
-    stores: stores.filter((store, at) => stores.findIndex((other) => other.id === store.id) === at),
+    stores: await Promise.all(distinct.map((store) => replaceDamagedBlocks(store, blocks, source))),
     without: shown.flatMap(({ store, evidence }) => (evidence === null ? store.seat.name : [])),
     retention,
     blocks,

@@ -29,6 +29,7 @@ import {
   type Candidate,
   type Chosen,
 } from './choose-chain.js';
+import { damageDoubts, describeDamage } from './damaged-blocks.js';
 import { doubt, passStore, riskOf, type Doubt } from './doubts.js';
 import {
   blockText,
@@ -84,6 +85,8 @@ export interface RecoveryPlan {
   stores: { id: string; url: string; finding: string }[];
   /** Those of them that showed a chain. */
   storesRead: string[];
+  /** Sentences that name the damaged blocks of the stores. */
+  damage: string[];
   /** Why this may lose blocks, unlike a restart. Unless the risk is `none`, they need `--accept-possible-loss`. */
   doubts: Doubt[];
   /** Further reasons why the risk is not `none`. They need no flag, because released command lines have none. */
@@ -151,11 +154,12 @@ export function decideRecovery(evidence: Evidence, named: string): RecoveryDecis
   const side = chosenSide(candidates, scene.roster?.fork);
   const best = chooseChain(side);
   const outdone = outdoneByRunning(side, best);
-  if (outdone !== null) return outdone;
+  const damage = describeDamage(scene.stores);
+  if (outdone !== null) return { ...outdone, why: [...damage, outdone.why].join('; ') };
   const chosen = best ?? fromGenesis(scene);
   if (chosen === null) {
     const texts = unasked(scene, 0).map(({ text }) => text);
-    const why = ['no node or reachable store holds a chain that can be verified', ...texts];
+    const why = ['no node or reachable store holds a chain that can be verified', ...damage, ...texts];
     return impossible('NOTHING_TO_RECOVER_FROM', why.join('; '));
   }
   // Old servers that are only cut off do no harm when nobody is left who may lead their generation.
@@ -284,7 +288,7 @@ function nothingToDecide(scene: Scene): Impossible | null {
 
 function fromGenesis({ emptyChain }: Scene): Start | null {
   if (emptyChain === undefined) return null;
-  const source = { node: '', store: '', storeFrom: 1 };
+  const source = { node: '', store: '' };
   return { chain: { floor: 0, floorHash: emptyChain.genesis, links: [] }, source, emptyChain };
 }
 
@@ -362,6 +366,7 @@ function planOf(
   const hasEveryStore = isVouched || (hasRoster && unreadStores(scene).length === 0);
   const doubts = [
     ...forkDoubts(scene, whole),
+    ...damageDoubts(candidates),
     ...droppedCommits(scene, whole),
     ...[...nodes, ...stores].flatMap((one) => one.doubt ?? []),
     ...(isVouched ? [] : [...unasked(scene, height), ...interruptedRecovery(scene, height)]),
@@ -383,6 +388,7 @@ function planOf(
     storesRead: scene.stores.flatMap(({ id, chain: held }) => (held === null ? [] : id)),
     // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
+    damage: describeDamage(scene.stores),
     unproven,
     hasRoster,
     isForked: scene.roster?.fork !== undefined,

@@ -1,9 +1,11 @@
-// Reads the newest blocks of one store for a recovery, from its sequencer or from the disk, and verifies each.
+// Reads the newest blocks of one store for a recovery, from its sequencer or from the disk, and verifies each. A
+// damaged block becomes a placeholder, which damaged-blocks.ts resolves.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
-import { describeForeignAnswer, parseObject, sequencerErrorOf } from '../../base/http-answer.js';
+import type { SequencerError } from '../../base/http-answer.js';
 import { httpCall } from '../../base/http-call.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import { BlockTrimmed } from '../../base/trimmed.js';
 import { blockHash } from '../../format/block.js';
 import { parseProvenance } from '../../format/roster-text.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
@@ -98,18 +100,10 @@ export async function storeEvidence(
   if (height === 0) return { ...shown, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
   const from = Math.max(firstHeight, Math.min(lowest ?? height, height) - STORE_DEPTH);
   try {
-    const first = await oneBlock(url, from, access, signal);
-    const own = new Map<number, CommittedBlock>([[first.height, first]]);
-    const links: Link[] = [linkOf(first)];
-    if (from < height) {
-      for await (const block of fetchFromPeer({ url, after: first, to: height, signal, ...access })) {
-        own.set(block.height, block);
-        links.push(linkOf(block));
-      }
-    }
+    const own = await fetchIntactBlocks(url, from, height, options);
+    const read = chainOf(own.values(), from, { height, hash });
     blocks.set(id, own);
-    const chain = { floor: first.height - 1, floorHash: first.parent, links };
-    return { ...shown, chain, why: '', timeMs: own.get(height)?.timestamp };
+    return { ...shown, ...read };
   } catch (error) {
     return {
       id,
@@ -128,44 +122,62 @@ async function confirmsHead(url: string, access: SequencerAccess, signal: AbortS
   return answer.outcome === 'answered' && answer.status === 200;
 }
 
-async function oneBlock(
+/** A sequencer ends its feed at a damaged block, so the feed is opened again above that block. */
+async function fetchIntactBlocks(
   url: string,
-  height: number,
-  access: SequencerAccess,
-  signal: AbortSignal,
-): Promise<CommittedBlock> {
-  const answer = await httpCall({
-    url,
-    path: `/v1/blocks/${height}`,
-    ...access,
-    limitMs: HTTP_MS,
-    connectMs: HTTP_MS,
-    sliding: true,
-    maxReplyBytes: 32 * 1024 * 1024,
-    signal,
-  });
-  if (answer.outcome !== 'answered') throw new Error(answer.why);
-  const said = parseObject(answer.body);
-  const error = sequencerErrorOf(said);
-  if (error)
-    throw new Error(`the sequencer responded with HTTP ${answer.status} for block ${height}: ${error.message}`);
-  if (answer.status !== 200) throw new Error(describeForeignAnswer(answer));
-  const value = said as (Omit<CommittedBlock, 'data'> & { data: string }) | undefined;
-  const block = value === undefined ? undefined : { ...value, data: Buffer.from(String(value.data), 'base64') };
-  if (block === undefined || block.height !== height || !isHash(block.parent) || blockHash(block) !== block.hash)
-    throw new Error(`block ${height} does not match its hash`);
-  return {
-    height,
-    hash: block.hash,
-    parent: block.parent,
-    timestamp: block.timestamp,
-    epoch: block.epoch,
-    data: block.data,
-  };
+  from: number,
+  to: number,
+  { http, signal }: StoreReading,
+): Promise<Map<number, CommittedBlock>> {
+  const blocks = new Map<number, CommittedBlock>();
+  for (let next = from; next <= to; next++) {
+    let isDamaged = false;
+    const onRefusal = ({ code }: SequencerError): void => void (isDamaged = code === 'STORE_DAMAGED');
+    const after = { height: next - 1, hash: null };
+    try {
+      for await (const block of fetchFromPeer({ url, after, to, signal, onRefusal, ...http }))
+        blocks.set(next++, block);
+    } catch (error) {
+      if (!isDamaged) throw error;
+    }
+  }
+  return blocks;
 }
 
-function isHash(text: unknown): text is Hash {
-  return typeof text === 'string' && /^[0-9a-f]{64}$/.test(text);
+function* readIntactBlocks(store: StoreAtHand, from: number, to: number): Generator<CommittedBlock> {
+  for (let next = from; next <= to; next++) {
+    try {
+      for (const block of store.range(next)) {
+        if (block.height !== next || blockHash(block) !== block.hash) break;
+        yield block;
+        if (++next > to) return;
+      }
+    } catch (error) {
+      if (!(error instanceof SeqError) || error instanceof BlockTrimmed) throw error;
+    }
+  }
+}
+
+/** Each height from `from` to the head that is missing in `intact` gets a placeholder. */
+function chainOf(
+  intact: Iterable<CommittedBlock>,
+  from: number,
+  head: { height: number; hash: Hash },
+): Pick<StoreEvidence, 'chain' | 'why' | 'timeMs'> {
+  const links = Array.from({ length: head.height - from + 1 }, (_, at): Link => {
+    const height = from + at;
+    return { height, hash: height === head.height ? head.hash : '', parent: '', epoch: 0, isDamaged: true };
+  });
+  let timeMs = 0;
+  for (const block of intact) {
+    const previous = links[block.height - from - 1];
+    if (previous && !previous.isDamaged && previous.hash !== block.parent)
+      return { chain: null, why: `its block ${block.height} does not link to block ${previous.height}` };
+    links[block.height - from] = linkOf(block);
+    timeMs = block.timestamp;
+  }
+  if (links.length === 0) return { chain: null, why: 'it has missing blocks' };
+  return { chain: { floor: from - 1, floorHash: links[0]!.parent, links }, why: '', timeMs };
 }
 
 export function headOf(store: StoreAtHand): number {
@@ -223,24 +235,10 @@ export function evidenceAtHand(
     if (height === 0) return { ...none, provenance, chain: { floor: 0, floorHash: hash, links: [] }, why: '' };
     const wanted = Math.min(Math.min(lowest, height) - STORE_DEPTH, neededByLaggards(store, height, options));
     const from = Math.max(store.first?.() ?? 1, height - MOST_AT_HAND, wanted);
-    let timeMs = 0;
-    const links: Link[] = [];
-    for (const block of store.range(from)) {
-      const last = links.at(-1);
-      if (
-        blockHash(block) !== block.hash ||
-        block.height !== from + links.length ||
-        (last !== undefined && block.parent !== last.hash)
-      )
-        return { ...none, why: `its block ${block.height} is damaged` };
-      timeMs = block.timestamp;
-      links.push(linkOf(block));
-    }
-    const first = links[0];
-    if (first === undefined || links.length < height - from + 1) return { ...none, why: 'it has missing blocks' };
+    const read = chainOf(readIntactBlocks(store, from, height), from, { height, hash });
     // The payloads are read again when the nodes are filled: together they may be larger than the memory.
     blocks.set(id, { get: (at) => blockAt(store, at) });
-    return { ...none, chain: { floor: first.height - 1, floorHash: first.parent, links }, why: '', provenance, timeMs };
+    return { ...none, ...read, provenance };
   } catch (error) {
     return { ...none, why: `its blocks could not be read: ${error instanceof Error ? error.message : String(error)}` };
   }

@@ -10,6 +10,9 @@ import { configurationText } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../../protocol/types.js';
 import { bounded } from '../../nodes/ask-all.js';
+import { BlockUnavailable, type BlockSource } from '../../nodes/block-source.js';
+import { recoverySource } from './damaged-blocks.js';
+import type { Link } from './evidence.js';
 import type { Gathered } from './gather.js';
 import type { NodePlan, RecoveryDecision, RecoveryPlan } from './plan.js';
 import { RECOVERY_NONCE } from './stand-ins.js';
@@ -79,10 +82,12 @@ export async function carryOut(
     return reply;
   });
 
+  const readers = options.readers.filter(({ id }) => named.has(id));
+  const source = recoverySource(gathered.blocks, readers, [plan.source.store, plan.source.node]);
   for (const { one, node } of work) {
     if (one.action === 'keep') continue;
     step(`filling ${one.id}`);
-    await fill({ one, node, by: { ...by, ...challenges.get(one.id) } }, { plan, gathered, options });
+    await fill({ one, node, by: { ...by, ...challenges.get(one.id) } }, { plan, source, options });
   }
   step('admitting every node');
   const { height: head, hash: headHash } = plan.top;
@@ -164,10 +169,10 @@ async function fill(
     node,
     by,
   }: { one: NodePlan; node: NodePort; by: { owner: string; epoch: number; nonce: string; challenge?: string } },
-  { plan, gathered, options }: { plan: RecoveryPlan; gathered: Gathered; options: RecoverOptions },
+  { plan, source, options }: { plan: RecoveryPlan; source: BlockSource; options: RecoverOptions },
 ): Promise<void> {
   for (let from = one.fillFrom; from <= plan.top.height;) {
-    const blocks = await blocksFrom(from, plan, gathered, options);
+    const blocks = await blocksFrom(from, plan, source, options);
     const replies = await node.backfill({ ...by, ttlMs: LOCK_MS, mode: 'repair', blocks }, 10_000);
     const bad = replies.find((reply) => reply.outcome !== 'accepted');
     if (bad) throw brokenOff(options, [`${one.id} could not be backfilled at height ${from}: ${describeReply(bad)}`]);
@@ -179,45 +184,27 @@ async function fill(
 async function blocksFrom(
   from: number,
   plan: RecoveryPlan,
-  gathered: Gathered,
+  source: BlockSource,
   options: RecoverOptions,
 ): Promise<{ block: Block; entryEpoch: number }[]> {
-  const { chain, source, top } = plan;
-  const found: (Block & { epoch: number })[] = [];
-  if (from >= source.storeFrom) {
-    const blocks = gathered.blocks.get(source.store)!;
-    for (let height = from, bytes = 0; height <= top.height && found.length < BATCH && bytes < BATCH_BYTES; height++) {
-      const block = blocks.get(height);
-      if (block === undefined) break;
-      found.push(block);
-      bytes += block.data.byteLength;
-    }
-  } else {
-    const reader = options.readers.find((node) => node.id === source.node) as NodePort;
-    const read = await reader.read(
-      { from, to: Math.min(top.height, source.storeFrom - 1), limit: BATCH, data: true },
-      10_000,
-    );
-    if (read.outcome !== 'accepted')
-      throw brokenOff(options, [`${source.node} could not be read: ${describeReply(read)}`]);
-    for (const entry of read.value.entries) if (entry.data) found.push({ ...entry, data: entry.data });
+  const linkAt = (height: number): Link => plan.chain.links[height - plan.chain.floor - 1]!;
+  const last = Math.min(plan.top.height, from + BATCH - 1);
+  let to = from;
+  for (let bytes = linkAt(from).bytes ?? 0; to < last; to++) {
+    bytes += linkAt(to + 1).bytes ?? 0;
+    if (bytes > BATCH_BYTES) break;
   }
   const batch: { block: Block; entryEpoch: number }[] = [];
-  let bytes = 0;
-  for (const { height, hash, parent, timestamp, data, epoch } of found) {
-    if (
-      height !== from + batch.length ||
-      hash !== chain.links[height - chain.floor - 1]?.hash ||
-      (bytes > 0 && bytes + data.byteLength > BATCH_BYTES)
-    )
-      break;
-    bytes += data.byteLength;
-    // A store has epoch 0 for a block that only its successor proved. Readers of release 0.1.0 tail after the id
-    // `height-0`, so they would never get such an entry.
-    batch.push({ block: { height, hash, parent, timestamp, data }, entryEpoch: epoch || plan.epoch });
+  try {
+    for await (const { height, hash, parent, timestamp, data } of source.readKnown(from, to, (at) => linkAt(at).hash)) {
+      // A store has epoch 0 for a block that only its successor proved. Readers of release 0.1.0 tail after the id
+      // `height-0`, so they would never get such an entry.
+      batch.push({ block: { height, hash, parent, timestamp, data }, entryEpoch: linkAt(height).epoch || plan.epoch });
+    }
+  } catch (error) {
+    if (!(error instanceof BlockUnavailable)) throw error;
+    throw brokenOff(options, [`block ${error.height} can no longer be read from any node or store (${error.message})`]);
   }
-  if (batch.length === 0)
-    throw brokenOff(options, [`block ${from} is no longer on the node or in the store where the plan found it`]);
   return batch;
 }
 

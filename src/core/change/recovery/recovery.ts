@@ -136,6 +136,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     warnings: [
       ...knownLanes.warnings,
       ...(forgets ? forgettingWarnings(request.roster) : []),
+      ...plans.flatMap(({ lane, damage }) => damage.map((text) => (lane === home ? text : `lane ${lane}: ${text}`))),
       ...cautions(plans, knownLanes, request),
     ],
   };

@@ -40,6 +40,8 @@ export interface VouchedOptions {
   http: SequencerAccess;
   random: Random;
   signal: AbortSignal;
+  /** Called for damaged blocks that do not prevent the recovery of their lane. */
+  onDamage(lane: string, message: string): void;
 }
 
 export interface VouchedDone {
@@ -57,6 +59,14 @@ export function headsOf(folder: FolderAtHand, lanes: readonly string[]): Map<str
       return chain ? [[lane, { cluster: chain.cluster, ...headOf(chain), config: chain.config ?? '' }] as const] : [];
     }),
   );
+}
+
+/** As `headsOf`, and reads each head block, because only a store that has this block can recover the lane. */
+export function checkedHeadsOf(folder: FolderAtHand, lanes: readonly string[]): Map<string, Head> {
+  const heads = headsOf(folder, lanes);
+  for (const [lane, head] of heads)
+    if (head.height > 0 && head.height < MAX_NUMBER) head.isIntact = !!blockAt(folder.chainOf(lane)!, head.height);
+  return heads;
 }
 
 /** A damaged chain may end anywhere. As the highest it is left to its own store, whose plan names the damage. */
@@ -88,6 +98,7 @@ export async function recoverVouched(options: VouchedOptions): Promise<VouchedDo
       // A plan for a later generation belongs to a later call.
       if (!isOwn || doubt !== undefined) return { ...one, state: 'left' as const };
       done.recovered.push(one.lane);
+      if (one.result?.outcome === 'plan') for (const text of one.result.plan.damage) options.onDamage(one.lane, text);
       return one;
     });
     const peers = await peersToAsk(options);
@@ -132,7 +143,8 @@ function requestOf(options: VouchedOptions, access: RecoveryRequest['access']): 
       if (head === undefined || id === own.id) return [];
       const seat = own.roster.stores.get(id);
       const chain = folder.chainOf(lane);
-      const isLinked = chain !== undefined && blockAt(chain, head.height)?.hash === head.hash;
+      const ownHash = chain && (blockAt(chain, head.height)?.hash ?? blockAt(chain, head.height + 1)?.parent);
+      const isLinked = ownHash === head.hash;
       return { ...headEvidence(seat ? `${seat.name} (${id})` : id, head), isLinked };
     });
   return {

@@ -9,7 +9,7 @@ import { findLane, memberViews, type FoundLane } from '../../nodes/find-lane.js'
 import { namesText } from '../../base/names-text.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
-import { headsOf, recoverVouched, takeBack } from '../../change/recovery/unattended.js';
+import { checkedHeadsOf, headsOf, recoverVouched, takeBack } from '../../change/recovery/unattended.js';
 import { entriesOf } from '../../fleet/entries.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
@@ -150,7 +150,12 @@ export class Rounds {
     await own.keep(next);
     // A follower stops, too: it would hand readers blocks that come after the head that is reported.
     await this.host.stopGivenUp();
-    const answer = { call: call.id, joined: next.joined, heads: headsOf(store.folder(), call.lanes), done: false };
+    const answer = {
+      call: call.id,
+      joined: next.joined,
+      heads: checkedHeadsOf(store.folder(), call.lanes),
+      done: false,
+    };
     const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
     this.share = { call, answer: { ...answer, registry }, isCalled: true, answers: null, retryAt: 0 };
     this.doubts = new Map();
@@ -189,6 +194,8 @@ export class Rounds {
       retention: settings.retention,
       random: ports.random,
       signal: over,
+      onDamage: (lane, text) =>
+        ports.log.line('warn', `in ${lanesText([lane])}, ${text}`, { event: 'recovery', code: 'STORE_DAMAGED' }),
       http: { ...(ports.peerToken && { token: ports.peerToken() }), ...(ports.peerTls && { tls: ports.peerTls() }) },
     });
     const finish = ({ recovered, doubts, failure }: Awaited<typeof recovering>): void => {
