@@ -21,6 +21,7 @@ import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/r
 import { HangingServers } from './hanging.js';
 import type { LaneSet, ReadLane, Survey } from './survey.js';
 import { judgeDrains } from './whole.js';
+import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   /** Of the default lane. '' when it is not known. */
@@ -64,6 +65,7 @@ export class LaneReader {
   private readonly access: LaneAccess;
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
+  private roster: Promise<Posts> | undefined;
   private cluster: string;
   private unlisted = { names: [] as string[], separate: [] as string[], nextAt: -Infinity };
 
@@ -177,6 +179,7 @@ export class LaneReader {
   /** Reads each lane and keeps only what `take` makes of it, in the order of the entries. Throws when aborted. */
   each<R>(entries: readonly LaneEntry[], take: (lane: ListedLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
     this.infos.clear();
+    this.roster = undefined;
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
       const lane = await this.read(entry);
@@ -207,6 +210,7 @@ export class LaneReader {
       brief: true,
       infoOf,
       isListed,
+      ...(isListed && { readSharedRoster: this.readRoster }),
       ...options,
       nodes,
     });
@@ -214,6 +218,14 @@ export class LaneReader {
       judged.next = this.stepsOf(entry.name, judged.next);
     return { name: entry.name, entry, isListed, nodes, view, probes };
   }
+
+  private readonly readRoster = (): Promise<Posts> => {
+    const { options, cluster, hanging } = this;
+    this.roster ??= new RosterPosts(clusterIdOf(cluster), options).exchange(
+      options.openLane(DEFAULT_LANE, '').map(hanging.guard),
+    );
+    return this.roster;
+  };
 
   /** Whether a server takes writes is the same for all its lanes, and costs more to ask than a lane does. */
   private readonly infoOf = (node: NodePort): Promise<NodeReply<NodeView>> => {

@@ -189,6 +189,8 @@ export interface SummarizeOptions {
   startSequencers?: (id?: string) => NextStep[];
   /** The posts of the stores, in a cluster that may have automatic recovery. */
   roster?: Posts | undefined;
+  /** The same, for one of many lanes. It only describes absent sequencers; the default lane reports on the stores. */
+  sharedRoster?: Posts;
   /** The running processes of the fleet whose pattern fits the lane. Read only where nobody is seen to lead it. */
   fitting?: readonly string[];
   /** The id to suggest where no sequencer is known. */

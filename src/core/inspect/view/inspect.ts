@@ -44,6 +44,8 @@ export interface InspectOptions extends SummarizeOptions {
   brief?: boolean;
   /** Gives a brief answer its INFO, from a reading that many lanes share. If that fails, so does the answer. */
   infoOf?: (node: NodePort) => Promise<NodeReply<NodeView>>;
+  /** Reads the roster once for many lanes. Called only for a lane that has a finding and an absent sequencer. */
+  readSharedRoster?: () => Promise<Posts>;
 }
 
 export async function inspectCluster(options: InspectOptions): Promise<ClusterView> {
@@ -62,6 +64,8 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   }
   const ofFleet = await fleetFacts(view, options);
   if (ofFleet !== undefined) view = summarize(first, Object.assign(options, ofFleet));
+  if (given.readSharedRoster && view.autoRecover && view.absent.length > 0 && view.verdict !== 'OK')
+    view = summarize(first, Object.assign(options, { sharedRoster: await given.readSharedRoster() }));
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
   const open = view.pending !== null || view.committed?.hash === null;

@@ -10,6 +10,7 @@ import { withFork } from './findings/fork.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
 import { withLostHosts, withRecovery } from './findings/roster.js';
 import { isFault, type Observation } from './findings/topic.js';
+import { withStoreDirectories } from './findings/known-stores.js';
 
 export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const observations = runRules(facts, options);
@@ -38,7 +39,9 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
   );
   const context = { facts, options, blocker: ofCluster[0] };
   const others = isMissing ? [] : TOPICS.flatMap(({ rule }) => rule?.(context) ?? []);
-  const advised = [...ofCluster, ...others].map((one) => withLostHosts(one, facts, options));
+  const advised = [...ofCluster, ...others]
+    .map((one) => withLostHosts(one, facts, options))
+    .map((one) => withStoreDirectories(one, facts, options));
   return withFork(advised, facts, options);
 }
 

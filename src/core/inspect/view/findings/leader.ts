@@ -29,6 +29,7 @@ import {
   type Facts,
 } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { withoutRetired } from './known-stores.js';
 
 const FINDINGS = {
   LEADER_UNKNOWN: {
@@ -131,7 +132,12 @@ const FINDINGS = {
         'the other sequencers are not ready, because their stores are behind',
         'only sequencers started with --lanes are running, and they accept no items for the default lane',
       ],
-      todo: ['start another sequencer with `seq run`', 'run `seq status -o wide` to see why a sequencer is not ready'],
+      todo: [
+        'start another sequencer with `seq run`',
+        'run `seq status -o wide` to see why a sequencer is not ready',
+        'if the standby was retired on purpose, the finding clears after a day, or, with automatic recovery, after ' +
+          '`seq store forget ID`',
+      ],
     },
   },
 } satisfies Declarations;
@@ -139,7 +145,7 @@ const FINDINGS = {
 /** The other findings need a quorum, so `clusterFindings` calls their rule. */
 export const LEADER: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts, options }) => standbyFindings(facts, options),
+  rule: ({ facts, options }) => standbyFindings(withoutRetired(facts, options), options),
 };
 
 export function leaderFindings(facts: Facts, options: SummarizeOptions): Observation[] {
