@@ -175,6 +175,7 @@ async function readyz(ports: readonly NodePort[], id: string): Promise<boolean> 
     backoff: () => '',
     emit: () => undefined,
     trouble: () => '',
+    diskStall: () => '',
     whyNotFollowing: () => '',
     height: () => 9,
     needsPeer: () => undefined,

@@ -239,6 +239,7 @@ function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Par
       parts.child.obstacle ||
       (store.keysInDoubt === true ? KEYS_IN_DOUBT : '') ||
       parts.leader.barred,
+    diskStall: () => parts.disk.why,
     whyNotFollowing: () => parts.leader.barred,
     height: () => store.head().height,
     pace: (seen) =>

@@ -22,6 +22,8 @@ export interface EligibilityOptions {
   emit: EmitEvent;
   /** What is wrong with its disk, its store or its child's state; '' while nothing is. */
   trouble(): string;
+  /** Describes a stall of its disk; '' while the disk syncs in time. */
+  diskStall(): string;
   /** Why its store takes no blocks from the nodes; '' while it does. */
   whyNotFollowing(): string;
   /** Its store's head. */
@@ -99,11 +101,12 @@ export class Eligibility {
     } else if (heads.floor > head) {
       this.reason =
         `its store ends at height ${head}, but the nodes have trimmed blocks up to ${heads.floor}; ` +
-        (this.stranded || 'it must fetch the missing blocks from a peer');
+        (this.options.diskStall() || this.stranded || 'it must fetch the missing blocks from a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
       const barred = this.options.whyNotFollowing();
-      this.reason = barred || this.lag(heads.head - head, this.options.pace(seen));
+      // A stalled disk makes the store fall behind and miss its roster updates, so it is the cause of both.
+      this.reason = this.options.diskStall() || barred || this.lag(heads.head - head, this.options.pace(seen));
       if (barred === '') this.options.isBehind();
     } else if (missing !== '') {
       this.reason = missing;
