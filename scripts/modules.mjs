@@ -101,16 +101,16 @@ export const DEPENDENCIES = {
  */
 export const PUBLIC_FILES = {
   'core/protocol': `
-    backoff configuration copies describe divergence election fence fork leading ledger lock members no-answer
-    node-progress open-settings producers provenance quorum reconfigure refusals roster term term-codes term-state
-    types`,
+    backoff configuration copies describe divergence election fence fork lane-settings leading ledger lock members
+    no-answer node-progress open-settings producers provenance quorum reconfigure refusals roster standing term
+    term-codes term-state types`,
   'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',
   'core/inspect': `
     report/doctor-registry view/findings/registry view/findings/topic view/service
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
     report/history report/trace report/wait stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
-    view/fleet-facts view/leader-view view/pending-text view/write-refusal
+    view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/cluster view/findings/facts
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/reach-command view/restart-safety view/standstill view/why-unable view/words`,

@@ -19,6 +19,7 @@ const ONLY_LONG = [
   'A wrong epoch',
   'A pending block',
   'No standby',
+  'Submissions are slow',
 ];
 const chosen = process.env['SEQ_TEST_LONG'] === '1' ? pages : pages.filter(({ title }) => !ONLY_LONG.includes(title));
 

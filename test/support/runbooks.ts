@@ -4,13 +4,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
-import { expect } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { waitUntil } from '../../src/lab/processes.js';
 import { runBatch, type Answer } from './batch-seq.js';
 import { ChainWriter } from './chain-writer.js';
 import { shellWords } from './command-lines.js';
 import { startRedis, type RedisServer } from './redis-server.js';
+import { starve } from './slowness.js';
 import { newHome, root } from './spawn-seq.js';
 
 interface Step {
@@ -79,9 +80,11 @@ export const seq = (...lines: string[]): Promise<Answer[]> =>
   );
 const data = async (line: string) =>
   JSON.parse((await seq(`${line} -o json`))[0]?.stdout ?? '').data as Record<string, never>;
-export async function rows(): Promise<Map<string, { name: string; state: string; url: string; port: number }>> {
+export async function rows(): Promise<
+  Map<string, { name: string; state: string; url: string; port: number; pid: number }>
+> {
   const { processes } = (await data('lab status')) as unknown as {
-    processes: { name: string; state: string; url: string; port: number }[];
+    processes: { name: string; state: string; url: string; port: number; pid: number }[];
   };
   return new Map(processes.map((row) => [row.name, row]));
 }
@@ -114,6 +117,7 @@ async function portsOf(): Promise<{ nodes: RedisNode[]; cluster: string; close()
     },
   };
 }
+let endStarvation: (() => void) | undefined;
 let newServer: RedisServer | undefined;
 let spareServer: RedisServer | undefined;
 /** The placeholder for an address in a page, and the real address. */
@@ -236,6 +240,13 @@ export const STATES: Record<string, () => Promise<unknown>> = {
       JSON.stringify((await data('status'))['findings']).includes('NO_STANDBY') ? true : undefined,
     );
   },
+  'Submissions are slow': async () => {
+    await ledBySeqA();
+    const end = starve((await rows()).get('seq-a')!.pid);
+    endStarvation = end;
+    onTestFinished(end);
+    await untilStarved(true);
+  },
   'Planned maintenance of a sequencer': ledBySeqA,
   'A rolling restart of Redis': () => Promise.resolve(),
   'A node was wiped, or restored from an old dump': () => done('lab wipe r3'),
@@ -263,6 +274,11 @@ export const pages = allPages
 
 /** What must have happened before a block can be run. A person would see it happen. */
 const BEFORE: Record<string, () => Promise<unknown>> = {
+  'Submissions are slow: seq stepdown --to seq-b --yes': async () => {
+    endStarvation?.();
+    await untilStarved(false);
+    await ledBySeqA();
+  },
   'A clock was wrong: seq wait --for healthy --timeout 1m': () => clockOf({}, 1000),
   'A quorum lost its data: seq lab start seq-a': () =>
     waitUntil({ what: 'the old generation to end', timeoutMs: 120_000, everyMs: 200 }, async () => {
@@ -270,6 +286,11 @@ const BEFORE: Record<string, () => Promise<unknown>> = {
       return SEQUENCERS.every((name) => processes.get(name)?.state === 'dead') ? true : undefined;
     }),
 };
+
+const untilStarved = (isStarved: boolean) =>
+  waitUntil({ what: 'CPU_STARVED to change', timeoutMs: 120_000, everyMs: 1000 }, async () =>
+    ((await data('status'))['reasonCode'] === 'CPU_STARVED') === isStarved ? true : undefined,
+  );
 
 /** Waits until the locks of the dead leader have expired. */
 const noLeader = () =>

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { LeaderReach } from '../../src/core/nodes/leader-reach.js';
 import type { RemoteStatus } from '../../src/core/nodes/sequencer-client.js';
 
-test('leader reach: said at the second miss; an address that has answered is left alone, a new one is asked', async () => {
+test('leader reach: said at the second miss; each leader is asked once a round', async () => {
   const asked: string[] = [];
   const reach = new LeaderReach(async (url) => {
     asked.push(url);
@@ -16,5 +16,14 @@ test('leader reach: said at the second miss; an address that has answered is lef
     said.push((await reach.round([leader, leader])).map(({ why }) => why).join());
   }
   expect(said).toEqual(['', 'silent', '', '', '', 'a different sequencer, b, responds at that address']);
-  expect(asked).toEqual(['dead', 'dead', 'right', 'other', 'other']);
+  expect(asked).toEqual(['dead', 'dead', 'right', 'right', 'other', 'other']);
+});
+
+test('leader reach: a connection that breaks later is reported as lost, until it works again', async () => {
+  const answers = [true, false, false, true];
+  const reach = new LeaderReach(async (url) =>
+    answers.shift() ? { url, answered: true, status: { id: 'a' } as RemoteStatus } : { url, answered: false, why: '' },
+  );
+  for (const expected of [[], [], [{ id: 'a', wasReached: true }], []])
+    expect(await reach.round([{ id: 'a', url: 'right' }])).toMatchObject(expected);
 });

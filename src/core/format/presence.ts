@@ -85,6 +85,8 @@ const HOST = {
   backupBehind: text,
   /** The leaders to which it cannot forward. */
   unreached: ids,
+  /** The leaders to which it could forward earlier, and no longer can. */
+  lostLeaders: ids,
   /** The certificate in use that expired first, and the next one whose warning period has begun, in words. */
   certificateExpired: text,
   certificateExpiring: text,

@@ -144,6 +144,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     parts.retention.shortage?.blocks,
     options.store.damaged?.size,
     options.hostFacts?.unreached?.join(),
+    options.hostFacts?.lostLeaders?.join(),
     options.hostFacts?.backupBehind,
     options.hostFacts?.overBound,
     options.hostFacts?.diskLow,

@@ -1,6 +1,5 @@
 // Checks that a leader answers at the address that it announces. Only the sequencers that forward to it can check this,
-// because an operator's machine may have other routes. An address that has answered once is not asked again, so this
-// costs little.
+// because an operator's machine may have other routes. A round costs one request for each leading process.
 import type { StatusAnswer } from './sequencer-client.js';
 
 interface Leader {
@@ -10,6 +9,8 @@ interface Leader {
 
 export interface Unreached extends Leader {
   why: string;
+  /** The leader has answered at this address before, so the address itself is right. */
+  wasReached: boolean;
 }
 
 export class LeaderReach {
@@ -33,12 +34,12 @@ export class LeaderReach {
   }
 
   private async check({ id, url }: Leader): Promise<Unreached[]> {
-    if (this.reached.get(id) === url) return [];
+    const wasReached = this.reached.get(id) === url;
     // The address comes from another process, so a bad one must not crash this one.
     const answer = await this.ask(url).catch((error: unknown) => ({ answered: false as const, why: String(error) }));
-    if (!answer.answered) return [{ id, url, why: answer.why }];
+    if (!answer.answered) return [{ id, url, wasReached, why: answer.why }];
     if (answer.status.id !== id)
-      return [{ id, url, why: `a different sequencer, ${answer.status.id}, responds at that address` }];
+      return [{ id, url, wasReached, why: `a different sequencer, ${answer.status.id}, responds at that address` }];
     this.reached.set(id, url);
     return [];
   }

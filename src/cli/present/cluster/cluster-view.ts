@@ -5,6 +5,7 @@ import { FORMAT_LEVEL } from '../../../core/format/level.js';
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { ClusterView, Finding, NodeRow } from '../../../core/inspect/view/cluster-view.js';
+import { laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { marginText, restartSafety, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
@@ -15,6 +16,7 @@ import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Result {
   const nodes = view.nodes.filter((n) => only === undefined || only.has(n.id));
   const { leader, committed, pending, hold, margin, format } = view;
+  const load = laneLoad(view);
   const causes = view.findings.map(({ cause }) => cause?.reason);
   return {
     data: {
@@ -37,6 +39,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       restart: restartSafety(view),
       powerCut: view.powerCut,
       format: format ?? null,
+      load,
     },
     verdict: view,
     facts: [
@@ -66,6 +69,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       ...(hold === null
         ? []
         : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
+      ['load', loadText(load)],
       ...view.notices.map(({ reason }): [string, string] => ['notice', reason]),
     ],
     terminalFacts: {
@@ -110,6 +114,7 @@ export function briefStatus(result: Result, view: ClusterView): Result {
       releases.every(({ level, version }) => level === FORMAT_LEVEL && version === releases[0]!.version),
     // The finding about the block says the same.
     pending: true,
+    load: view.leader === null,
   };
   const floor = Math.max(0, ...view.nodes.map((node) => node.floor ?? 0));
   const isBelowFloor =

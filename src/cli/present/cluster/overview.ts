@@ -11,6 +11,8 @@ import {
 } from '../../../core/inspect/survey/overview.js';
 import { countsText, whichLanes, worstFirst } from '../../../core/inspect/survey/whole.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
+import type { LoadSummary } from '../../../core/base/load.js';
+import { fleetLoadText } from '../../../core/inspect/view/lane-load.js';
 import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
 import { count } from '../../../core/inspect/view/words.js';
@@ -64,6 +66,7 @@ export function fleetStatusResult(
     facts: [
       ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
       ['margin', margin === null ? null : marginText(margin)],
+      ['load', fleetLoadText(openLanes(survey))],
       ...(brief && (powerCut.recovers === true || !home.autoRecover) ? [] : [powerCutFact]),
       ...noticeFacts(survey),
     ],
@@ -91,9 +94,14 @@ export function besideLanes(
     lanes: { verdict, reason, counts },
     ...(unsafe === '' ? {} : { restart }),
   };
+  const { load } = status.data as { load: LoadSummary | null };
+  const loadOfAll = survey === null ? 'unknown' : fleetLoadText([{ name: '', load }, ...openLanes(survey)]);
   const facts: Result['facts'] = (status.facts ?? []).map(([name, value]) => [
     name,
-    (name === 'restart' && unsafe && restart.why) || (name === 'power cut' && powerCutText(powerCut)) || value,
+    (name === 'restart' && unsafe && restart.why) ||
+      (name === 'power cut' && powerCutText(powerCut)) ||
+      (name === 'load' && loadOfAll) ||
+      value,
   ]);
   facts.push(['lanes', reason], ...(survey === null ? [] : noticeFacts(survey)));
   const shown = { ...status, data, facts, terminalFacts: { ...status.terminalFacts, ...recoveryFact(powerCut) } };
@@ -119,6 +127,10 @@ export function besideLanes(
 
 function noticeFacts({ notices }: Overview): [string, string][] {
   return notices.map((one) => ['notice', `${whichLanes(one)}: ${one.reason}`]);
+}
+
+function openLanes({ lanes }: Overview): LaneRow[] {
+  return lanes.filter(({ state }) => state === 'open');
 }
 
 function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, lanes: LaneRow[]): Result {
@@ -154,7 +166,7 @@ function laneTable(lanes: readonly LaneRow[]): Table {
       { key: 'by', wide: true },
       { key: 'place', wide: lanes.every(({ place }) => place === undefined) },
     ],
-    rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, ...row }) => ({
+    rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, load: _load, ...row }) => ({
       lane: name,
       ...row,
       leader: leader ?? '-',

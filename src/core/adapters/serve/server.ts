@@ -158,6 +158,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const { lanes: directory, metrics: shown = {} } = options;
   const only = directory.only && {
     status: () => directory.only!.status(),
+    loadSummary: () => directory.only!.load?.summary(),
     childVersion: () => directory.only!.machine?.replica?.version,
   };
   const maxConsumers = consumerLimit(bounds.connections, only === undefined);

@@ -10,7 +10,11 @@ import { HttpFiles } from './http-files.js';
 const EVERY_MS = 5000;
 const LIMIT_MS = 4000;
 
-/** Keeps `facts.unreached` up to date. Returns a function that stops it. */
+function idsOf(leaders: readonly { id: string }[]): string[] | undefined {
+  return leaders.length === 0 ? undefined : leaders.map(({ id }) => id);
+}
+
+/** Keeps `facts.unreached` and `facts.lostLeaders` up to date. Returns a function that stops it. */
 export function watchLeaders(
   { id: own, files }: { id: string; files: HttpFiles },
   lanes: () => readonly SequencerApi[],
@@ -27,10 +31,11 @@ export function watchLeaders(
     const leaders = lanes().flatMap((lane) => lane.status().leader ?? []);
     const unreached = await reach.round(leaders.filter(({ id, url }) => id !== own && url !== ''));
     if (over.signal.aborted) return;
-    const told = facts.unreached ?? [];
+    const told = [...(facts.unreached ?? []), ...(facts.lostLeaders ?? [])];
     for (const { id, url, why } of unreached.filter((one) => !told.includes(one.id)))
       log.line('warn', `cannot forward to the leader ${id} at ${url}: ${why}`, { code: 'LEADER_UNREACHED' });
-    facts.unreached = unreached.length === 0 ? undefined : unreached.map(({ id }) => id);
+    facts.unreached = idsOf(unreached.filter(({ wasReached }) => !wasReached));
+    facts.lostLeaders = idsOf(unreached.filter(({ wasReached }) => wasReached));
   };
   const timer = setInterval(() => void round(), EVERY_MS);
   return () => {

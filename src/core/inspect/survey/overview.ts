@@ -5,6 +5,8 @@ import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState, Notice } from '../view/cluster-view.js';
+import type { LoadSummary } from '../../base/load.js';
+import { laneLoad } from '../view/lane-load.js';
 import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
@@ -20,6 +22,8 @@ export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | '
   height: number | null;
   /** Blocks a second. Null when it was not measured. */
   rate: number | null;
+  /** Null when the lane has no leader, or its leader runs an older release. */
+  load: LoadSummary | null;
   /** Committed blocks that the slowest node or living sequencer lacks. Null when the height is unknown. */
   lag: number | null;
   /** Sequencers that announce themselves in the lane. */
@@ -113,6 +117,7 @@ function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): L
     epoch: view.leader?.epoch ?? null,
     height: view.committed?.height ?? null,
     rate: null,
+    load: laneLoad(view),
     lag: view.committed === null ? null : Math.max(0, ...lags),
     sequencers: view.sequencers.length,
   };

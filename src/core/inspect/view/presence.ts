@@ -55,6 +55,8 @@ export interface SequencerRow {
   diskLow?: true;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
+  /** The leaders to which it could forward earlier, and no longer can. Absent when there are none. */
+  lostLeaders?: readonly string[];
   /** False when it runs with --no-readmit. Absent for an older release. */
   readmit?: boolean;
   /** A leader's view of the nodes that have a problem. Absent for a follower or an older release. */
@@ -132,6 +134,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const load = factOf(presence, 'load');
       const storeFreeBytes = factOf(presence, 'storeFreeBytes');
       const unreached = factOf(presence, 'unreached');
+      const lostLeaders = factOf(presence, 'lostLeaders');
       const readmit = factOf(presence, 'readmit');
       const nodeProblems = factOf(presence, 'nodeProblems');
       const unable = unsaidObstacle(presence, level);
@@ -161,6 +164,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(storeFreeBytes === undefined ? {} : { storeFreeBytes }),
         ...(factOf(presence, 'diskLow') ? { diskLow: true as const } : {}),
         ...(unreached ? { unreached } : {}),
+        ...(lostLeaders ? { lostLeaders } : {}),
         ...(readmit === undefined ? {} : { readmit }),
         ...(nodeProblems ? { nodeProblems } : {}),
         producer: factOf(presence, 'producer') ?? '',

@@ -199,7 +199,8 @@ export class LoadMeter implements LoadApi {
   /** Undefined while a lane of a fleet is idle. `hasWork` ends that. */
   private measure(now: number, hasWork = false): Measurements | undefined {
     const { isInFleet, timing, eager } = this.options;
-    if (hasWork) this.activeAt = now;
+    const isStillSyncing = isInFleet && this.measurements !== undefined && this.options.pendingSyncMs() > REFRESH_MS;
+    if (hasWork || isStillSyncing) this.activeAt = now;
     if (isInFleet && now - this.activeAt > 2 * this.periodMs) return (this.measurements = undefined);
     this.measurements ??= {
       window: new LoadWindow(this.periodMs, now),

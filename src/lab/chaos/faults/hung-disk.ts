@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 
 const SYNCS = 'fsync,fdatasync,msync,sync_file_range';
-const HELD_BACK_US = 100_000_000;
+const HANG_MS = 100_000;
 
 let traces: boolean | undefined;
 
@@ -20,11 +20,11 @@ export interface HungDisk {
   release(): Promise<void>;
 }
 
-/** From now on no sync of this process returns. */
-export async function hangDisk(pid: number): Promise<HungDisk> {
+/** From now on every sync of this process is delayed, by default for longer than anybody waits. */
+export async function hangDisk(pid: number, delayMs = HANG_MS): Promise<HungDisk> {
   const strace = spawn(
     'strace',
-    ['-f', '-p', String(pid), '-e', `trace=${SYNCS}`, '-e', `inject=${SYNCS}:delay_enter=${HELD_BACK_US}`],
+    ['-f', '-p', String(pid), '-e', `trace=${SYNCS}`, '-e', `inject=${SYNCS}:delay_enter=${1000 * delayMs}`],
     { stdio: ['ignore', 'ignore', 'pipe'] },
   );
   const ended = once(strace, 'exit');

@@ -5,10 +5,12 @@ import type { SeqEvent } from '../../../base/events.js';
 import type { SequencerApi } from '../../../base/ports.js';
 import { lastingFailure } from '../../../format/child-report.js';
 import type { LaneDirectory } from '../../../host/directory.js';
+import { worstWaitMs } from '../../../inspect/view/lane-load.js';
 import { countLanes } from '../lanes.js';
 import { ProcessMetrics, type MetricsOptions } from './process-metrics.js';
 
 const BUSIEST = 10;
+const MAX_SLOWEST_NAMED = 10;
 const WINDOW_MS = 10_000;
 const MAX_UNHEALTHY_NAMED = 20;
 /** The most specific first: a lane has the first one that applies, and lanes are named in this order. */
@@ -26,6 +28,7 @@ export class FleetMetrics extends ProcessMetrics {
     'Recent commit rate in items per second, for the busiest lanes',
     ['lane'],
   );
+  readonly #waits = this.gauge('lane_wait_seconds', 'Recent wait for a receipt, for the slowest lanes', ['lane']);
   readonly #unhealthy = this.gauge('lanes_unhealthy', 'Unhealthy lanes of this process, by reason', ['reason']);
   readonly #named = this.gauge(
     'lane_unhealthy',
@@ -65,8 +68,20 @@ export class FleetMetrics extends ProcessMetrics {
     this.#ready.set(counts.ready);
     this.#leaderless.set(this.directory.list().filter(({ api }) => api.status().leader === null).length);
     this.#showUnhealthy();
+    this.#showLoads();
     this.#showBusiest(performance.now());
     return { items: counts.inboxItems, bytes: counts.inboxBytes };
+  }
+
+  #showLoads(): void {
+    const lanes = this.directory
+      .list()
+      .flatMap(({ name, api }) => (api.load ? { name, load: api.load.summary() } : []));
+    this.showLoad(lanes.map(({ load }) => load));
+    const waits = lanes.map(({ name, load }) => ({ lane: name, ms: worstWaitMs(load) })).filter(({ ms }) => ms > 0);
+    this.#waits.reset();
+    for (const { lane, ms } of waits.sort((a, b) => b.ms - a.ms).slice(0, MAX_SLOWEST_NAMED))
+      this.#waits.set({ lane }, ms / 1000);
   }
 
   #showUnhealthy(): void {

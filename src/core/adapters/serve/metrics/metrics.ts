@@ -1,5 +1,6 @@
 // The metrics of a sequencer that runs one lane: its role, its lease, its heights.
 import type { SeqEvent } from '../../../base/events.js';
+import type { LoadSummary } from '../../../base/load.js';
 import type { SequencerApi } from '../../../base/ports.js';
 import { ProcessMetrics, type MetricsOptions } from './process-metrics.js';
 
@@ -18,7 +19,10 @@ export class Metrics extends ProcessMetrics {
   };
 
   constructor(
-    private readonly api: Pick<SequencerApi, 'status'> & { childVersion?(): string | undefined },
+    private readonly api: Pick<SequencerApi, 'status'> & {
+      childVersion?(): string | undefined;
+      loadSummary?(): LoadSummary | undefined;
+    },
     options: MetricsOptions,
   ) {
     super(options);
@@ -45,6 +49,8 @@ export class Metrics extends ProcessMetrics {
     show.inboxLimit.set(status.inbox.limitBytes);
     show.node.reset();
     for (const node of status.nodes) show.node.set({ node: node.id, state: node.state }, 1);
+    const load = this.api.loadSummary?.();
+    this.showLoad(load ? [load] : []);
     return status.inbox;
   }
 }

@@ -10,6 +10,7 @@ import { warningTimeMs, type CertificateInUse } from '../../../base/certificates
 import { resolver } from '../../../base/resolver.js';
 import { FEED_KINDS, type FeedKind } from '../feed-slots.js';
 import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
+import { loadMetrics } from './load-metrics.js';
 
 /** From a part of a millisecond to some seconds: commits, syncs of the store, requests, phases of a takeover. */
 const BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -93,6 +94,7 @@ export abstract class ProcessMetrics {
     ),
     request: this.histogram('http_request_seconds', 'Time until an HTTP request was answered', ['route']),
   };
+  protected readonly showLoad = loadMetrics((...args) => this.gauge(...args));
   readonly #cluster: ClusterMetrics | undefined;
   /** When each block that is not synced yet was committed, by lane and height. */
   readonly #unsynced = new Map<string, number>();

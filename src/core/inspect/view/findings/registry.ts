@@ -7,6 +7,7 @@ import { LEADER } from './leader.js';
 import { NODES } from './nodes.js';
 import { REACH } from './reach.js';
 import { ROSTER } from './roster.js';
+import { SLOWNESS } from './slowness.js';
 import { STATES } from './states.js';
 import type { Declaration } from './topic.js';
 import { WARNINGS } from './warnings.js';
@@ -23,6 +24,7 @@ export const TOPICS = [
   WARNINGS,
   ROSTER,
   REACH,
+  SLOWNESS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

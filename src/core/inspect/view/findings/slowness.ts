@@ -1,0 +1,277 @@
+// Findings about present or imminent harm to callers, from the load summaries in the heartbeats. Each sequencer decides
+// for itself which symptoms are sustained (lane/load/symptoms.ts). This file adds the cause and the remedy. Pure.
+import type { Bottleneck, LoadSummary } from '../../../base/load.js';
+import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { formatSize } from '../../../base/units.js';
+import { latencyText, rateText, worstWaitMs } from '../lane-load.js';
+import type { SequencerRow } from '../presence.js';
+import { count } from '../words.js';
+import { idsOf, list, members, type Facts } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const SLOW = { kind: 'service', severity: 'WARN', alert: { runbook: 'Submissions are slow' } } as const;
+const HAND_OVER = 'if the sequencer leads and a standby is healthy, run `seq stepdown`';
+
+const FINDINGS = {
+  CPU_STARVED: {
+    ...SLOW,
+    check: 'leader',
+    explanation: {
+      meaning: "A sequencer's event loop is repeatedly blocked, which delays everything that the process does.",
+      causes: [
+        "other processes use the host's CPUs, or the container has reached its CPU limit",
+        'the host is swapping, or the process is repeatedly paused',
+        'the process has more work than one core can do',
+      ],
+      todo: [HAND_OVER, 'check the CPU and memory of the host with `top` and `vmstat 1`'],
+    },
+  },
+  DISK_SLOW: {
+    ...SLOW,
+    check: 'leader',
+    explanation: {
+      meaning:
+        "Syncs of a sequencer's store are persistently slow. Every receipt waits for a sync on the leader, so a " +
+        'standby with a slow disk would be a slow leader.',
+      causes: ['another process saturates the disk', 'the volume has reached its IOPS limit', 'the disk is failing'],
+      todo: [HAND_OVER, 'examine the disk with `iostat -x 1` and `dmesg`'],
+    },
+  },
+  NODES_SLOW: {
+    ...SLOW,
+    check: 'nodes',
+    explanation: {
+      meaning: 'A quorum of the nodes is persistently slow to accept the blocks of the leader.',
+      causes: [
+        'the network between the leader and the nodes is slow or congested',
+        'the Redis servers are overloaded, or wait for their disks (appendfsync always)',
+      ],
+      todo: [
+        'run `seq doctor` on the host of the leader, to measure its round trips',
+        'if the latency is expected, set --node-timeout to at least four round trips',
+      ],
+    },
+  },
+  PRODUCER_SLOW: {
+    ...SLOW,
+    check: 'lag',
+    explanation: {
+      meaning: "The leader's child process is persistently slow to produce or apply blocks, and callers wait for it.",
+      causes: ['some items are expensive', 'a service that the child process calls is slow', 'its host is overloaded'],
+      todo: ['profile the child process', "if only the leader's host is affected, run `seq stepdown`"],
+    },
+  },
+  BACKLOG: {
+    ...SLOW,
+    check: 'lag',
+    explanation: {
+      meaning:
+        "Items wait in the leader's queue, because more were submitted than the blocks can take. Callers get late " +
+        'receipts, and eventually BUSY or OUTCOME_UNKNOWN.',
+      causes: [
+        'a burst or a bulk import',
+        'the blocks are full, and without --eager there is only one per block time',
+        'the child process, the nodes or the disk are at their limit',
+      ],
+      todo: [
+        'after a burst, wait until the queue has drained',
+        'if the blocks are full, use --eager, a shorter --block-time or a larger --max-block-bytes',
+        'otherwise submit fewer items, or speed up the stage that the message names',
+      ],
+    },
+  },
+  SUBMISSIONS_FAILING: {
+    ...SLOW,
+    check: 'lag',
+    explanation: {
+      meaning: 'A sequencer keeps answering submissions with BUSY or OUTCOME_UNKNOWN.',
+      causes: [
+        'the queue is full, or too long to be served in time',
+        'pending submissions use all connections or memory that the process allows for the lane',
+        'a follower loses its connections to the leader',
+      ],
+      todo: ['fix any other finding of `seq status` first', 'read the field `why` of the error that the callers get'],
+    },
+  },
+  FORWARDING_DEGRADED: {
+    ...SLOW,
+    check: 'leader',
+    explanation: {
+      meaning:
+        'A follower can no longer forward submissions to the leader, or takes much longer for them than the leader does.',
+      causes: [
+        'the network or a proxy between the sequencers is slow or broken',
+        'a token or certificate was changed on only one of the sequencers',
+      ],
+      todo: ["read the follower's log for the cause", 'until it is fixed, send submissions to the leader'],
+    },
+  },
+  DISK_LOW: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'The disk fills up' },
+    explanation: {
+      meaning:
+        "The disk of a sequencer's store has less than 256 MiB and less than a fifth of its size free. The sequencer " +
+        'exits with STORE_WRITE_FAILED when the disk is full.',
+      causes: ['the store grows without --keep', 'other files fill the disk'],
+      todo: ['free up space on that disk, or enlarge it', 'limit the store with --keep'],
+    },
+  },
+} satisfies Declarations;
+
+export const SLOWNESS: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => slownessFindings(facts) };
+
+const MIN_FORWARDING_OVERHEAD_MS = 500;
+
+const BOTTLENECKS: Record<Bottleneck, { reason: string; remedy: string }> = {
+  'block-size': {
+    reason: 'the blocks are full',
+    remedy: 'use --eager, a shorter --block-time or a larger --max-block-bytes',
+  },
+  child: { reason: 'the child process is the bottleneck', remedy: 'speed up the child process' },
+  nodes: { reason: 'writing to the nodes is the bottleneck', remedy: 'speed up the nodes and their links' },
+  disk: { reason: 'the disk is the bottleneck', remedy: 'move the store to a faster disk' },
+};
+
+/** Causes come before their effects, and the leader before the standbys. */
+function slownessFindings(facts: Facts): Observation[] {
+  const running = facts.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
+  if (!running.some(hasProblem)) return [];
+  const leader = running.find(({ id }) => id === facts.leader?.id);
+  if (leader === undefined) return running.flatMap((one) => hostFindings(one, one.id, []));
+  const standbys = running.filter((one) => one !== leader);
+  return [
+    ...hostFindings(leader, `the leader ${leader.id}`, handOverSteps(leader, standbys, facts.lane)),
+    ...slowNodes(leader, facts),
+    ...slowChild(leader),
+    ...backlog(leader),
+    ...standbys.flatMap((one) => [...hostFindings(one, `the standby ${one.id}`, []), ...forwarding(one, leader)]),
+    ...running.flatMap(failingSubmissions),
+  ];
+}
+
+function hasProblem({ load, diskLow, lostLeaders }: SequencerRow): boolean {
+  return diskLow === true || lostLeaders !== undefined || Object.keys(load?.sustained ?? {}).length > 0;
+}
+
+/** Only for a standby that is known to be better off. */
+function handOverSteps(leader: SequencerRow, standbys: readonly SequencerRow[], lane: string): NextStep[] {
+  const { disk, cpu } = leader.load?.sustained ?? {};
+  const successor = standbys.find(
+    ({ ready, load, diskLow }) =>
+      ready &&
+      !diskLow &&
+      load !== undefined &&
+      !(load.sustained.disk ?? load.sustained.cpu) &&
+      (load.latency.sync?.p50Ms ?? 0) < (disk?.delayMs ?? Infinity) / 2 &&
+      (load.eventLoopDelayMs ?? 0) < (cpu?.delayMs ?? Infinity) / 2,
+  );
+  if (successor === undefined) return [];
+  // After a stepdown, a fleet would move the lane back to the process where it belongs.
+  if (leader.lanes === 'many') return lane === '' ? [] : [seq('lane move', lane, { to: successor.id })];
+  return [seq('stepdown', { to: successor.id })];
+}
+
+function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly NextStep[]): Observation[] {
+  const { id, load, diskLow, storeFreeBytes = 0 } = sequencer;
+  const { cpu, disk } = load?.sustained ?? {};
+  const found: Observation[] = [];
+  if (cpu) {
+    const reason = `${name} is short of CPU time; its event loop is blocked for up to ${latencyText(cpu.delayMs)}`;
+    found.push(
+      observed(
+        'CPU_STARVED',
+        reason,
+        [],
+        [...handOver, advice(`check the CPU load, CPU limit and swap use on the host of ${id}`)],
+      ),
+    );
+  }
+  if (disk) {
+    const reason = `the disk of ${name} is slow; blocks wait up to ${latencyText(disk.delayMs)} for a sync`;
+    found.push(
+      observed('DISK_SLOW', reason, [], [...handOver, advice(`examine the disk of ${id} with iostat -x and dmesg`)]),
+    );
+  }
+  if (diskLow) {
+    const reason = `the disk of ${name} is almost full; ${formatSize(storeFreeBytes)} is free`;
+    // A standby writes the same blocks, so a hand-over saves no space.
+    found.push(
+      observed('DISK_LOW', reason, [], [advice(`free up space on the disk of the store of ${id}`), ...handOver]),
+    );
+  }
+  return found;
+}
+
+function slowNodes({ id, load }: SequencerRow, facts: Facts): Observation[] {
+  const delayMs = load?.sustained.nodes?.delayMs;
+  if (delayMs === undefined) return [];
+  const slow = idsOf(members(facts).filter(({ rttMs }) => (rttMs ?? 0) > delayMs / 3));
+  const reason =
+    `the nodes or their links to the leader ${id} are slow; a commit takes up to ${latencyText(delayMs)}` +
+    (slow.length > 0 ? `, and this command also waited for ${list(slow)}` : '');
+  const step =
+    slow.length > 0
+      ? `check the load and the network of ${list(slow)}`
+      : `check the network between ${id} and the nodes, and the nodes' load and disks`;
+  return [observed('NODES_SLOW', reason, slow, [advice(step), seq('doctor')])];
+}
+
+function slowChild({ id, load }: SequencerRow): Observation[] {
+  const delayMs = load?.sustained.child?.delayMs;
+  if (delayMs === undefined) return [];
+  const reason = `the child process of the leader ${id} is slow; blocks wait up to ${latencyText(delayMs)} for it`;
+  return [
+    observed('PRODUCER_SLOW', reason, [], [advice(`check the child process of ${id} and the services that it calls`)]),
+  ];
+}
+
+function backlog({ id, load }: SequencerRow): Observation[] {
+  if (load?.sustained.queue === undefined || load.waitingItems === 0) return [];
+  const limit = load.bottleneck && BOTTLENECKS[load.bottleneck];
+  const reason =
+    `the queue of the leader ${id} has a backlog of ${count(load.waitingItems, 'item')}; the oldest has waited ` +
+    `${latencyText(load.oldestWaitingMs)}${limit ? `, and ${limit.reason} at ${rateText(load.itemsPerSecond)}` : ''}`;
+  return [observed('BACKLOG', reason, [], [reduceLoad(load)])];
+}
+
+function reduceLoad({ bottleneck }: LoadSummary): NextStep {
+  return advice(`submit fewer items${bottleneck ? `, or ${BOTTLENECKS[bottleneck].remedy}` : ' at a time'}`);
+}
+
+function failingSubmissions({ id, load }: SequencerRow): Observation[] {
+  if (load === undefined) return [];
+  const { sustained, busy, unknown, windowMs, bottleneck } = load;
+  const period = `in the last ${Math.round(windowMs / 1000)}s`;
+  const found: Observation[] = [];
+  if (sustained.busy && busy > 0) {
+    const reason =
+      `${id} is overloaded and refuses submissions; ${count(busy, 'item')} got BUSY ${period}` +
+      (bottleneck ? `, and ${BOTTLENECKS[bottleneck].reason}` : '');
+    found.push(observed('SUBMISSIONS_FAILING', reason, [], [reduceLoad(load)]));
+  }
+  if (sustained.unknown && unknown > 0) {
+    const reason = `${id} cannot confirm submissions; ${count(unknown, 'item')} got OUTCOME_UNKNOWN (504) ${period}`;
+    found.push(observed('SUBMISSIONS_FAILING', reason, [], [seq('explain', 'OUTCOME_UNKNOWN')]));
+  }
+  return found;
+}
+
+function forwarding({ id, load, lostLeaders }: SequencerRow, leader: SequencerRow): Observation[] {
+  const checkLink = `check the connection from ${id} to ${leader.url || leader.id}`;
+  if (lostLeaders?.includes(leader.id)) {
+    const reason = `${id} can no longer forward submissions to the leader ${leader.id}`;
+    return [observed('FORWARDING_DEGRADED', reason, [], [advice(`${checkLink}; the log of ${id} has the error`)])];
+  }
+  const forwardMs = load?.sustained.forward && load.latency.forward?.p50Ms;
+  // Requests wait unmeasured in the sockets of a leader that does not run.
+  if (forwardMs === undefined || leader.load?.latency.receipt === undefined || leader.load.sustained.cpu) return [];
+  const leaderMs = worstWaitMs(leader.load);
+  if (forwardMs < leaderMs + Math.max(leaderMs / 2, MIN_FORWARDING_OVERHEAD_MS)) return [];
+  const reason =
+    `forwarding from ${id} to the leader ${leader.id} is slow; a receipt takes ${latencyText(forwardMs)} through ` +
+    `${id}, but ${latencyText(leader.load.latency.receipt.p50Ms)} on the leader`;
+  return [observed('FORWARDING_DEGRADED', reason, [], [advice(checkLink)])];
+}
