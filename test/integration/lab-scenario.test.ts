@@ -153,16 +153,45 @@ describe('in the default lab', { timeout: ROUNDS * 300_000 }, () => {
   });
 });
 
+it('backlog changes status, check all and the metrics, but not wait, a single check or /readyz', async () => {
+  const home = newHome();
+  const { seq, json, data, status } = labIn(home);
+  const codes = async () => (await status()).findings.map(({ code }: any) => code);
+  try {
+    // The long block time and lease keep the queue in place on a busy machine.
+    const { processes } = await data(['lab', 'up', '--block-time', '2s', '--ttl', '10s']);
+    const { affected } = await data(['lab', 'scenario', 'backlog']);
+    const { url } = processes.find(({ name }: any) => name === affected[0]);
+    const metrics = await (await fetch(`${url}/metrics`)).text();
+    expect(metrics).toMatch(/^seq_load_sustained_lanes\{.*symptom="queue".*\} 1$/m);
+    expect((await fetch(`${url}/readyz`)).status).toBe(200);
+    expect((await seq(['wait', '--for', 'healthy', ...LAB])).code).toBe(0);
+    expect(JSON.stringify(await json(['check', 'lag', ...LAB]))).not.toContain('BACKLOG');
+    expect(JSON.stringify(await json(['check', 'all', ...LAB]))).toContain('BACKLOG');
+    const screen = await onTerminal(home, 'seq status -c lab');
+    expect(screen.length, screen.join('\n')).toBeLessThanOrEqual(22);
+    expect((await status()).load.bottleneck).toBe('block-size');
+    await data(['lab', 'scenario', 'reset']);
+    expect(await codes()).not.toContain('BACKLOG');
+  } finally {
+    await seq(['lab', 'down']);
+  }
+}, 300_000);
+
 it('without a lab the scenarios are listed, and none is staged', async () => {
   const { json, data } = labIn(newHome());
   const { scenarios } = await data(['lab', 'scenario']);
-  expect(scenarios.map(({ name }: any) => name)).toEqual([...Object.keys(STAGED), 'reset']);
+  expect(scenarios.map(({ name }: any) => name)).toEqual([...Object.keys(STAGED), 'backlog', 'reset']);
   expect((await json(['lab', 'scenario', 'diverged'])).error.code).toBe('NO_LAB');
   expect((await json(['lab', 'scenario', 'divergent'])).error.code).toBe('USAGE');
 });
 
 it.each([
-  { flags: '--nodes 1 --sequencers 1', refused: ['diverged', 'zombie'], staged: ['quorum-loss', 'reset'] },
+  {
+    flags: '--nodes 1 --sequencers 1',
+    refused: ['diverged', 'zombie', ...(ROUNDS > 1 ? [] : ['backlog'])],
+    staged: ['quorum-loss', 'reset'],
+  },
   { flags: '--lanes 2 --sequencers 1', refused: ['lagging', 'quorum-loss'], staged: ['reset'] },
   { flags: '--nodes 4 --sequencers 1 --persist always', refused: [], staged: ['diverged', 'data-loss', 'reset'] },
 ])('a lab with $flags refuses $refused and stages $staged', async ({ flags, refused, staged }) => {

@@ -14,7 +14,7 @@ import { CALL_TIMEOUT_MS, inspect, processesOf, processState, type RunningLab } 
 const STOP_GRACE_MS = 5000;
 const STOP_ATTEMPTS = 5;
 
-/** Resumes or starts every process, lifts a hold, and waits until the cluster is healthy. */
+/** Resumes or starts every process, lifts a hold, drops a backlog, and waits until the cluster is healthy. */
 export async function makeHealthy(lab: RunningLab): Promise<ClusterView> {
   await revive(lab, 'redis');
   const view = await waitForView(lab, 'become healthy', async (now) => {
@@ -22,7 +22,8 @@ export async function makeHealthy(lab: RunningLab): Promise<ClusterView> {
       await lab.withNodes(({ nodes }) =>
         tellAll(nodes, (node) => node.call({ script: 'clear_hold' }, CALL_TIMEOUT_MS)),
       );
-    if (isHealthy(lab, now)) return true;
+    if (hasBacklog(now)) await dropQueue(lab, now);
+    else if (isHealthy(lab, now)) return true;
     // In every round, because a sequencer exits when it finds that its cluster was recovered.
     await revive(lab, 'sequencer');
     return false;
@@ -65,6 +66,18 @@ export function waitForView(
     if (performance.now() > deadline) throw notReached(goal, view);
     return undefined;
   });
+}
+
+export function hasBacklog({ serviceFindings = [] }: ClusterView): boolean {
+  return serviceFindings.some(({ code }) => code === 'BACKLOG');
+}
+
+/** A leader that stops refuses its queued items. None of them has been acknowledged. */
+async function dropQueue(lab: RunningLab, { leader }: ClusterView): Promise<void> {
+  const record = processesOf(lab, 'sequencer').find(({ name }) => name === leader?.id);
+  if (!record?.identity) return;
+  await stopProcess(record.identity, STOP_GRACE_MS);
+  lab.report(`stopped ${record.name} to drop its queue`);
 }
 
 async function revive(lab: RunningLab, kind: ProcessKind): Promise<void> {

@@ -2,10 +2,14 @@
 import { quorumOf } from '../../core/base/config.js';
 import { seq, type NextStep } from '../../core/base/steps.js';
 import type { NodePort } from '../../core/base/ports.js';
+import { duration } from '../../core/base/duration.js';
+import { formatSize } from '../../core/base/units.js';
+import { laneLoad } from '../../core/inspect/view/lane-load.js';
 import { tellAll } from '../../core/nodes/ask-all.js';
 import { find, labPause, wipeNode } from '../act.js';
 import { getJson } from '../http-get.js';
 import { waitUntil } from '../processes.js';
+import { buildBacklog } from './backlog.js';
 import { makeHealthy, makeIdle, waitForView } from './baseline.js';
 import { CALL_TIMEOUT_MS, processesOf, type RunningLab } from './running-lab.js';
 import { appendCall, blockAbove, headOf, unexpectedReply, withTerm } from './scripted-term.js';
@@ -25,6 +29,8 @@ export interface Scenario {
   summary: string;
   minNodes?: number;
   minSequencers?: number;
+  /** Blocks must be at least this far apart, which also rules out --eager. */
+  minBlockTimeMs?: number;
   /** It also works in a lab that was started with --lanes. */
   supportsLanes?: true;
   stage(lab: RunningLab): Promise<Staged>;
@@ -141,6 +147,11 @@ export const SCENARIOS = {
     summary: 'too few nodes respond, so nothing can be committed',
     stage: stageQuorumLoss,
   },
+  backlog: {
+    summary: 'items arrive faster than the blocks can take them',
+    minBlockTimeMs: 500,
+    stage: stageBacklog,
+  },
   reset: {
     summary: 'end any scenario and make the lab healthy again',
     supportsLanes: true,
@@ -236,6 +247,22 @@ async function stageQuorumLoss(lab: RunningLab): Promise<Staged> {
     ],
     affected: frozen,
     next: [STATUS, ...frozen.map((name) => seq('lab unpause', name))],
+  };
+}
+
+async function stageBacklog(lab: RunningLab): Promise<Staged> {
+  const { view, itemBytes } = await buildBacklog(lab);
+  const { id } = view.leader!;
+  const { waitingItems } = laneLoad(view)!;
+  return {
+    headline: `${waitingItems} items wait in the queue of ${id}, and every new item waits behind them.`,
+    story: [
+      `This command submitted items of ${formatSize(itemBytes)}, of which only one fits into a block. No process has ` +
+        `failed. The queue drains by itself in about ${duration(waitingItems * lab.state.settings.blockTimeMs)}, and ` +
+        'the committed items stay in the chain.',
+    ],
+    affected: [id],
+    next: [STATUS, seq('explain', 'BACKLOG'), seq('lab scenario', 'reset')],
   };
 }
 

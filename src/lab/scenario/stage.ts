@@ -22,7 +22,7 @@ export function stageScenario(name: ScenarioName, options: StageOptions): Promis
 }
 
 function requireSuitable(name: ScenarioName, { settings, phase, kept, processes }: LabState): void {
-  const { minNodes = 1, minSequencers = 1, supportsLanes }: Scenario = SCENARIOS[name];
+  const { minNodes = 1, minSequencers = 1, minBlockTimeMs = 0, supportsLanes }: Scenario = SCENARIOS[name];
   if (kept || phase !== 'committed' || processes.some(({ port }) => port === 0))
     throw new SeqError({
       code: 'LAB_UNFINISHED',
@@ -45,6 +45,11 @@ function requireSuitable(name: ScenarioName, { settings, phase, kept, processes 
     throw unsuitable(
       `at least ${minNodes} nodes`,
       `this lab's node count is ${settings.nodes}, so it cannot lose a node and keep its quorum`,
+    );
+  if ((settings.eager ? 0 : settings.blockTimeMs) < minBlockTimeMs)
+    throw unsuitable(
+      `a lab without --eager, and with a block time of at least ${minBlockTimeMs} ms`,
+      'this lab would empty its queue before you could examine it',
     );
   if (settings.sequencers < minSequencers)
     throw unsuitable(
