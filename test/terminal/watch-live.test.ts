@@ -224,7 +224,7 @@ const rows: Row[] = [
       for (const server of servers) await server.kill();
     },
     code: 'NO_QUORUM',
-    shows: [/CRIT {3}there is no quorum \(0 of 3 nodes can vote/, /0\/3 can vote, no quorum/, /r1 +DOWN/],
+    shows: [/CRIT {3}this command cannot reach/, /0\/3 can vote, no quorum/, /r1 +DOWN/],
   },
 ];
 

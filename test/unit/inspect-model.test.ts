@@ -36,6 +36,8 @@ function node(word: string, index: number): NodeProbe {
   if (word === 'hung')
     return { ...base, reply: { outcome: 'unknown', step: 'call', cause: 'no answer', late: 'once', limitMs: 100 } };
   if (word === '?') return { ...base, reply: { outcome: 'unknown', step: 'call', cause: 'no reply', limitMs: 100 } };
+  if (word === 'full')
+    return { ...base, reply: { outcome: 'unknown', step: 'connect', cause: '', kind: 'client-limit' } };
   if (word === '!')
     return {
       ...base,
@@ -168,10 +170,20 @@ function shown(words: string, { sequencers, absent = {}, locks = [], ...options 
 
 const leads = announced('seq-a', 'leader');
 const rests = { ...leads, extra: { ...leads.extra, restMs: '1500' } };
+/** A leader that publishes its view of the nodes, and cannot reach these. */
+const leadsWithout = (nodes: string[], code = 'TIMEOUT'): Presence => {
+  const nodeProblems = JSON.stringify(nodes.map((id) => ({ node: id, kind: 'unreachable', code, detail: '' })));
+  return announced('seq-a', 'leader', { extra: { nodeProblems } });
+};
 const waits = announced('seq-b', 'follower');
 const HOUR = 3_590_000;
 const SET_BACK = { earlier: { committed: null, pending: null, announced: { id: 'seq-b', height: 12 } } };
 const SET_BACK_TEXT = 'the nodes were rolled back; seq-b has block 12, but no node has a block above 9';
+
+test('inspect: the leader finds an unknown server at the old address of a node → the cause of NODE_DOWN', () => {
+  const { findings } = shown('x9@3 x9@3 ?', said([leadsWithout(['r3'], 'ADDRESS_UNCONFIRMED')]));
+  expect(findings).toMatchObject([{ code: 'NODE_DOWN', cause: { code: 'ADDRESS_UNCONFIRMED' } }]);
+});
 
 describe('inspect: is the leader alive, can anybody take over, can these locks be leases?', () => {
   // prettier-ignore
@@ -201,6 +213,17 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     // two nodes refuse us: only the sequencers can say whether they are refused, too
     ['x9@3 ! !', said([leads, waits]), 'UNKNOWN NODE_DENIED restart=no'],
     ['-x9@3 ! !', said([announced('seq-b', 'follower', { extra: { ready: 'no', why: 'r2: NOAUTH; r3: NOAUTH' } })]), 'CRIT NO_QUORUM restart=no'],
+    // this command reaches no quorum, but the leader may
+    ['x9@3 ? ?', said([leadsWithout([])]), 'UNKNOWN NODES_UNREACHED restart=no'],
+    ['x9@3 hung ?', said([leadsWithout(['r3'])]), 'UNKNOWN NODES_UNREACHED restart=no'],
+    ['x9@3 ? ?', said([leadsWithout(['r2', 'r3'])]), 'CRIT NO_QUORUM restart=no'],
+    ['x9@3 ? ?', said([leadsWithout([])], { locks: [500] }), 'CRIT NO_QUORUM restart=no'],
+    ['x9@3 ? ?', said([{ ...leadsWithout([]), pttlMs: 400 }]), 'CRIT NO_QUORUM restart=no'],
+    ['-x9@3 ? ?', said([leadsWithout([])]), 'CRIT NO_QUORUM restart=no'],
+    ['x9@3 L L', said([leadsWithout([])]), 'CRIT NO_QUORUM restart=no'],
+    ['x9@3 . ?', said([leadsWithout(['r3'])]), 'CRIT NO_QUORUM restart=no'],
+    ['full full full', said([]), 'UNKNOWN NODES_UNREACHED restart=no'],
+    ['-x9@3 full full', said([waits]), 'CRIT NO_QUORUM restart=no'],
     // an address stands for one sequencer that runs
     ['x9@3 x9@3 x9@3', said([leads, waits].map((one) => ({ ...one, url: 'http://h' }))), 'WARN SAME_ADDRESS restart=yes'],
     ['x9@3 x9@3 x9@3', said([leads, { ...waits, url: 'http://h' }, announced('seq-c', 'stopping', { url: 'http://h' })]), 'OK OK restart=yes'],

@@ -32,6 +32,7 @@ async function timed(work: Promise<LookupAddress[] | void>): Promise<[string | u
 test.each<[string, [string, number], [string, number], [string, number]]>([
   ['has moved', ['10.0.0.2', 20], ['10.0.0.2', 20], ['10.0.0.3', 20]],
   ['has moved, and DNS is slow', ['10.0.0.2', 5000], ['10.0.0.1', 100], ['10.0.0.2', 0]],
+  ['takes 200 ms', ['10.0.0.2', 200], ['10.0.0.1', 100], ['10.0.0.2', 0]],
   ['gets no answer', ['EAI_AGAIN', 10_000], ['10.0.0.1', 100], ['10.0.0.1', 0]],
   ['has vanished', ['ENOTFOUND', 20], ['10.0.0.1', 20], ['10.0.0.1', 0]],
 ])('resolver: a known name %s', async (_, answer, second, third) => {
@@ -39,6 +40,20 @@ test.each<[string, [string, number], [string, number], [string, number]]>([
   for (const expected of [['10.0.0.1', 20], second, third])
     expect(await timed(resolver.resolve('r1'))).toEqual(expected);
   expect(resolver.problem('r1')).toBeUndefined();
+});
+
+test.each<[string, [string, number], idleMs: number, boolean]>([
+  ['has just named it', ['10.0.0.1', 20], 500, true],
+  ['named it a while ago', ['10.0.0.1', 20], 2000, false],
+  ['is slow, and named it one lookup ago', ['10.0.0.1', 5000], 5000, true],
+  ['names another', ['10.0.0.2', 20], 0, false],
+  ['has failed since', ['ENOTFOUND', 20], 0, false],
+])('resolver: is an address confirmed if DNS %s?', async (_, answer, idleMs, expected) => {
+  const { resolver } = resolverOf(['10.0.0.1', 20], answer);
+  await timed(resolver.refresh('r1'));
+  await timed(resolver.refresh('r1'));
+  vi.advanceTimersByTime(idleMs);
+  expect(resolver.isConfirmed('r1', '10.0.0.1', performance.now())).toBe(expected);
 });
 
 test('resolver: many connections wait for a name that never resolved → one lookup, and its error', async () => {

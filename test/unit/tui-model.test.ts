@@ -198,7 +198,7 @@ describe('tui: what the looks add up to', () => {
       .split('\n')
       .find((line) => / r3 /.test(line) && line.includes('DOWN'))!;
     expect(row).toMatch(/r3 +DOWN +seq-a\? +\? +3\? +9\? +\? +\? +7s/);
-    expect(screen(probe(probe(start(3), '? ? ?'), '? ? ?'))).toMatch(/CRIT.*there is no quorum/);
+    expect(screen(probe(probe(start(3), '? ? ?'), '? ? ?'))).toMatch(/CRIT.*this command cannot reach/);
   });
 
   test.each([

@@ -48,6 +48,22 @@ test.each([
   },
 );
 
+test('certificates: a handshake fails → one log line and a fact, until it works again', async () => {
+  let failure: string | undefined = 'no intermediate';
+  const facts: HostFacts = {};
+  const line = vi.fn();
+  const read = async () => [{ use: 'node' as const, source: 'r1', chain: [], failure }];
+  const watch = new CertificateWatch({ clock, log: { line }, facts, read });
+  await watch.check();
+  await vi.advanceTimersByTimeAsync(MINUTE);
+  expect(facts.certificateUntrusted).toContain(failure);
+  failure = undefined;
+  await vi.advanceTimersByTimeAsync(10_000);
+  watch.stop();
+  expect(facts.certificateUntrusted).toBeUndefined();
+  expect(line.mock.calls.map(([, , { code }]) => code)).toEqual(['CERTIFICATE_UNTRUSTED', undefined]);
+});
+
 const errorOf = (code: ErrorCode) =>
   new SeqError({ code, exit: 78, message: code, why: '', changed: 'nothing', next: [] });
 const ofListen = (code: string) => listenError({ host: '192.0.2.11', port: 7070 }, { code, message: code });

@@ -33,6 +33,14 @@ export class Authority {
     return { cert: this.read('crt'), key: this.read('key') };
   }
 
+  /** A certificate that makes another authority an intermediate of this one. */
+  crossSign(other: Authority, days: number): string {
+    writeFileSync(join(this.dir, 'other.pem'), other.pem);
+    writeFileSync(join(this.dir, 'extensions'), 'basicConstraints=critical,CA:true\n');
+    this.openssl(`x509 -in other.pem -CA ca.pem -CAkey ca.key -days ${days} -clrext -extfile extensions -out crt`);
+    return this.read('crt');
+  }
+
   private read(name: string): string {
     return readFileSync(join(this.dir, name), 'utf8');
   }
