@@ -6,7 +6,7 @@
 -- refused: WRONG_CLUSTER (why: cluster, node; actual) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
 -- The digest is the SHA-1 of all records, one per line. It is empty when read_count is 0. The script also works on a
 -- node that is not admitted. Without records it writes nothing and works on any node, because each record names its
--- cluster. docs/PROTOCOL.md section 2.
+-- cluster. The event log has the same form, and its callers pass its key as KEYS 2. docs/PROTOCOL.md section 2.
 local admission_key, terms_key = KEYS[1], KEYS[2]
 local cluster, node_id, max_records, read_count = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local added = { unpack(ARGV, 5) }

@@ -108,7 +108,8 @@ export const PUBLIC_FILES = {
   'core/inspect': `
     report/doctor-registry view/findings/registry view/findings/topic view/service
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
-    report/history report/trace report/wait stream/chunks stream/matrix stream/matrix-diff stream/strays
+    report/history report/timeline report/trace report/wait
+    stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
     view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/cluster view/findings/facts
@@ -116,7 +117,7 @@ export const PUBLIC_FILES = {
     view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
     fatal-error follow/bring-up follow/catch-up lead/inbox lead/repair-order lead/term-driver lone-schedule
-    older-blocks options own-presence require-on-chain sequencer`,
+    older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope leader-port read-index submission-routing',
   'core/host': 'directory host ports start/agreed-settings start/copied-store start/ports start/preflight',
   'core/change': `

@@ -1,12 +1,17 @@
+import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { secretsOf } from '../cli/support/operator.js';
 import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags.js';
-import { historyResult } from '../cli/present/cluster/history.js';
+import { historyResult, timelineResult } from '../cli/present/cluster/history.js';
 import type { Result } from '../cli/present/result.js';
 import { CALLER_FLAGS, type CallerAccess } from '../cli/compose/caller.js';
 import { askOptions } from '../cli/compose/target.js';
 import { readHistory } from '../core/inspect/report/history.js';
+import { parseTimeWindow } from '../cli/support/time-window.js';
 import { cleaner } from '../core/base/redact.js';
+
+/** The default of --limit with --since or --until. */
+const TIMELINE_LIMIT = 1000;
 
 export default class HistoryCommand extends SeqCommand {
   static override summary = 'Show past leaders, why each term ended, and the changes that operators made';
@@ -17,21 +22,34 @@ export default class HistoryCommand extends SeqCommand {
     'default lane, and the newest 48 for a named lane. Terms without a record, such as those of ' +
     'releases before 0.4.0, are inferred from the blocks on the nodes and, over HTTP, in the stores. ' +
     'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the newest terms and ' +
-    'changes of many lanes.';
-  static override examples = ['<%= config.bin %> history -c lab', '<%= config.bin %> history --limit 5 -o json'];
+    'changes of many lanes.\n' +
+    'With --since or --until, the table is a timeline of terms, nodes that were lost or re-admitted, findings ' +
+    'that began or ended, and changes. The default of --limit is then 1000.';
+  static override examples = [
+    '<%= config.bin %> history -c lab',
+    '<%= config.bin %> history --since 8h',
+    '<%= config.bin %> history --limit 5 -o json',
+  ];
   static override deadline = false;
   static override flags = {
     ...READ_FLAGS,
     ...LANES_FLAG,
     ...CALLER_FLAGS,
+    since: Flags.string({
+      helpValue: 'AGE|TIME',
+      description: 'show the timeline from this age (8h) or time (ISO 8601 with a time zone)',
+    }),
+    until: Flags.string({ helpValue: 'AGE|TIME', description: 'show the timeline up to this age or time' }),
     limit: positiveFlag({ default: 20, description: 'maximum number of terms and changes, newest first' }),
   };
   protected readonly kind = 'history';
 
   protected async perform(): Promise<Result> {
-    const { flags } = await this.parse(HistoryCommand);
+    const { flags, metadata } = await this.parse(HistoryCommand);
+    const windowAt = parseTimeWindow(flags);
     const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
     const cluster = fleet?.cluster ?? (await this.cluster());
+    const window = windowAt?.(cluster.clock.wall());
     const list = await fleet?.list();
     this.step('reading the term log, the retained blocks and the audit records');
     const progress = this.longReading('read', fleet === null ? undefined : 'lanes');
@@ -41,13 +59,14 @@ export default class HistoryCommand extends SeqCommand {
       lanes: list && fleet?.reader.over(() => list),
       strangers: cluster.strangers.map(({ port }) => port),
       signal: this.signal,
-      limit: flags.limit,
+      limit: window && metadata.flags['limit']?.setFromDefault ? TIMELINE_LIMIT : flags.limit,
+      window,
       // A bundle is a record of the past: its sequencers are not asked.
       access: flags['from-bundle'] === undefined ? () => (access ??= this.callerAccess()) : undefined,
       progress: progress.at,
       clean: cleaner(secretsOf(cluster)),
     });
     progress.end();
-    return historyResult(history, { byLane: fleet !== null });
+    return (window ? timelineResult : historyResult)(history, { byLane: fleet !== null });
   }
 }

@@ -275,7 +275,15 @@ export function randomActs(seed: number, length: number): Act[] {
     ],
     [
       1,
-      () => ({ call: { script: 'term_log', add: pick([[], [`t${height}`, 't0']]), maxRecords: 3, read: height % 3 } }),
+      () => ({
+        call: {
+          script: 'term_log',
+          log: height % 2 === 0 ? 'terms' : 'events',
+          add: pick([[], [`t${height}`, 't0']]),
+          maxRecords: 3,
+          read: height % 3,
+        },
+      }),
     ],
     [1, () => ({ call: { script: 'audit', record: { what: 'x' }, maxRecords: 3 } })],
     [

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { lineOf } from '../../src/core/adapters/log/lines.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
-import { readHistory, type Term } from '../../src/core/inspect/report/history.js';
+import { readHistory } from '../../src/core/inspect/report/history.js';
+import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 
@@ -268,7 +269,7 @@ test('history: more terms than the log keeps → the nodes and the store keep th
   const old = Array.from({ length: 600 }, (_, i) => `0000000000.${String(i).padStart(15, '0')}.0 {}`);
   world.cluster.servers[0]!.state.terms = old;
   const a = await world.lead('a');
-  const logs = [a.store.termLog().split('\n'), ...world.cluster.servers.map(({ state }) => state.terms)];
+  const logs = [a.store.savedLog('terms').split('\n'), ...world.cluster.servers.map(({ state }) => state.terms)];
   for (const log of logs) expect([log.length, log[0]]).toEqual([512, old[89]]);
   expect(await world.summary()).toEqual(['a current']);
 });

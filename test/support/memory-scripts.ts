@@ -903,11 +903,11 @@ function announce(s: MemoryNodeState, call: Call<'announce'>, now: number): Repl
   return accepted(s, { usedMemory: 0, maxMemory: 0, timeMs: Math.floor(now) });
 }
 
-function termLog(s: MemoryNodeState, { add, maxRecords, read }: Call<'term_log'>): Reply<'term_log'> {
-  if (add.length > 0) s.terms = [...new Set([...s.terms, ...add])].sort().slice(-maxRecords);
+function termLog(s: MemoryNodeState, { log = 'terms', add, maxRecords, read }: Call<'term_log'>): Reply<'term_log'> {
+  if (add.length > 0) s[log] = [...new Set([...s[log], ...add])].sort().slice(-maxRecords);
   return accepted(
     s,
-    read === 0 ? { digest: '', records: [] } : { digest: termLogDigest(s.terms), records: s.terms.slice(-read) },
+    read === 0 ? { digest: '', records: [] } : { digest: termLogDigest(s[log]), records: s[log].slice(-read) },
   );
 }
 

@@ -82,6 +82,7 @@ export interface MemoryNodeState {
   seen: readonly { readonly id: string; readonly atMs: number }[];
   history: string | undefined;
   terms: readonly string[];
+  events: readonly string[];
   audit: readonly Record<string, string>[];
   /** The lane registry: lane → entry. */
   lanes: ReadonlyMap<string, string>;
@@ -113,6 +114,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     seen: [],
     history: undefined,
     terms: [],
+    events: [],
     audit: [],
     lanes: new Map(),
     lanesMark: '',
@@ -203,6 +205,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     seen: s.seen,
     history: s.history,
     terms: s.terms,
+    events: s.events,
     audit: s.audit,
     lanes: s.lanes,
     lanesMark: s.lanesMark,

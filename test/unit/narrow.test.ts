@@ -6,7 +6,7 @@ import { renderText, type TextStyle } from '../../src/cli/present/text.js';
 import { wrapTo } from '../../src/cli/present/wrap.js';
 import type { Result } from '../../src/cli/present/result.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import type { Term } from '../../src/core/inspect/report/history.js';
+import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 
@@ -90,6 +90,9 @@ const term = (epoch: number, more: Partial<Term> = {}): Term => ({
   truncated: false,
   recorded: true,
   endCause: null,
+  endCode: '',
+  endDetail: '',
+  endedAt: null,
   heightFrom: epoch * 1000,
   heightTo: epoch * 1000 + 200,
   blocks: 201,
@@ -120,6 +123,7 @@ const historyOf = (terms: Term[], changes: Record<string, string>[] = []): Resul
     range: { from: 1, to: 9000 },
     terms,
     changes,
+    timeline: [],
   });
 
 describe.each([80, 60])('history on %i columns', (width) => {

@@ -3,7 +3,7 @@
 // claimant.
 import { expect, test } from 'vitest';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
-import type { Term } from '../../src/core/inspect/report/history.js';
+import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import { recordedTerms } from '../../src/core/format/recorded-terms.js';
 import { readTermRecords, writeTermRecord, type Stamp, type TermRecord } from '../../src/core/format/term-record.js';
 import { addStoredTerms, TermTimeline, type Span } from '../../src/core/inspect/report/term-timeline.js';
@@ -72,11 +72,15 @@ test.each([
       recorded: false,
       truncated: false,
       endCause: null,
+      endCode: '',
+      endDetail: '',
+      endedAt: null,
       current: true,
       ended: '',
     };
     const view = { cluster: 'c.1', configured: 3, answered: 3, quorum: 2 } as ClusterView;
-    const [row] = historyResult({ view, range: { from, to }, terms: [term], changes: [] }).tables![0]!.rows;
+    const [row] = historyResult({ view, range: { from, to }, terms: [term], changes: [], timeline: [] }).tables![0]!
+      .rows;
     expect([row!['heights'], String(row!['blocks']), row!['began'], row!['lasted']]).toEqual([
       heights,
       blocks,

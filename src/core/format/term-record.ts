@@ -2,6 +2,7 @@
 // committed and one when its term ends. Records never change, so two copies of the log merge by set union. The text of
 // a record starts with a fixed-width key, which makes the lexicographic order chronological. Pure.
 import { createHash } from 'node:crypto';
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { parseObject } from '../base/http-answer.js';
 import type { Epoch, Height, NodeCall } from '../protocol/types.js';
 import { familyOf, generationOf } from './generation.js';
@@ -35,6 +36,10 @@ export interface TermEndRecord extends TermIdentity {
   /** A `TermEndCode`, possibly of a later release. */
   code: string;
   reason: string;
+  /** The underlying cause of a lost lease. Release 0.4.0 neither writes nor reads this field and the next. */
+  detail?: string;
+  /** When the term ended, in the time of the blocks. The last block of an idle lane may be much older. */
+  at?: number;
   /** A term of `seq repair`. It wrote only blocks that earlier terms had produced. */
   isRepair?: true;
 }
@@ -51,12 +56,24 @@ export function addTermRecordCall(record: TermRecord): Extract<NodeCall, { scrip
 
 const KEY = /^\d{10}\.\d{15}\.\d /;
 const MAX_REASON_LENGTH = 160;
+const MAX_DETAIL_LENGTH = 240;
+
+/** The size of each log. A term has two records. A fleet has thousands of named lanes, so these keep fewer. */
+export function maxLogRecords(lane: string): number {
+  return lane === DEFAULT_LANE ? 512 : 96;
+}
+
+/** `position` is an epoch or a time. `rank` is one digit, which orders the records of one position. */
+export function recordKey(generation: number, position: number, rank: number): string {
+  return `${String(generation).padStart(10, '0')}.${String(position).padStart(15, '0')}.${rank}`;
+}
 
 export function writeTermRecord(record: TermRecord): string {
-  const generation = String(generationOf(record.cluster)).padStart(10, '0');
-  const key = `${generation}.${String(record.epoch).padStart(15, '0')}.${record.kind === 'start' ? 0 : 1}`;
-  const bounded = record.kind === 'end' ? { ...record, reason: record.reason.slice(0, MAX_REASON_LENGTH) } : record;
-  return `${key} ${JSON.stringify(bounded)}`;
+  const key = recordKey(generationOf(record.cluster), record.epoch, record.kind === 'start' ? 0 : 1);
+  if (record.kind === 'start') return `${key} ${JSON.stringify(record)}`;
+  const reason = record.reason.slice(0, MAX_REASON_LENGTH);
+  const detail = record.detail?.slice(0, MAX_DETAIL_LENGTH) || undefined;
+  return `${key} ${JSON.stringify({ ...record, reason, detail })}`;
 }
 
 /** The valid records of this cluster in any generation, oldest first. */
@@ -86,7 +103,7 @@ function isTermRecord(value: unknown): value is TermRecord {
   const fields = (value ?? {}) as Record<string, unknown>;
   const { kind, cluster, epoch, leader, height, timestamp, parentTimestamp, stamps, code, reason } = fields;
   if (![cluster, leader].every(isText) || ![epoch, height, timestamp].every(isCount)) return false;
-  if (kind === 'end') return isText(code) && isText(reason);
+  if (kind === 'end') return [code, reason, fields['detail'] ?? ''].every(isText) && isCount(fields['at'] ?? 0);
   const hasParent = parentTimestamp === null || isCount(parentTimestamp);
   return kind === 'start' && hasParent && Array.isArray(stamps) && stamps.every(isStamp);
 }

@@ -11,6 +11,7 @@ import { HOST_TIMES } from '../base/times.js';
 import { announceRefusal } from './announce-refusal.js';
 import { watchChildren } from './child-census.js';
 import type { LaneDirectory } from './directory.js';
+import { EventSampler } from './events/event-sampler.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
 import { Keeper } from './keeper.js';
@@ -29,6 +30,7 @@ export class Host {
   private readonly lanes: LaneSet<HostedLane>;
   private readonly turns: RegistryTurns;
   private readonly source: LaneSource;
+  private readonly sampler: EventSampler;
   private readonly startedAtMs: number;
   /** Aborted with a StopCode as its reason. */
   private readonly asked = new AbortController();
@@ -76,6 +78,8 @@ export class Host {
     };
     this.roster = ports.roster && new RosterKeeper(parts, ports.roster);
     this.source = settings.lanes === '' ? new OneLane(parts) : new FleetLanes(parts);
+    const mainLane = this.source.only ?? DEFAULT_LANE;
+    this.sampler = new EventSampler({ clock, log: ports.log, mainLane, recorderOf: (name) => lanes.get(name)?.events });
   }
 
   /** Resolves when it has stopped as it was asked to. Throws the SeqError for which it could not start or go on. */
@@ -121,6 +125,7 @@ export class Host {
     const failed = this.failed.signal;
     const watching = new AbortController();
     const watched = this.source.watch(watching.signal);
+    void this.sampler.run(watching.signal);
     const stopWatchingStore = this.watchStore();
     const stopCensus = this.startCensus();
     supervisor?.ready(() => this.loopAgeMs());
@@ -222,6 +227,7 @@ export class Host {
   private emit(lane: string, event: SeqEvent): void {
     this.source.log(lane, event);
     this.server?.observe(event, lane);
+    this.sampler.observe(lane, event);
     if (event.type === 'committed') this.keeper?.committed(event.bytes);
     // A node that has come back, or has another incarnation, is given the lane registry soon.
     if (lane === DEFAULT_LANE && event.type === 'node') this.turns.soon();

@@ -1,5 +1,6 @@
 // One lane in a host: its sequencer, joined with its nodes, chain, inbox and producer. Every sequencer is made here, so
 // a lane has the same parts and its own agreed settings wherever it runs.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import { NO_PEERS } from '../base/peer-port.js';
 import { DEFAULT_MAX_QUEUE_MS, MIB } from '../base/config.js';
 import type { SeqError } from '../base/errors.js';
@@ -15,6 +16,7 @@ import { generationOf } from '../format/generation.js';
 import { Inbox } from '../lane/lead/inbox.js';
 import { QueueTime } from '../lane/lead/queue-time.js';
 import { Sequencer, type SequencerOptions } from '../lane/sequencer.js';
+import { EventRecorder } from './events/event-recorder.js';
 import type { RunningLane } from './lane-set.js';
 import { NeededBlocks } from './needed-blocks.js';
 import type { HostCluster, LanePorts, LaneSettings } from './ports.js';
@@ -62,6 +64,7 @@ export class HostedLane implements RunningLane {
   readonly sequencer: Sequencer;
   readonly store: ChainStore;
   readonly needed: NeededBlocks;
+  readonly events: EventRecorder;
   readonly maxBlockBytes: number;
   readonly failure: Promise<SeqError>;
   readonly name: string;
@@ -93,6 +96,7 @@ export class HostedLane implements RunningLane {
     this.failure = this.sequencer.failure.then(options.beforeFailing);
     this.store = options.store;
     this.needed = new NeededBlocks(this.parts, () => this.sequencer.status());
+    this.events = eventRecorderOf(this.parts, this.sequencer);
   }
 
   /** `hostUrl`: where others reach the host; '' when they cannot. */
@@ -190,6 +194,20 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     peerPort,
     ...(catchUp && { catchUp: (wanted) => catchUp(wanted, identity.lane) }),
   };
+}
+
+function eventRecorderOf(parts: SequencerOptions, sequencer: Sequencer): EventRecorder {
+  const { id, identity, store, clock, schedule, facts } = parts;
+  return new EventRecorder({
+    id,
+    identity,
+    store,
+    clock,
+    timeoutMs: schedule.times.termCallMs,
+    nodes: () => parts.nodes.filter((node) => sequencer.status().nodes.some((member) => member.id === node.id)),
+    status: () => sequencer.status(),
+    isFleetLane: facts.lanes === 'many' && identity.lane !== DEFAULT_LANE,
+  });
 }
 
 function inboxOf(

@@ -95,7 +95,11 @@ export class Parts {
     this.damage = new DamageReports({ leader: () => this.clusterState.leader, ...options });
     this.addresses = makeAddresses(options, this);
     this.presences = makePresences(options, this);
-    this.terms = new TermRecorder(options, () => this.membership.nodes);
+    this.terms = new TermRecorder(
+      options,
+      () => this.membership.nodes,
+      () => this.chainTime.peek(0, clock.now()),
+    );
 
     this.window = new AgreedWindow(store, chosen);
     this.commits = new Commits(options, this);

@@ -222,8 +222,8 @@ export type NodeCall =
   | { script: 'request_leader'; request: LeaderRequest; ttlMs: number; expect?: Expectation }
   | { script: 'clear_request'; id: string }
   | { script: 'announce'; presence: Omit<Presence, 'pttlMs'>; ttlMs: number; history?: string | undefined }
-  /** Adds records to the term log (format/term-record.ts), and reads the newest `read` records. */
-  | { script: 'term_log'; add: readonly string[]; maxRecords: number; read: number }
+  /** Adds records to the term log or the event log, and reads the newest `read` records. The default is `terms`. */
+  | { script: 'term_log'; log?: LogName; add: readonly string[]; maxRecords: number; read: number }
   | { script: 'audit'; record: Record<string, string>; maxRecords: number }
   /**
    * At most 128 entries of the lane registry, as texts. `version`: that of the configuration that the caller counts by.
@@ -291,6 +291,9 @@ export interface LaneText {
   name: string;
   text: string;
 }
+
+/** The two logs of a lane (format/term-record.ts, format/event-record.ts). */
+export type LogName = 'terms' | 'events';
 
 export type ScriptName = NodeCall['script'];
 

@@ -1,13 +1,46 @@
 // History → Result. Pure. The names in `data` are a contract (schemas/history.json).
 import type { History } from '../../../core/inspect/report/history.js';
+import { groupAcrossLanes } from '../../../core/inspect/report/timeline.js';
 import { describeAnswer } from '../../../core/format/describe-answer.js';
 import { readAnswer } from '../../../core/format/leader-answer.js';
 import { seconds } from './cluster-view.js';
-import type { Result } from '../result.js';
+import type { Result, Table } from '../result.js';
 import { isoTime } from '../text.js';
 import { rangeData } from '../range.js';
 
-export function historyResult({ view, range, terms, changes, lacksOlder }: History, { byLane = false } = {}): Result {
+/** With --since or --until. The data is the same, and the table is the timeline. */
+export function timelineResult(history: History, { byLane = false } = {}): Result {
+  const { timeline, completeSince } = history;
+  const result = historyResult(history, { byLane });
+  const warnings = [...(result.warnings ?? [])];
+  if (completeSince !== undefined)
+    warnings.push(
+      `entries before ${isoTime(completeSince)} may be missing, because --limit was reached or they are no longer kept`,
+    );
+  const table: Table = {
+    columns: [
+      { key: 'at' },
+      ...(byLane ? [{ key: 'lane' }] : []),
+      { key: 'level' },
+      { key: 'kind', wide: true },
+      { key: 'event', prose: true },
+      { key: 'by', wide: true },
+    ],
+    rows: groupAcrossLanes(timeline).map(({ at, lanes, severity, kind, text, by }) => ({
+      at: isoTime(at),
+      ...(byLane && { lane: lanes }),
+      level: severity,
+      kind,
+      event: text,
+      by,
+    })),
+    legend: timeline.length === 0 ? ['Nothing was recorded in this period.'] : [],
+  };
+  return { ...result, warnings, items: timeline, tables: [table] };
+}
+
+export function historyResult(history: History, { byLane = false } = {}): Result {
+  const { view, range, terms, changes, timeline, lacksOlder } = history;
   const laneColumn = byLane ? [{ key: 'lane' }] : [];
   const rows = terms.map((term) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
   const shown = changes.map((record) => ({
@@ -29,6 +62,7 @@ export function historyResult({ view, range, terms, changes, lacksOlder }: Histo
       range: rangeData(range),
       terms: rows,
       changes: shown,
+      timeline,
     },
     // The verdict of `seq status`, so that nobody takes an old row for the present state.
     verdict: { verdict: view.verdict, reason: view.reason, reasonCode: view.reasonCode },
@@ -59,7 +93,7 @@ export function historyResult({ view, range, terms, changes, lacksOlder }: Histo
           began: t.trimmed ? `≤ ${isoTime(t.firstAt)}` : isoTime(t.firstAt),
           lasted: t.trimmed || t.truncated ? `≥ ${seconds(t.durationMs)}` : seconds(t.durationMs),
           gap: t.gapBeforeMs === null ? '?' : seconds(t.gapBeforeMs),
-          ended: t.current ? 'leads now' : t.ended || 'not recorded',
+          ended: t.current ? 'leads now' : [t.ended || 'not recorded', t.endDetail].filter(Boolean).join('; '),
         })),
       },
       {

@@ -4,6 +4,7 @@
 // of its probes, and blocks that were trimmed meanwhile are not shown as a hole.
 import { createHash } from 'node:crypto';
 import type { Entry, Height, NodeReply } from '../../protocol/types.js';
+import { READ_EVENT_LOG } from '../../format/event-record.js';
 import { READ_TERM_LOG } from '../../format/term-record.js';
 import { markForeign } from '../../nodes/cluster-name.js';
 import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
@@ -95,6 +96,7 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
           })),
           audit: await asked(at, node.readAudit?.bind(node, AUDIT), options.limitMs),
           termLog: await asked(at, (limitMs) => node.call(READ_TERM_LOG, limitMs), options.limitMs),
+          eventLog: await asked(at, (limitMs) => node.call(READ_EVENT_LOG, limitMs), options.limitMs),
           orphans: await asked(at, node.readOrphans?.bind(node, ORPHANS), options.limitMs),
           checkup: await asked(at, node.checkup?.bind(node), Math.max(2000, 10 * options.limitMs)),
         })),

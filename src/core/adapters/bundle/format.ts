@@ -69,6 +69,8 @@ export interface BundleFacts {
       audit: NodeReply<Record<string, string>[]> | null;
       /** Absent in a bundle of a release before 0.4.0. */
       termLog?: NodeReply<{ digest: string; records: string[] }> | null;
+      /** Absent in a bundle of a release before 0.5.0. */
+      eventLog?: NodeReply<{ digest: string; records: string[] }> | null;
       orphans: NodeReply<OrphansRead> | null;
       checkup: NodeReply<NodeCheckup> | null;
     }[];
@@ -260,6 +262,7 @@ const factsForm = z.object({
             probes: z.array(z.object({ reply: replyOf(view), rttMs: ms.nullable() })).length(2),
             audit: replyOf(z.array(words).max(100_000)).nullable(),
             termLog: replyOf(z.object({ digest: short, records: z.array(z.string()).max(1024) })).nullish(),
+            eventLog: replyOf(z.object({ digest: short, records: z.array(z.string()).max(1024) })).nullish(),
             orphans: replyOf(orphans).nullable(),
             checkup: replyOf(checkup).nullable(),
           }),

@@ -43,8 +43,10 @@ export class BundleNode implements NodePort {
   }
 
   call<C extends NodeCall>(call: C): Promise<ReplyTo<C>> {
-    if (call.script === 'term_log' && call.add.length === 0)
-      return Promise.resolve((this.own.termLog ?? unknown('not included in the bundle')) as ReplyTo<C>);
+    if (call.script === 'term_log' && call.add.length === 0) {
+      const log = call.log === 'events' ? this.own.eventLog : this.own.termLog;
+      return Promise.resolve((log ?? unknown('not included in the bundle')) as ReplyTo<C>);
+    }
     if (call.script !== 'inspect')
       return Promise.resolve({
         outcome: 'refused',

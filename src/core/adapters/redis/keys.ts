@@ -22,6 +22,8 @@ export interface NodeKeys {
   history: string;
   /** The term log, for `seq history`. */
   terms: string;
+  /** The event log, for the timeline of `seq history`. */
+  events: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
   /** The posts of the stores. They belong to no lane either. */
@@ -68,6 +70,7 @@ export function keysOf(lane: string): NodeKeys {
     audit: `${prefix}ops:audit`,
     history: `${prefix}child:history`,
     terms: `${prefix}leader:terms`,
+    events: `${prefix}ops:events`,
     lanes: 'seq:lanes',
     roster: 'seq:roster',
     locks: 'seq:locks',

@@ -390,7 +390,19 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   forget_lane: {
-    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'audit', 'history', 'terms'],
+    keys: [
+      ...BASE,
+      'hold',
+      'handover',
+      'request',
+      'sequencers',
+      'sequencer',
+      'orphans',
+      'audit',
+      'history',
+      'terms',
+      'events',
+    ],
     args: [],
     build: () => [],
     parse: nothing,
@@ -408,5 +420,6 @@ export function keysAndArguments(call: NodeCall, context: ScriptContext): Script
   const keys = spec.keys.map((name) => context.keys[name]);
   // Each sequencer has its own presence key. `inspect` gets the prefix, because it reads the keys through the index.
   if (call.script === 'announce') keys[2] = context.keys.sequencer + call.presence.id;
+  if (call.script === 'term_log') keys[1] = context.keys[call.log ?? 'terms'];
   return { keys, args: [context.identity.cluster, context.nodeId, ...spec.build(call, context)] };
 }

@@ -7,9 +7,9 @@ import { invariant } from '../../base/errors.js';
 import type { ChainStore, CommittedBlock, DamagedBlock } from '../../base/ports.js';
 import type { Configuration } from '../../protocol/configuration.js';
 import type { GenerationProof } from '../../protocol/provenance.js';
-import type { Epoch, Height } from '../../protocol/types.js';
+import type { Epoch, Height, LogName } from '../../protocol/types.js';
 import { META, putBlock, readHeader, readKeysWholeAt, written, type ChainFile } from './chain-file.js';
-import { noteLeader, noteSettings, readLeader, readTermLog, saveTermLog, type NotedLeader } from './chain-notes.js';
+import { noteLeader, noteSettings, readLeader, readLog, saveLog, type NotedLeader } from './chain-notes.js';
 import { ChainTail, mustFollow } from './chain-tail.js';
 import type { Commits } from './commits.js';
 import { FirstBlock } from './first-block.js';
@@ -261,12 +261,12 @@ export class LmdbStore implements ChainStore {
     return readLeader(this.file, epoch);
   }
 
-  saveTermLog(text: string): void {
-    if (!this.isClosed) saveTermLog(this.file, text);
+  saveLog(log: LogName, text: string): void {
+    if (!this.isClosed) saveLog(this.file, log, text);
   }
 
-  termLog(): string {
-    return this.isClosed ? '' : readTermLog(this.file);
+  savedLog(log: LogName): string {
+    return this.isClosed ? '' : readLog(this.file, log);
   }
 
   keepKeys({ dedupMs, dedupItems }: KeyLimits): void {

@@ -1,37 +1,26 @@
-// Reads what `seq history` shows: the terms of a lane (term-timeline.ts), and the operators' changes from the audit
-// records (docs/PROTOCOL.md section 2).
-import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
+// Reads what `seq history` shows: the terms of a lane (term-timeline.ts), its events, and the operators' changes from
+// the audit records (docs/PROTOCOL.md section 2).
+import type { Entry, Epoch, Hash, Height, NodeCall } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
+import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { heldRange, readChunks } from '../stream/chunks.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { olderTerms } from './older-terms.js';
 import { epochOfBlock, TermOwners, UNKNOWN_LEADER } from './terms.js';
-import { addStoredTerms, highestHole, TermTimeline, type Span } from './term-timeline.js';
-import { describeTermEnd, producerEpochBound, recordedTerms, type TermEndCause } from '../../format/recorded-terms.js';
+import { addStoredTerms, highestHole, TermTimeline, type Span, type Term } from './term-timeline.js';
+import { describeTermEnd, producerEpochBound, recordedTerms } from '../../format/recorded-terms.js';
 import { generationOf } from '../../format/generation.js';
-import { READ_TERM_LOG, readTermRecords } from '../../format/term-record.js';
+import { maxLogRecords, READ_TERM_LOG, readTermRecords } from '../../format/term-record.js';
+import { concernsAllLanes, READ_EVENT_LOG, readEventRecords, type EventRecord } from '../../format/event-record.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import type { NodePort } from '../../base/ports.js';
+import { isWithin, timelineOf, type TimelineEntry, type TimeWindow } from './timeline.js';
 import { rowsOf } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
-
-export interface Term extends Omit<Span, 'record'> {
-  /** Only in the history of many lanes. */
-  lane?: string;
-  blocks: number;
-  /** Its leader recorded the term. Otherwise it is inferred from blocks. */
-  recorded: boolean;
-  /** The term may have continued above `heightTo`. */
-  truncated: boolean;
-  /** This term holds the lease now. */
-  current: boolean;
-  /** Why it ended, in words. '' when that is not known. */
-  ended: string;
-  /** Null for the current term, and when its leader recorded nothing. */
-  endCause: TermEndCause | null;
-}
 
 type AuditRecord = Record<string, string>;
 
@@ -41,6 +30,9 @@ export interface History {
   /** Newest first. */
   terms: Term[];
   changes: AuditRecord[];
+  timeline: TimelineEntry[];
+  /** The timeline may lack entries of the window before this time, because of the limit or the size of a log. */
+  completeSince?: number | undefined;
   /** Older terms are wanted, and no sequencer gave those of its store. */
   lacksOlder?: boolean;
 }
@@ -49,6 +41,9 @@ export interface HistoryOptions extends LaneOptions {
   /** The lanes whose terms are wanted, besides the changes of the default lane. Absent: the lane of `nodes`. */
   lanes?: LaneSet | undefined;
   limit: number;
+  window?: TimeWindow | undefined;
+  /** Reads no blocks, and so leaves out the terms that have no record. */
+  recordsOnly?: boolean;
   /** For the sequencers, whose stores show the terms below the nodes' range. Absent: they are not asked. */
   access?: (() => Promise<SequencerAccess>) | undefined;
   /** Removes secrets from the text of operators' records. */
@@ -58,6 +53,9 @@ export interface HistoryOptions extends LaneOptions {
 
 /** Whole streams are read. */
 const LANES_AT_ONCE = 8;
+const ALL_TIME: TimeWindow = { since: -Infinity, until: Infinity };
+/** The audit records that are read, without and with a window. */
+const AUDIT_RECORDS = { recent: 200, all: 1000 };
 
 /** Of many lanes, the newest terms and changes are kept. A change without `lane` is one of the default lane or list. */
 export async function readHistory(options: HistoryOptions): Promise<History> {
@@ -65,7 +63,10 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   const home = await readLane(options);
   refuseNoAnswer(home.view);
   if (set === undefined) return historyOf(home, options);
-  let changes = await readChanges(home, options);
+  const ofDefault = await historyOf(home, { ...options, recordsOnly: true });
+  let { changes, completeSince } = ofDefault;
+  // The default lane of a fleet takes no items, so its terms are of no interest.
+  let timeline = ofDefault.timeline.flatMap((entry) => (entry.kind === 'term' ? [] : { lane: DEFAULT_LANE, ...entry }));
   let terms: Term[] = [];
   let done = 0;
   let lacksOlder = false;
@@ -74,19 +75,25 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
     const named = <T>(one: T) => ({ lane: lane.name, ...one });
     terms = [...terms, ...own.terms.map(named)].sort((a, b) => b.firstAt - a.firstAt).slice(0, limit);
     changes = [...changes, ...own.changes.map(named)].sort(newestFirst).slice(0, limit);
+    const merged = [...timeline, ...own.timeline.map(named)].sort((a, b) => b.at - a.at);
+    timeline = merged.slice(0, limit);
+    completeSince = latestOf(completeSince, own.completeSince, merged[limit]?.at);
     lacksOlder ||= own.lacksOlder === true;
     progress((done += 1), total);
-    return laneVerdict(lane.name, lane.view);
+    return laneVerdict(lane.name, withServiceFindings(lane.view));
   }, LANES_AT_ONCE);
   const { verdict, reason, reasonCode, next } = judgeWhole(lanes, doubt);
-  return { view: { ...home.view, verdict, reason, reasonCode, next }, range: null, terms, changes, lacksOlder };
+  const view = { ...home.view, verdict, reason, reasonCode, next };
+  return { view, range: null, terms, changes, timeline, completeSince, lacksOlder };
 }
 
 async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<History> {
   const { nodes, view, probes } = lane;
-  const { limit } = options;
+  const { limit, window = ALL_TIME, recordsOnly = false } = options;
   const range = heldRange(probes);
-  const records = options.clean(readTermRecords(await readTermLogs(lane, options), view.cluster));
+  const records = options.clean(
+    readTermRecords(await readLog(answeringNodes(lane), READ_TERM_LOG, options), view.cluster),
+  );
   const timeline = new TermTimeline(
     recordedTerms(records),
     view.cluster,
@@ -94,7 +101,7 @@ async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<Histo
     producerEpochBound(records),
   );
   const owners = new TermOwners(probes, view.configured);
-  if (range !== null) {
+  if (range !== null && !recordsOnly) {
     for await (const chunk of readChunks({ ...options, nodes, probes, ...range, newestFirst: false })) {
       owners.take(chunk.entries);
       const held = byHash(chunk.entries);
@@ -107,18 +114,65 @@ async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<Histo
   }
   const changes = await readChanges(lane, options);
   const spans = timeline.spans((epoch) => owners.leader(epoch));
-  const lacksOlder = !(await fillFromStores(spans, view, options));
+  const lacksOlder = !recordsOnly && !(await fillFromStores(spans, view, options));
   const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
-  return { view, range, terms: terms.reverse().slice(0, limit), changes: changes.slice(0, limit), lacksOlder };
+  const events = await readEvents(answeringNodes(lane), view, options);
+  const shared = options.lanes === undefined ? await readServerEvents(lane, options) : [];
+  const entries = timelineOf(terms, [...events, ...shared], changes).filter(({ at }) => isWithin(window, at));
+  const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);
+  const keptSince = latestOf(
+    isFull(events) ? events[0]!.at : undefined,
+    isFull(records) ? records[0]!.timestamp : undefined,
+  );
+  const overlaps = ({ firstAt, endedAt }: Term): boolean =>
+    firstAt <= window.until && (endedAt ?? Infinity) >= window.since;
+  return {
+    view: withServiceFindings(view),
+    range,
+    terms: terms.filter(overlaps).reverse().slice(0, limit),
+    changes: changes.filter((record) => isWithin(window, Number(record['at']) || 0)).slice(0, limit),
+    timeline: entries.slice(0, limit),
+    completeSince: latestOf(entries[limit]?.at, (keptSince ?? -Infinity) > window.since ? keptSince : undefined),
+    lacksOlder,
+  };
+}
+
+function latestOf(...times: (number | undefined)[]): number | undefined {
+  const known = times.flatMap((time) => time ?? []);
+  return known.length === 0 ? undefined : Math.max(...known);
+}
+
+function answeringNodes({ nodes, probes }: ReadLane): NodePort[] {
+  return nodes.filter((node) => probes.some(({ id, reply }) => id === node.id && reply.outcome === 'accepted'));
 }
 
 /** The records of all nodes. A node that has just lost its data may lack some. */
-async function readTermLogs({ nodes, probes }: ReadLane, options: HistoryOptions): Promise<string[]> {
-  const answering = nodes.filter((node) =>
-    probes.some(({ id, reply }) => id === node.id && reply.outcome === 'accepted'),
-  );
-  const replies = await askAll(answering, (node) => node.call(READ_TERM_LOG, options.limitMs), options);
+async function readLog(
+  nodes: readonly NodePort[],
+  call: Extract<NodeCall, { script: 'term_log' }>,
+  options: HistoryOptions,
+): Promise<string[]> {
+  const replies = await askAll(nodes, (node) => node.call(call, options.limitMs), options);
   return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.records : []));
+}
+
+async function readEvents(
+  nodes: readonly NodePort[],
+  view: ClusterView,
+  options: HistoryOptions,
+): Promise<EventRecord[]> {
+  return options.clean(readEventRecords(await readLog(nodes, READ_EVENT_LOG, options), view.cluster));
+}
+
+/** The events of the servers, which a fleet records in the default lane for all its lanes. */
+async function readServerEvents(lane: ReadLane, options: HistoryOptions): Promise<EventRecord[]> {
+  if (lane.name === DEFAULT_LANE) return [];
+  const nodes = answeringNodes(lane).flatMap((node) => node.inLane?.(DEFAULT_LANE) ?? []);
+  try {
+    return (await readEvents(nodes, lane.view, options)).filter(concernsAllLanes);
+  } finally {
+    await Promise.all(nodes.map((node) => node.close()));
+  }
 }
 
 /** Asks the sequencers about heights that no listed term covers. False when that was needed and none has answered. */
@@ -158,6 +212,12 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
     current,
     ended: audited || (end?.text ?? inferredEnd(span, next)),
     endCause: end?.cause ?? null,
+    endCode: record?.end?.code ?? '',
+    endDetail: end?.cause === 'failure' ? (record?.end?.detail ?? record?.end?.reason ?? '') : '',
+    // A paused leader notices the end after its successor has started.
+    endedAt: current
+      ? null
+      : Math.max(span.lastAt, Math.min(record?.end?.at ?? next?.firstAt ?? 0, next?.firstAt ?? Infinity)),
   };
 }
 
@@ -194,12 +254,12 @@ function inferredEnd({ leader }: Span, next: Span | undefined): string {
 }
 
 /** The records of all nodes, newest first. Each record appears once. */
-async function readChanges({ nodes, probes }: ReadLane, options: HistoryOptions): Promise<AuditRecord[]> {
+async function readChanges(lane: ReadLane, options: HistoryOptions): Promise<AuditRecord[]> {
   const { limitMs, clock } = options;
-  const answering = probes.filter(({ reply }) => reply.outcome === 'accepted').map(({ id }) => id);
+  const count = Math.max(options.window ? AUDIT_RECORDS.all : AUDIT_RECORDS.recent, options.limit);
   const reads = await askAll(
-    nodes.filter((node) => answering.includes(node.id) && node.readAudit !== undefined),
-    (node) => node.readAudit!(Math.max(200, options.limit), limitMs),
+    answeringNodes(lane).filter((node) => node.readAudit !== undefined),
+    (node) => node.readAudit!(count, limitMs),
     { limitMs, clock },
   );
   const byText = new Map<string, AuditRecord>();

@@ -2,7 +2,7 @@
 // cover, because a release before 0.4.0 led there, are described by what the nodes and the stores still hold. Pure.
 import type { StoredTerm } from '../../base/ports.js';
 import { generationOf } from '../../format/generation.js';
-import { extendTerm, type EpochBound, type RecordedTerm } from '../../format/recorded-terms.js';
+import { extendTerm, type EpochBound, type RecordedTerm, type TermEndCause } from '../../format/recorded-terms.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import { UNKNOWN_LEADER } from './terms.js';
 
@@ -22,6 +22,28 @@ export interface Span {
   /** The time between the previous term's last block and its first block. Null when that is not known. */
   gapBeforeMs: number | null;
   record?: RecordedTerm;
+}
+
+export interface Term extends Omit<Span, 'record'> {
+  /** Only in the history of many lanes. */
+  lane?: string;
+  blocks: number;
+  /** Its leader recorded the term. Otherwise it is inferred from blocks. */
+  recorded: boolean;
+  /** The term may have continued above `heightTo`. */
+  truncated: boolean;
+  /** This term holds the lease now. */
+  current: boolean;
+  /** Why it ended, in words. '' when that is not known. */
+  ended: string;
+  /** Null for the current term, and when its leader recorded nothing. */
+  endCause: TermEndCause | null;
+  /** The code that its leader recorded for the end, or ''. */
+  endCode: string;
+  /** The underlying cause of a failure, as its leader saw it. '' for any other end. */
+  endDetail: string;
+  /** Null for the current term. If its leader recorded no time: the start of the next term, or its own last block. */
+  endedAt: number | null;
 }
 
 /** A committed block, with the epoch that its entries show (`epochOfBlock`). */

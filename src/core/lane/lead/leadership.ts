@@ -18,6 +18,7 @@ import type { Membership } from './membership.js';
 import type { BlockBuilder } from './block-builder.js';
 import type { Renewals } from './term-renewal.js';
 import type { Inbox } from './inbox.js';
+import { endDetail } from './end-detail.js';
 import { LinkRates } from './link-rates.js';
 import { TermDriver, type TermHooks } from './term-driver.js';
 import type { Retention } from './retention.js';
@@ -49,7 +50,7 @@ export interface LeadershipParts {
   retention: Retention;
   terms: {
     began(epoch: Epoch, claimedHeads: readonly HeadFacts[], renewedBecause: string | undefined): void;
-    ended(end: TermEnd): Promise<void>;
+    ended(end: TermEnd, detail: string): Promise<void>;
   };
   chain(): LocalChain;
   stopping(): boolean;
@@ -228,7 +229,10 @@ export class Leadership {
   }
 
   private async release(driver: TermDriver, end: TermEnd): Promise<void> {
-    await Promise.all([driver.release(this.handover), this.parts.terms.ended(end)]);
+    const released = driver.release(this.handover);
+    const overdueMs = this.options.clock.now() - driver.state.leaseDeadline;
+    const detail = endDetail(end.code, { nodeProblems: driver.nodeProblems(), overdueMs });
+    await Promise.all([released, this.parts.terms.ended(end, detail)]);
   }
 
   private hooks(onLeading: () => void, onEnded: (end: TermEnd) => void): TermHooks {

@@ -4,14 +4,14 @@ import { SeqError } from '../../base/errors.js';
 import type { Cancel } from '../../base/schedule.js';
 import { TIMES } from '../../base/times.js';
 import type { ChainStore, NodePort } from '../../base/ports.js';
-import type { Stamp, TermRecord } from '../../format/term-record.js';
+import { readTermRecords, writeTermRecord, type Stamp, type TermRecord } from '../../format/term-record.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import type { TermEnd } from '../../protocol/term-codes.js';
 import type { Epoch, Header, HeadFacts, Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { storedTerms } from '../stored-terms.js';
 import { leaderChanges, type KnownLeader } from './leader-changes.js';
-import { TermLog } from './term-log.js';
+import { ReplicatedLog } from './replicated-log.js';
 
 /** A follower gives the new leader this long to write its record. Failed exchanges are retried with this backoff. */
 const RETRY = { firstMs: 300, mostMs: 60_000 };
@@ -33,7 +33,7 @@ interface OwnTerm {
 }
 
 export class TermRecorder {
-  private readonly log: TermLog;
+  private readonly log: ReplicatedLog;
   private own: OwnTerm | null = null;
   /** The terms that have held the lease and are not logged yet, oldest first. */
   private unlogged: KnownLeader[] = [];
@@ -46,9 +46,10 @@ export class TermRecorder {
   constructor(
     private readonly options: SequencerOptions,
     nodes: () => readonly NodePort[],
+    private readonly chainTime: () => number,
   ) {
     const { identity, store, schedule } = options;
-    this.log = new TermLog({ identity, store, nodes, timeoutMs: schedule.times.termCallMs });
+    this.log = new ReplicatedLog('terms', { identity, store, nodes, timeoutMs: schedule.times.termCallMs });
   }
 
   /** Called after each probe of a follower. */
@@ -83,9 +84,9 @@ export class TermRecorder {
   }
 
   /** Call this right after the release of the locks was sent, so that the successor finds the record. */
-  async ended(end: TermEnd): Promise<void> {
+  async ended(end: TermEnd, detail: string): Promise<void> {
     if (this.own === null) return;
-    this.recordEnd(end);
+    this.recordEnd(end, detail);
     await this.log.publish(TIMES.releaseLimitMs).catch(ignoreStoreError);
   }
 
@@ -114,8 +115,9 @@ export class TermRecorder {
     if (this.isStopped) return;
     this.recordStart();
     const attempt = ++this.attempts;
-    const { records, reachedAll } = await this.log.exchange();
+    const { texts, reachedAll } = await this.log.exchange();
     if (this.isStopped) return;
+    const records = readTermRecords(texts, this.options.identity.cluster);
     this.logChanges(records, attempt >= ATTEMPTS_FOR_RECORD);
     const isUnlogged = this.unlogged.length > 0 && attempt < MAX_ATTEMPTS_TO_LOG;
     // Another exchange is already planned if the attempts were reset meanwhile.
@@ -148,7 +150,7 @@ export class TermRecorder {
     if (!own?.first || own.isStartRecorded) return;
     own.isStartRecorded = true;
     const { height, timestamp } = own.first;
-    this.log.add({
+    this.add({
       kind: 'start',
       cluster: identity.cluster,
       epoch: own.epoch,
@@ -181,13 +183,29 @@ export class TermRecorder {
     }
   }
 
-  private recordEnd({ code, reason }: TermEnd): void {
+  private recordEnd({ code, reason }: TermEnd, detail = ''): void {
     const { id, identity } = this.options;
     if (this.own === null) return;
     this.recordStart();
     const { epoch, last: { height, timestamp } = { height: 0, timestamp: 0 } } = this.own;
-    this.log.add({ kind: 'end', cluster: identity.cluster, epoch, leader: id, height, timestamp, code, reason });
+    const at = Math.floor(this.chainTime());
+    this.add({
+      kind: 'end',
+      cluster: identity.cluster,
+      epoch,
+      leader: id,
+      height,
+      timestamp,
+      code,
+      reason,
+      detail,
+      at,
+    });
     this.own = null;
+  }
+
+  private add(record: TermRecord): void {
+    this.log.add(writeTermRecord(record));
   }
 }
 

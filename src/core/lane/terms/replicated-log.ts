@@ -1,25 +1,17 @@
-// One sequencer's copy of the lane's term log, and its exchange with the nodes (docs/PROTOCOL.md section 2). The copy
-// is in the store, so it can refill a node that lost its data, or all nodes after a power cut. Nothing waits for the
-// log, and no decision of the protocol depends on it.
-import { DEFAULT_LANE } from '../../base/default-lane.js';
+// One sequencer's copy of the lane's term log or event log, and its exchange with the nodes (docs/PROTOCOL.md section
+// 2). The copy is in the store, so it can refill a node that lost its data, or all nodes after a power cut. Nothing
+// waits for these logs, and no decision of the protocol depends on them.
 import type { ChainStore, ClusterIdentity, NodePort } from '../../base/ports.js';
-import {
-  mergeTermLogs,
-  readTermRecords,
-  termLogDigest,
-  writeTermRecord,
-  type TermRecord,
-} from '../../format/term-record.js';
+import { maxLogRecords, mergeTermLogs, termLogDigest } from '../../format/term-record.js';
 import { tellAll } from '../../nodes/ask-all.js';
+import type { LogName } from '../../protocol/types.js';
 
-/** Two records per term. A fleet has thousands of named lanes, so these keep fewer. */
-const MAX_RECORDS = { defaultLane: 512, namedLane: 96 };
-/** Enough to cover the terms since the last exchange, as a rule. */
+/** Enough to cover the records since the last exchange, as a rule. */
 const RECENT_RECORDS = 6;
 
-export interface TermLogOptions {
+export interface ReplicatedLogOptions {
   identity: ClusterIdentity;
-  store: Pick<ChainStore, 'termLog' | 'saveTermLog'>;
+  store: Pick<ChainStore, 'savedLog' | 'saveLog'>;
   nodes(): readonly NodePort[];
   timeoutMs: number;
 }
@@ -31,31 +23,36 @@ interface NodeLog {
   records: readonly string[];
 }
 
-export class TermLog {
+export class ReplicatedLog {
   private readonly maxRecords: number;
-  /** This process's newest records. Every exchange sends them. */
+  /** This process's records. The store may not show them yet. Every exchange sends the newest ones. */
   private own: string[] = [];
 
-  constructor(private readonly options: TermLogOptions) {
-    this.maxRecords = options.identity.lane === DEFAULT_LANE ? MAX_RECORDS.defaultLane : MAX_RECORDS.namedLane;
+  constructor(
+    private readonly name: LogName,
+    private readonly options: ReplicatedLogOptions,
+  ) {
+    this.maxRecords = maxLogRecords(options.identity.lane);
   }
 
-  add(record: TermRecord): void {
-    this.own = mergeTermLogs(RECENT_RECORDS, this.own, [writeTermRecord(record)]);
+  add(text: string): void {
+    this.own = mergeTermLogs(this.maxRecords, this.own, [text]);
   }
 
   /** Sends this process's records to the nodes and saves them, without reading anything back. */
   async publish(timeoutMs: number): Promise<void> {
-    const call = { script: 'term_log', add: this.own, maxRecords: this.maxRecords, read: 0 } as const;
+    const add = this.own.slice(-RECENT_RECORDS);
+    const call = { script: 'term_log', log: this.name, add, maxRecords: this.maxRecords, read: 0 } as const;
     const sent = tellAll(this.options.nodes(), (node) => node.call(call, timeoutMs));
     this.merge([]);
     await sent;
   }
 
   /** Merges the store's log with the nodes' logs. If they differ only in recent records, it costs one call per node. */
-  async exchange(): Promise<{ records: TermRecord[]; reachedAll: boolean }> {
+  async exchange(): Promise<{ texts: string[]; reachedAll: boolean }> {
     const nodes = this.options.nodes();
-    let logs = await this.callEach(nodes.map((node) => ({ node, add: this.own, read: RECENT_RECORDS })));
+    const recent = this.own.slice(-RECENT_RECORDS);
+    let logs = await this.callEach(nodes.map((node) => ({ node, add: recent, read: RECENT_RECORDS })));
     let texts = this.merge(logs);
     const differing = (): NodeLog[] => {
       const digest = termLogDigest(texts);
@@ -72,7 +69,7 @@ export class TermLog {
     });
     const refilled = await this.callEach(refills);
     return {
-      records: readTermRecords(texts, this.options.identity.cluster),
+      texts,
       reachedAll: logs.length === nodes.length && refilled.length === refills.length,
     };
   }
@@ -81,7 +78,7 @@ export class TermLog {
   private async callEach(calls: { node: NodePort; add: readonly string[]; read: number }[]): Promise<NodeLog[]> {
     const { maxRecords } = this;
     const replies = await tellAll(calls, ({ node, add, read }) =>
-      node.call({ script: 'term_log', add, maxRecords, read }, this.options.timeoutMs),
+      node.call({ script: 'term_log', log: this.name, add, maxRecords, read }, this.options.timeoutMs),
     );
     return replies.flatMap((reply, i) =>
       reply.outcome === 'accepted' ? { node: calls[i]!.node, ...reply.value } : [],
@@ -90,9 +87,9 @@ export class TermLog {
 
   private merge(logs: readonly NodeLog[]): string[] {
     const { store } = this.options;
-    const saved = store.termLog?.() ?? '';
+    const saved = store.savedLog?.(this.name) ?? '';
     const texts = mergeTermLogs(this.maxRecords, saved.split('\n'), this.own, ...logs.map(({ records }) => records));
-    if (texts.join('\n') !== saved) store.saveTermLog?.(texts.join('\n'));
+    if (texts.join('\n') !== saved) store.saveLog?.(this.name, texts.join('\n'));
     return texts;
   }
 }

@@ -1,0 +1,76 @@
+// The records of a lane's event log (docs/PROTOCOL.md section 2): findings that began or ended, and re-admissions. The
+// log is merged like the term log, but has its own key, so that a burst of events evicts no term. Pure.
+import { parseObject } from '../base/http-answer.js';
+import type { Verdict } from '../base/verdicts.js';
+import { clusterIdOf, generationOf } from './generation.js';
+import { mergeTermLogs, READ_TERM_LOG, recordKey } from './term-record.js';
+
+const PHASES = ['began', 'ended', 'readmitted'] as const;
+const SEVERITIES: readonly Verdict[] = ['OK', 'WARN', 'CRIT', 'UNKNOWN'];
+const MAX_MESSAGE_LENGTH = 240;
+/** The highest time that the key of a record can hold. */
+const MAX_TIME_MS = 10 ** 15 - 1;
+
+export interface EventRecord {
+  cluster: string;
+  /** When the sequencer first saw the change, by the nodes' clocks. */
+  at: number;
+  /** The sequencer that saw the change. */
+  by: string;
+  phase: (typeof PHASES)[number];
+  /** The code of the finding, possibly of a later release. '' for a re-admission. */
+  code: string;
+  /** '' unless the event concerns exactly one node. */
+  node: string;
+  severity: Verdict;
+  /** The reason of a finding that began. */
+  message: string;
+}
+
+export const READ_EVENT_LOG = { ...READ_TERM_LOG, log: 'events' } as const;
+
+const SERVER_CODES: ReadonlySet<string> = new Set([
+  'NO_QUORUM',
+  'NODE_DOWN',
+  'NODE_REFUSED',
+  'NODE_DENIED',
+  'NODE_NOT_ADMITTED',
+  'EVICTION',
+  'CLOCK_OFF',
+]);
+
+/** A server's fault affects every lane, so a fleet records such an event only in the default lane. */
+export function concernsAllLanes({ phase, code }: Pick<EventRecord, 'phase' | 'code'>): boolean {
+  return phase === 'readmitted' || SERVER_CODES.has(code);
+}
+
+/** The same for the beginning and the end of a finding. */
+export function findingKey({ code, node }: Pick<EventRecord, 'code' | 'node'>): string {
+  return `${code} ${node}`;
+}
+
+export function writeEventRecord(record: EventRecord): string {
+  const { cluster, at, phase, message } = record;
+  const bounded = message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}...` : message;
+  const key = recordKey(generationOf(cluster), at, PHASES.indexOf(phase));
+  return `${key} ${JSON.stringify({ ...record, message: bounded })}`;
+}
+
+/** The valid records of this cluster in any generation, oldest first. */
+export function readEventRecords(texts: Iterable<string>, cluster: string): EventRecord[] {
+  return mergeTermLogs(Infinity, texts)
+    .map((text): unknown => parseObject(text.slice(text.indexOf(' '))))
+    .filter(isEventRecord)
+    .filter((record) => clusterIdOf(record.cluster) === clusterIdOf(cluster));
+}
+
+function isEventRecord(value: unknown): value is EventRecord {
+  const { cluster, at, by, phase, code, node, severity, message } = (value ?? {}) as Record<string, unknown>;
+  return (
+    [cluster, by, code, node, message].every((field) => typeof field === 'string') &&
+    Number.isInteger(at) &&
+    Math.abs(at as number) <= MAX_TIME_MS &&
+    PHASES.some((known) => known === phase) &&
+    SEVERITIES.some((known) => known === severity)
+  );
+}

@@ -1,0 +1,148 @@
+// Evaluates one lane by the rules of `seq status`, and writes the changes to the lane's event log. The leader records
+// new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
+import type { Clock, SequencerStatus } from '../../base/ports.js';
+import { concernsAllLanes, readEventRecords, writeEventRecord } from '../../format/event-record.js';
+import type { ClusterView } from '../../inspect/view/cluster-view.js';
+import { inspectWithProbes } from '../../inspect/view/inspect.js';
+import { withServiceFindings } from '../../inspect/view/service.js';
+import { ReplicatedLog, type ReplicatedLogOptions } from '../../lane/terms/replicated-log.js';
+import { medianClock, readingOf } from '../../nodes/node-clocks.js';
+import type { NodeProbe } from '../../nodes/node-probe.js';
+import { backoffMs } from '../../protocol/backoff.js';
+import { FindingTracker, type Change, type SampledFinding } from './finding-tracker.js';
+
+const EXCHANGE_RETRY = { firstMs: 1000, mostMs: 60_000 };
+
+export interface EventRecorderOptions extends ReplicatedLogOptions {
+  id: string;
+  clock: Clock;
+  status(): Pick<SequencerStatus, 'role' | 'leader'>;
+  /** A named lane of a fleet leaves the servers' faults to the default lane. */
+  isFleetLane: boolean;
+}
+
+export class EventRecorder {
+  private readonly log: ReplicatedLog;
+  private readonly tracker = new FindingTracker();
+  /** Of each node, when it was last seen admitted. A re-admission changes the incarnation. */
+  private readonly incarnations = new Map<string, string>();
+  /** The nodes' time minus the monotonic clock. It dates the events while no quorum responds. */
+  private clockOffsetMs: number;
+  private wasResponsible = false;
+  private exchangeAt = 0;
+  private failedExchanges = 0;
+
+  constructor(private readonly options: EventRecorderOptions) {
+    this.log = new ReplicatedLog('events', options);
+    this.clockOffsetMs = options.clock.wall() - options.clock.now();
+  }
+
+  get hasUnconfirmed(): boolean {
+    return this.tracker.hasUnconfirmed;
+  }
+
+  /** False while a finding may still end, or a node lacks records. */
+  get isSettled(): boolean {
+    return !this.tracker.hasOpen && !this.hasUnconfirmed && this.exchangeAt === Infinity;
+  }
+
+  /** A node may have lost its copy of the log. Returns false when there is nothing to send. */
+  planRefill(): boolean {
+    if (!this.options.store.savedLog?.('events')) return false;
+    this.exchangeAt = 0;
+    return true;
+  }
+
+  async sample(): Promise<void> {
+    const { clock, status, isFleetLane } = this.options;
+    const { role, leader } = status();
+    if (role === 'stopping') return;
+    const isResponsible = role === 'leader' || leader === null;
+    if (isResponsible && !this.wasResponsible) await this.adoptOpenFindings();
+    this.wasResponsible = isResponsible;
+    // A follower of a single lane keeps looking, so that it knows the incarnations when it takes over.
+    if (isResponsible || !isFleetLane || !this.isSettled) await this.recordChanges(isResponsible);
+    if (clock.now() >= this.exchangeAt && status().role !== 'stopping') await this.exchange();
+  }
+
+  private async adoptOpenFindings(): Promise<void> {
+    this.tracker.adopt(readEventRecords(await this.exchange(), this.options.identity.cluster));
+  }
+
+  private async recordChanges(isResponsible: boolean): Promise<void> {
+    const { id, identity, nodes, clock, timeoutMs, status, isFleetLane } = this.options;
+    const { cluster } = identity;
+    const startedAt = clock.now();
+    const asking = { nodes: nodes(), limitMs: timeoutMs, clock, expectedCluster: cluster, brief: isFleetLane };
+    const { view, probes } = await inspectWithProbes(asking);
+    // The connections of a stopped lane are closed, which says nothing about the nodes.
+    if (status().role === 'stopping') return;
+    this.setClock(probes, view.quorum);
+    const at = Math.round(startedAt + this.clockOffsetMs);
+    const findings = findingsOf(withServiceFindings(view), id).filter(
+      (one) => !isFleetLane || !concernsAllLanes({ phase: 'began', ...one }),
+    );
+    const changes = this.tracker.update({
+      at,
+      findings,
+      canBegin: isResponsible,
+      canEnd: view.answered >= view.quorum,
+    });
+    const readmissions = this.takeReadmissions(probes, at);
+    for (const change of isResponsible && !isFleetLane ? [...changes, ...readmissions] : changes) {
+      this.log.add(writeEventRecord({ cluster, by: id, ...change }));
+      this.exchangeAt = 0;
+    }
+  }
+
+  private setClock(probes: readonly NodeProbe[], quorum: number): void {
+    const readings = probes.flatMap(({ reply, askedAt = 0, rttMs }) =>
+      reply.outcome === 'accepted' ? readingOf(reply.value.timeMs, askedAt, askedAt + (rttMs ?? 0)) : [],
+    );
+    this.clockOffsetMs = medianClock(readings, quorum)?.ms ?? this.clockOffsetMs;
+  }
+
+  private takeReadmissions(probes: readonly NodeProbe[], at: number): Change[] {
+    return probes.flatMap(({ id: node, reply }): Change[] => {
+      if (reply.outcome !== 'accepted' || reply.value.admission !== 'admitted') return [];
+      const { incarnation } = reply.value;
+      const before = this.incarnations.get(node) ?? incarnation;
+      this.incarnations.set(node, incarnation);
+      return before === incarnation ? [] : [{ at, phase: 'readmitted', code: '', node, severity: 'OK', message: '' }];
+    });
+  }
+
+  private async exchange(): Promise<string[]> {
+    this.exchangeAt = Infinity;
+    const { texts, reachedAll } = await this.log.exchange();
+    this.failedExchanges = reachedAll || texts.length === 0 ? 0 : this.failedExchanges + 1;
+    if (this.failedExchanges > 0) {
+      const retryAt = this.options.clock.now() + backoffMs(EXCHANGE_RETRY, this.failedExchanges);
+      this.exchangeAt = Math.min(this.exchangeAt, retryAt);
+    }
+    return texts;
+  }
+}
+
+/** A sequencer that reaches no quorum may be the one that is cut off, so it only records what it cannot reach. */
+function findingsOf({ findings, answered, quorum, configured, nodes }: ClusterView, id: string): SampledFinding[] {
+  if (answered >= quorum)
+    return findings.map(({ code, nodes: about, verdict, reason }) => ({
+      code,
+      node: about.length === 1 ? about[0]! : '',
+      severity: verdict,
+      message: reason,
+    }));
+  const message = `${id} can use only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;
+  return [
+    { code: 'NO_QUORUM', node: '', severity: 'CRIT', message },
+    ...nodes
+      .filter(({ state }) => state === 'DOWN' || state === 'REFUSED')
+      .map(({ id: node, state, note }): SampledFinding => ({
+        code: state === 'DOWN' ? 'NODE_DOWN' : 'NODE_REFUSED',
+        node,
+        severity: 'WARN',
+        message: `${id} cannot use ${node} (${note})`,
+      })),
+  ];
+}

@@ -1,0 +1,83 @@
+// Decides when a host evaluates which lane for the event log. The main lane is always evaluated. A named lane of a
+// fleet is evaluated only after it has had work or trouble, and only a few are per round, so idle lanes cost nothing.
+import type { SeqEvent } from '../../base/events.js';
+import type { HostLog } from '../../base/log.js';
+import type { Clock } from '../../base/ports.js';
+import { pause } from '../../nodes/pause.js';
+import type { EventRecorder } from './event-recorder.js';
+
+const ROUND_MS = 1000;
+const MAX_LANES_PER_ROUND = 8;
+
+export interface EventSamplerOptions {
+  clock: Clock;
+  log: Pick<HostLog, 'line'>;
+  /** The only lane of the host, or the default lane of a fleet. */
+  mainLane: string;
+  /** Undefined while the lane does not run here. */
+  recorderOf(lane: string): EventRecorder | undefined;
+}
+
+export class EventSampler {
+  /** The lane that has waited longest comes first. */
+  private readonly due = new Set<string>();
+  /** The lanes in which a node has come back, possibly without its data. */
+  private readonly regained = new Set<string>();
+  private round: string[] = [];
+
+  constructor(private readonly options: EventSamplerOptions) {}
+
+  /** Runs on the commit path, so it only marks the lane. */
+  observe(name: string, event: SeqEvent): void {
+    if (mayChangeFindings(event)) this.due.add(name);
+    else if (event.type === 'node' && (event.state === 'claimed' || event.state === 'admitted'))
+      this.regained.add(name);
+  }
+
+  async run(over: AbortSignal): Promise<void> {
+    const { clock, log } = this.options;
+    for (;;) {
+      await pause(clock, ROUND_MS, over);
+      if (over.aborted) return;
+      // No failure of the diagnosis may stop a lane that commits.
+      await this.runRound().catch((error: unknown) =>
+        log.line('warn', `the timeline of seq history could not be updated (${String(error)})`, {}, 'event log'),
+      );
+    }
+  }
+
+  private async runRound(): Promise<void> {
+    const { mainLane, recorderOf } = this.options;
+    for (const name of this.regained) {
+      this.regained.delete(name);
+      if (recorderOf(name)?.planRefill()) this.due.add(name);
+    }
+    const unconfirmed = this.round.filter((name) => recorderOf(name)?.hasUnconfirmed);
+    this.round = [...new Set([mainLane, ...unconfirmed, ...this.due])].slice(0, MAX_LANES_PER_ROUND);
+    await Promise.all(this.round.map((name) => this.sample(name)));
+  }
+
+  private async sample(name: string): Promise<void> {
+    const recorder = this.options.recorderOf(name);
+    this.due.delete(name);
+    await recorder?.sample();
+    if (recorder?.isSettled === false) this.due.add(name);
+  }
+}
+
+function mayChangeFindings(event: SeqEvent): boolean {
+  switch (event.type) {
+    case 'proposed':
+      return event.items > 0;
+    case 'leader-changed':
+      return event.unplanned;
+    case 'producer':
+      return event.state === 'failed';
+    case 'alarm':
+    case 'store':
+    case 'window':
+      return true;
+    default:
+      return false;
+  }
+}

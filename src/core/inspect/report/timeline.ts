@@ -1,0 +1,132 @@
+// The incident timeline: terms, events and operators' changes as one list, for `seq history` and `seq watch`. Pure.
+import { duration } from '../../base/duration.js';
+import { formatDuration } from '../../base/units.js';
+import type { Verdict } from '../../base/verdicts.js';
+import { describeAnswer } from '../../format/describe-answer.js';
+import { findingKey, type EventRecord } from '../../format/event-record.js';
+import { readAnswer } from '../../format/leader-answer.js';
+import type { Term } from './term-timeline.js';
+import { UNKNOWN_LEADER } from './terms.js';
+
+export interface TimelineEntry {
+  at: number;
+  /** Only in the timeline of many lanes. */
+  lane?: string;
+  kind: 'term' | 'node' | 'finding' | 'change';
+  phase: EventRecord['phase'] | 'applied';
+  severity: Verdict;
+  /** The code of a finding or of a term's end, or ''. */
+  code: string;
+  /** The leader of a term, the node of an event, or the name of a change. */
+  subject: string;
+  text: string;
+  /** The sequencer that saw the event, or the operator who made the change. */
+  by: string;
+}
+
+/** Both ends are inclusive. */
+export interface TimeWindow {
+  since: number;
+  until: number;
+}
+
+/** Sequencers or lanes that record the same thing within this time have seen one event. */
+const SAME_EVENT_MS = 10_000;
+
+export function isWithin({ since, until }: TimeWindow, at: number): boolean {
+  return at >= since && at <= until;
+}
+
+/** `terms` and `events` are oldest first. The result is newest first. */
+export function timelineOf(
+  terms: readonly Term[],
+  events: readonly EventRecord[],
+  changes: readonly Record<string, string>[],
+): TimelineEntry[] {
+  const ofTerms = terms.flatMap((term, at) => [...termStart(term, terms[at - 1]), ...termEnd(term)]);
+  return [...changes.map(changeEntry), ...ofTerms, ...eventEntries(events)]
+    .filter(({ at }) => !Number.isNaN(new Date(at).getTime()))
+    .sort((a, b) => a.at - b.at)
+    .reverse();
+}
+
+function leaderName({ leader }: Term): string {
+  return leader === UNKNOWN_LEADER ? 'an unknown sequencer' : leader;
+}
+
+function termStart(term: Term, previous: Term | undefined): TimelineEntry[] {
+  const { leader, epoch, firstAt: at, gapBeforeMs } = term;
+  if (term.trimmed || term.copied) return [];
+  const isRenewal = previous?.endCause === 'renewal' && previous.leader === leader;
+  const gap = gapBeforeMs === null ? '' : `, ${formatDuration(gapBeforeMs)} after the previous block`;
+  const text = `${leaderName(term)} ${isRenewal ? `continued in epoch ${epoch}` : `began to lead in epoch ${epoch}${gap}`}`;
+  return [{ at, kind: 'term', phase: 'began', severity: 'OK', code: '', subject: leader, text, by: '' }];
+}
+
+function termEnd(term: Term): TimelineEntry[] {
+  const { leader, epoch, endedAt: at, endCause, endCode: code, ended, endDetail } = term;
+  if (at === null || endCause === null || endCause === 'renewal') return [];
+  const severity = endCause === 'handover' || endCause === 'shutdown' ? 'OK' : 'WARN';
+  const text = `the term of ${leaderName(term)} in epoch ${epoch} ended: ${ended}${endDetail && `; ${endDetail}`}`;
+  return [{ at, kind: 'term', phase: 'ended', severity, code, subject: leader, text, by: '' }];
+}
+
+function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
+  const latest = new Map<string, EventRecord>();
+  return records
+    .toSorted((a, b) => a.at - b.at)
+    .flatMap((record): TimelineEntry[] => {
+      const { at, phase, severity, code, node, by } = record;
+      const previous = latest.get(findingKey(record));
+      if (previous !== undefined && isDuplicate(record, previous)) return [];
+      latest.set(findingKey(record), record);
+      const kind = node === '' ? 'finding' : 'node';
+      return [{ at, kind, phase, severity, code, subject: node, text: eventText(record, previous), by }];
+    });
+}
+
+function isDuplicate({ phase, at, by }: EventRecord, previous: EventRecord): boolean {
+  return phase === previous.phase && (phase === 'ended' || (by !== previous.by && at - previous.at < SAME_EVENT_MS));
+}
+
+function eventText({ phase, code, node, message, at }: EventRecord, began: EventRecord | undefined): string {
+  switch (phase) {
+    case 'began':
+      return `${code} began: ${message}`;
+    case 'ended':
+      return `${code} ended${node && ` on ${node}`}${began ? ` after ${duration(at - began.at)}` : ''}`;
+    case 'readmitted':
+      return `${node} was re-admitted`;
+  }
+}
+
+function changeEntry(record: Record<string, string>): TimelineEntry {
+  const { what = '', kind = '', to = '', by = '', reason = '', outcome = '' } = record;
+  const entry = { at: Number(record['at']), kind: 'change', phase: 'applied', subject: what, by } as const;
+  if (what === 'failure')
+    return { ...entry, severity: 'WARN', code: kind, text: `${by} failed with ${kind}: ${reason}` };
+  const result = what === 'request' ? describeAnswer(readAnswer(outcome)) : outcome;
+  const name = [what, kind, to].filter(Boolean).join(' ');
+  const text = `${name} by ${by || '?'}${reason && ` (${reason})`}${result && `: ${result}`}`;
+  return { ...entry, severity: 'OK', code: '', text };
+}
+
+/** One crash ends terms in many lanes. Each group is its newest entry, with the names of all its lanes. */
+export function groupAcrossLanes(entries: readonly TimelineEntry[]): (TimelineEntry & { lanes: string })[] {
+  const groups: { entry: TimelineEntry; lanes: Set<string> }[] = [];
+  const latest = new Map<string, (typeof groups)[number]>();
+  for (const entry of entries) {
+    const { kind, phase, code, subject, lane = '', at } = entry;
+    const key = [kind, phase, code, subject].join(' ');
+    const group = latest.get(key);
+    if (group && !group.lanes.has(lane) && group.entry.at - at < SAME_EVENT_MS) group.lanes.add(lane);
+    else {
+      groups.push({ entry, lanes: new Set([lane]) });
+      latest.set(key, groups.at(-1)!);
+    }
+  }
+  return groups.map(({ entry, lanes: { size } }) => ({
+    ...entry,
+    lanes: `${entry.lane || '(default)'}${size > 1 ? ` +${size - 1}` : ''}`,
+  }));
+}

@@ -1,0 +1,179 @@
+// The incident timeline of `seq history --since`, recorded by real sequencers in virtual time.
+import { expect, test } from 'vitest';
+import { parseTimeWindow } from '../../src/cli/support/time-window.js';
+import { readEventRecords, writeEventRecord, type EventRecord } from '../../src/core/format/event-record.js';
+import { EventRecorder } from '../../src/core/host/events/event-recorder.js';
+import { EventSampler } from '../../src/core/host/events/event-sampler.js';
+import { readHistory, type History, type HistoryOptions } from '../../src/core/inspect/report/history.js';
+import { groupAcrossLanes, timelineOf } from '../../src/core/inspect/report/timeline.js';
+import { ManualClock } from '../support/manual-clock.js';
+import { MemoryNode } from '../support/memory-node.js';
+import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
+
+const log = { line: (_level: string, message: string) => expect.unreachable(message) };
+
+class World {
+  readonly cluster = new VirtualCluster();
+  readonly clock = this.cluster.clock;
+
+  async start(id: string): Promise<VirtualSequencer> {
+    const { cluster, clock } = this;
+    const one = cluster.start(id);
+    const lane = { store: one.store, nodes: () => one.nodes, status: () => one.sequencer.status() };
+    const recorder = new EventRecorder({ id, identity: IDENTITY, clock, timeoutMs: 50, isFleetLane: false, ...lane });
+    const sampler = new EventSampler({ clock, log, mainLane: '', recorderOf: () => recorder });
+    one.events.push = (event) => (sampler.observe('', event), 0);
+    void sampler.run(new AbortController().signal);
+    await clock.advance(1500);
+    return one;
+  }
+
+  /** Cuts these sequencers off from exactly these nodes, for long enough to be recorded. */
+  async cut(ids: string[], sequencers = this.cluster.sequencers): Promise<void> {
+    for (const { nodes } of sequencers) for (const node of nodes) node.setCut(ids.includes(node.id));
+    await this.clock.advance(5000);
+  }
+
+  async read(options: Partial<HistoryOptions> = {}): Promise<History> {
+    const { cluster, clock } = this;
+    const nodes = cluster.servers.map((server) => new MemoryNode(server, IDENTITY, clock));
+    const fixed = { nodes, clock, limitMs: 100, strangers: [], limit: 1000, progress: () => {} };
+    const reading = readHistory({ ...fixed, clean: (value) => value, ...options });
+    await clock.advance(100);
+    return reading;
+  }
+
+  /** Oldest first. */
+  async summary(options: Partial<HistoryOptions> = {}): Promise<string[]> {
+    const { timeline } = await this.read(options);
+    return timeline.map(({ subject, phase, code }) => `${subject} ${phase} ${code}`.trim()).reverse();
+  }
+}
+
+async function twoSequencers(): Promise<{ world: World; a: VirtualSequencer; b: VirtualSequencer }> {
+  const world = new World();
+  return { world, a: await world.start('a'), b: await world.start('b') };
+}
+
+test('a healthy cluster records no event', async () => {
+  const { world } = await twoSequencers();
+  await world.clock.advance(10_000);
+  expect(await world.summary()).toEqual(['a began']);
+});
+
+test('a lost node is recorded once, and the records survive a rolling restart of empty nodes', async () => {
+  const { world } = await twoSequencers();
+  await world.cut(['r3']);
+  await world.cut([]);
+  for (const server of world.cluster.servers) {
+    server.restart('none');
+    await world.clock.advance(3000);
+  }
+  expect((await world.summary()).filter((line) => line.startsWith('r'))).toEqual([
+    'r3 began NODE_DOWN',
+    'r3 ended NODE_DOWN',
+    'r1 readmitted',
+    'r2 readmitted',
+    'r3 readmitted',
+  ]);
+  expect(world.cluster.servers.map(({ state }) => state.events.length)).toEqual([5, 5, 5]);
+});
+
+test('the next leader ends a finding that its predecessor began', async () => {
+  const { world, a } = await twoSequencers();
+  await world.cut(['r3']);
+  void a.sequencer.stop('SIGTERM', 'test');
+  await world.clock.advance(15_000);
+  await world.cut([]);
+  const ofNode = (await world.read()).timeline.filter(({ code }) => code === 'NODE_DOWN');
+  expect(ofNode.map(({ phase, by }) => `${phase} ${by}`)).toEqual(['ended b', 'began a']);
+});
+
+test('an outage of all nodes is written afterwards, once, and the term names the nodes', async () => {
+  const { world } = await twoSequencers();
+  const cutAt = world.clock.wall();
+  await world.cut(['r1', 'r2', 'r3']);
+  await world.cut([]);
+  const { timeline, terms } = await world.read();
+  const outage = timeline.filter(({ code }) => code === 'NO_QUORUM');
+  expect(outage.map(({ phase }) => phase)).toEqual(['ended', 'began']);
+  expect(outage[1]!.at - cutAt).toBeLessThan(2000);
+  expect(terms.at(-1)).toMatchObject({
+    ended: 'failure LEASE_EXPIRED',
+    endDetail: expect.stringMatching(/^r1, r2, r3 /),
+  });
+  expect(terms.at(-1)!.endedAt! - cutAt).toBeLessThanOrEqual(500);
+});
+
+test('a window selects entries and overlapping terms, and a limit says what it has left out', async () => {
+  const { world } = await twoSequencers();
+  const since = world.clock.wall();
+  await world.cut(['r3']);
+  const window = { since, until: world.clock.wall() };
+  await world.cut([]);
+  expect(await world.summary({ window })).toEqual(['r3 began NODE_DOWN']);
+  const within = await world.read({ window });
+  expect(within).toMatchObject({ terms: [{ leader: 'a' }], completeSince: undefined });
+  expect((await world.read({ window: { since: 0, until: 1 } })).terms).toEqual([]);
+  expect((await world.read({ limit: 1 })).completeSince).toBe(within.timeline[0]!.at);
+});
+
+test('a fleet samples no idle lane, and a bounded number of busy ones in turn', async () => {
+  const clock = new ManualClock();
+  const sampled: string[] = [];
+  const recorderOf = (lane: string) =>
+    ({ sample: async () => void sampled.push(lane), isSettled: true }) as EventRecorder;
+  const sampler = new EventSampler({ clock, log, mainLane: '', recorderOf });
+  void sampler.run(new AbortController().signal);
+  const busy = Array.from({ length: 20 }, (_, at) => `busy-${at}`);
+  const block = { type: 'proposed', height: 1, hash: '', epoch: 1 } as const;
+  sampler.observe('idle', { ...block, items: 0 });
+  for (const lane of busy) sampler.observe(lane, { ...block, items: 1 });
+  await clock.advance(1500);
+  expect(sampled).toHaveLength(8);
+  await clock.advance(10_000);
+  expect(sampled.filter(Boolean)).toEqual(busy);
+});
+
+const RECORD: EventRecord = {
+  cluster: IDENTITY.cluster,
+  at: 1000,
+  by: 'a',
+  phase: 'began',
+  code: 'HELD',
+  node: '',
+  severity: 'WARN',
+  message: 'x',
+};
+
+test.each([
+  ['another cluster', { cluster: 'other.1' }],
+  ['a later phase', { phase: 'paused' }],
+  ['a time that is no date', { at: 9e15 }],
+  ['a message that is no text', { message: 1 }],
+])('a record with %s is skipped', (_name, fields) => {
+  const valid = writeEventRecord(RECORD);
+  const invalid = `${valid.split(' ')[0]} ${JSON.stringify({ ...RECORD, ...fields })}`;
+  expect(readEventRecords([valid, invalid, 'junk'], IDENTITY.cluster)).toEqual([RECORD]);
+});
+
+test('one event in many lanes is one row, but a repetition in a lane is not', () => {
+  const [entry] = timelineOf([], [RECORD], []);
+  const groups = groupAcrossLanes(['x', 'y', 'z', 'x'].map((lane) => ({ ...entry!, lane })));
+  expect(groups.map(({ lanes }) => lanes)).toEqual(['x +2', 'x']);
+});
+
+test.each([
+  [{ since: '1m' }, { since: 40_000, until: Infinity }],
+  [{ until: '1970-01-01T01:00:05+01:00' }, { since: -Infinity, until: 5000 }],
+  [{}, undefined],
+])('the flags %j give the window %j', (flags, window) => {
+  expect(parseTimeWindow(flags)?.(100_000)).toEqual(window);
+});
+
+test.each([{ since: '8' }, { since: '' }, { until: '2026-03-01 12:00' }, { since: '1h', until: '2h' }])(
+  'the flags %j are a usage error',
+  (flags) => {
+    expect(() => parseTimeWindow(flags)?.(0)).toThrow(expect.objectContaining({ exit: 64 }));
+  },
+);
