@@ -3,6 +3,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { surroundings } from '../../src/cli/cluster/settings.js';
@@ -166,11 +167,65 @@ describe('service print', () => {
                 livenessProbe: { httpGet: { port: 'admin', scheme: 'HTTPS' } },
                 readinessProbe: { exec: { command: [expect.anything(), '-e', expect.stringContaining('port:7071')] } },
               },
+              { name: 'tools' },
             ],
           },
         },
       },
     });
+  });
+
+  const printWithWarnings = (...args: string[]) =>
+    runSeq(home, ['service', 'print', ...args, ...TOKEN], { env: { XDG_CONFIG_HOME: join(home, '.config') } });
+
+  test.each([
+    ['systemd', 'TimeoutStopSec=65s', 'store'],
+    ['compose', 'stop_grace_period=65s', 'id, store'],
+    ['kubernetes', 'terminationGracePeriodSeconds=70', 'id, store'],
+  ])('%s: every setting is passed on or named, and the drain fits into %s', async (kind, grace, omitted) => {
+    context(['cluster: 0123456789abcdef.2', 'settings: { drainTimeout: 45s, id: x, store: /x, timeout: 1m }']);
+    const { stdout, stderr } = await printWithWarnings(kind, '--lanes', '*', '--node-timeout', '300ms');
+    for (const text of ['SEQ_DRAIN_TIMEOUT=45s', 'SEQ_NODE_TIMEOUT=300ms', 'SEQ_CLUSTER_ID=0123456789abcdef.2', grace])
+      expect(stdout.replaceAll(': ', '=')).toContain(text);
+    expect(stdout).toContain(`left out: timeout, ${omitted}\n`);
+    expect(stderr.match(/(?<=the setting )\w+/g)?.join(', ')).toBe(omitted);
+  });
+
+  test.each([
+    [[], '20Gi', /keep is 75GiB.*--volume-size 100Gi/],
+    [['--volume-size', '100Gi'], '100Gi', /^$/],
+  ])('kubernetes %j with keep=75GiB → a volume of %s, and the warning %s', async (flags, size, warning) => {
+    context(['settings: { keep: 75GiB }']);
+    const { stdout, stderr } = await printWithWarnings('kubernetes', ...flags);
+    expect([/storage: (.+)/.exec(stdout)?.[1], stderr]).toEqual([size, expect.stringMatching(warning)]);
+  });
+
+  test('kubernetes: only unpinned manifests with their own Redis initialise, and a pin rolls the pods', async () => {
+    context(PLAIN);
+    const external = await print('kubernetes', ...TOKEN);
+    const first = await print('kubernetes', ...TOKEN, '--redis-image', 'redis:7');
+    context([...PLAIN, 'cluster: 0123456789abcdef.1']);
+    const pinned = await print('kubernetes', ...TOKEN, '--redis-image', 'redis:7');
+    const initialisers = [external, first, pinned].map((text) => /SEQ_BOOTSTRAP_WITH: (.+)/.exec(text)?.[1]);
+    expect(initialisers).toEqual([undefined, 'seq-prod-0,seq-prod-1,seq-prod-2', undefined]);
+    expect(pinned).not.toContain(/checksum\/config: .+/.exec(first)![0]);
+  });
+
+  test('kubernetes: the readiness probe presents the token that the sequencer reads first', async () => {
+    context(PLAIN);
+    const set = parseAllDocuments(await print('kubernetes', ...TOKEN)).find(
+      (one) => one.get('kind') === 'StatefulSet',
+    )!;
+    const script = set.getIn(['spec', 'template', 'spec', 'containers', 0, 'readinessProbe', 'exec', 'command', 2]);
+    for (const text of [
+      'the-token',
+      '# a b\nthe-token\nanother-token',
+      '\r\n  # ü\r\n the-token submit,read,metrics\r\n',
+    ]) {
+      const get = vi.fn((_options: object) => ({ on: () => undefined }));
+      runInNewContext(script as string, { require: () => ({ get, readFileSync: () => text }) });
+      expect(get.mock.calls[0]![0]).toMatchObject({ headers: { authorization: 'Bearer the-token' } });
+    }
   });
 
   const NAMELESS = ['--map-user=65532', '--map-group=65532'];

@@ -156,7 +156,10 @@ interface Manifest {
     replicas?: number;
     serviceName: string;
     template?: {
-      spec: { containers: [Container]; volumes: { name: string; secret?: { items: { key: string }[] } }[] };
+      spec: {
+        containers: [Container];
+        volumes: { name: string; secret?: { optional?: true; items: { key: string }[] } }[];
+      };
     };
   };
 }
@@ -178,7 +181,8 @@ async function podsOn(hosts: DebianHosts, manifests: Manifest[]) {
     const [{ command, envFrom, env = [], volumeMounts, readinessProbe }] = containers;
     for (const mount of volumeMounts) {
       await hosts.run(name, `install -d -o 65532 ${mount.mountPath}`);
-      for (const { key } of volumes.find((one) => one.name === mount.name)?.secret?.items ?? [])
+      const secret = volumes.find((one) => one.name === mount.name)?.secret;
+      for (const { key } of secret && !secret.optional ? secret.items : [])
         await hosts.run(name, `install -g 65532 -m 0440 ${key} ${mount.mountPath}`);
     }
     await hosts.run(name, `ln -sf ${PACKAGE}/bin/run.js /usr/local/bin/seqctl`);
@@ -215,7 +219,6 @@ test.skipIf(!mayDeploy)(
     const eventually = (check: () => Promise<unknown>) => expect.poll(check, { interval: 500 });
 
     const [firstRun] = nodes.map(({ run }) => run());
-    await eventually(pods['seq-prod-init-0']!.run).toBe(true);
     const running = sequencers.map(({ run }) => run());
     for (const { isReady } of [...nodes, ...sequencers]) await eventually(isReady).toBe(true);
     for (const { exec } of sequencers)
