@@ -119,7 +119,7 @@ export const PUBLIC_FILES = {
     fatal-error follow/bring-up follow/catch-up lead/inbox lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope leader-port read-index submission-routing',
-  'core/host': 'directory host ports start/agreed-settings start/copied-store start/ports start/preflight',
+  'core/host': 'announce-refusal directory host ports start/agreed-settings start/copied-store start/ports start/preflight',
   'core/change': `
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission

@@ -3,6 +3,7 @@
 // (core/host/start).
 import type { NodePort } from '../../core/base/ports.js';
 import type { HostFacts } from '../../core/format/presence.js';
+import { announceForeignStore } from '../../core/host/announce-refusal.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy } from '../../core/host/start/agreed-settings.js';
@@ -80,7 +81,11 @@ async function runOnce(
     if (!found) return;
     const { cluster, agreed } = found;
     closers.push(() => cluster.close());
-    const store = await openRunStore(machine, settings, cluster.identity, log, signal);
+    const reportFailure = async (error: unknown): Promise<never> => {
+      await announceForeignStore(error, cluster, settings);
+      throw error;
+    };
+    const store = await openRunStore(machine, settings, cluster.identity, log, signal).catch(reportFailure);
     closers.push(() => store.close());
     const { keepNodeList } = store;
     // The first start removes the other signs of a copy.
@@ -144,7 +149,7 @@ async function runOnce(
     signal.addEventListener('abort', stop);
     closers.push(() => signal.removeEventListener('abort', stop));
     if (signal.aborted) stop();
-    await host.run();
+    await host.run().catch(reportFailure);
   } catch (error) {
     // The signal has ended a migration of the store: that is an ordinary stop.
     if (!signal.aborted || error !== signal.reason) throw error;
