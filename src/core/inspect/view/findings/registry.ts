@@ -2,6 +2,7 @@
 import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
+import { FOREIGN_STORES } from './foreign-stores.js';
 import { FORK } from './fork.js';
 import { LEADER } from './leader.js';
 import { NODES } from './nodes.js';
@@ -25,6 +26,7 @@ export const TOPICS = [
   ROSTER,
   REACH,
   SLOWNESS,
+  FOREIGN_STORES,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 
