@@ -185,7 +185,7 @@ export class MemoryNode implements NodePort {
    */
   private answer(read: EntriesRead): NodeReply<EntriesRead> {
     const { record, runId } = this.server.state;
-    if (record !== null && record.cluster !== this.identity.cluster) {
+    if (record !== null && this.identity.cluster !== '' && record.cluster !== this.identity.cluster) {
       return { outcome: 'refused', reason: 'WRONG_CLUSTER', detail: { why: 'cluster', actual: record.cluster } };
     }
     const admitted = record !== null && record.pending === '' && record.run === runId;

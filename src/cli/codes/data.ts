@@ -21,7 +21,7 @@ export const DATA = {
   STORE_DAMAGED: {
     meaning:
       "A block in a sequencer's store does not match its hash. The sequencer never serves that block, and " +
-      'fetches a valid copy from the nodes or other sequencers.',
+      'fetches a valid copy from the nodes, other sequencers or its backup.',
     causes: ['the disk or memory corrupted the block', 'a store file was edited by hand'],
     todo: ['check the disk', 'if no valid copy is found, start a sequencer that has the block, with --http'],
   },
@@ -197,8 +197,8 @@ export const DATA = {
     ],
   },
   ARCHIVE_CHANGED: {
-    meaning: 'A block feed or a store returned different blocks when it was read a second time.',
-    causes: ['the sequencer or store was replaced or stopped while it was being read'],
+    meaning: 'Old blocks were verified, but no block feed, store or backup returned them on the second read.',
+    causes: ['every source of these blocks was replaced or stopped while it was being read'],
     todo: ['run the command again'],
   },
   NO_BLOCK: {

@@ -12,6 +12,7 @@ import { announceRefusal } from './announce-refusal.js';
 import { watchChildren } from './child-census.js';
 import type { LaneDirectory } from './directory.js';
 import { EventSampler } from './events/event-sampler.js';
+import { fetchHead } from './fetch-head.js';
 import { FleetLanes } from './fleet-lanes.js';
 import { HostedLane } from './hosted-lane.js';
 import { Keeper } from './keeper.js';
@@ -193,7 +194,8 @@ export class Host {
         ? roster.reportMismatch(error, seat, store).catch(() => error)
         : error;
     try {
-      store = await ports.openStore(seat.identity, seat.agreed);
+      const search = { seat, settings, ports, emit, signal: this.asked.signal };
+      store = await ports.openStore(seat.identity, seat.agreed, (height, hash) => fetchHead(height, hash, search));
       await requireOnChain(seat, store, { limitMs: ports.cluster.limitMs, clock: ports.clock });
       lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit, chosenConfirmed, beforeFailing });
     } catch (thrown) {
