@@ -116,10 +116,11 @@ export const PUBLIC_FILES = {
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
-    fatal-error follow/bring-up follow/catch-up lead/inbox lead/repair-order lead/term-driver lone-schedule
+    fatal-error follow/bring-up follow/catch-up lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope leader-port read-index submission-routing',
-  'core/host': 'announce-refusal directory host ports start/agreed-settings start/copied-store start/ports start/preflight',
+  'core/host':
+    'announce-refusal directory host ports start/agreed-settings start/copied-store start/ports start/preflight',
   'core/change': `
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
@@ -129,7 +130,7 @@ export const PUBLIC_FILES = {
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
-  'core/produce': 'apply batch child-feed child-host child-messages exec',
+  'core/produce': 'apply batch child-feed child-host child-messages exec timeouts',
   'core/replay': 'replay-lanes',
   'core/lock': 'await-lease errors lease lock-nodes readmit',
   'core/submit': `

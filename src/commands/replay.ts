@@ -8,6 +8,7 @@ import { presentFleetReplay } from '../cli/present/replay-fleet.js';
 import type { Result } from '../cli/present/result.js';
 import { usageError } from '../cli/support/failure.js';
 import { heightFlag } from '../cli/support/flags.js';
+import { settingFlag } from '../cli/support/setting-flags.js';
 import { printable } from '../core/base/printable.js';
 import { blank, seq } from '../core/base/steps.js';
 
@@ -42,6 +43,7 @@ export default class Replay extends SeqCommand {
       description: 'start at the newest snapshot below --to that the child process accepts',
     }),
     to: heightFlag({ description: 'the last block to replay (default: the newest)' }),
+    'max-apply-time': settingFlag('max-apply-time'),
   };
   static override strict = false;
   static override deadline = false;
@@ -76,6 +78,7 @@ export default class Replay extends SeqCommand {
       lanes,
       fromSnapshot,
       to,
+      maxAckMs: (await this.setting('max-apply-time')).value,
       signal: this.signal,
       progress: progress.at,
       warn: (text) => this.warning(text),

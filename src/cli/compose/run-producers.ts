@@ -12,7 +12,7 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 /** The child ends when the last of its producers is closed. `own`: of the lane that the cluster was opened for. */
 export async function producersOf(
-  { id, exec, lanes, rests, trustsState }: RunSettings,
+  { id, exec, lanes, rests, trustsState, maxAckMs }: RunSettings,
   own: AgreedSettings,
   log: SeqLog,
   storeDir: string,
@@ -55,6 +55,7 @@ export async function producersOf(
       host,
       identity,
       maxBlockBytes,
+      maxAckMs,
       onRestarted,
       warn,
       rests,

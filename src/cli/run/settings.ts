@@ -45,6 +45,8 @@ export interface RunSettings extends StartSettings {
   exec: { command: string; args: string[]; applies: boolean } | null;
   backup: BackupSettings | null;
   snapshotEvery: SnapshotEvery;
+  /** `--max-apply-time`. */
+  maxAckMs: number | undefined;
   logLevel: LogLevel;
   /** Values that no line may show. */
   secrets: string[];
@@ -141,6 +143,8 @@ export async function runSettings(
     pid: process.pid,
     hostname: hostname(),
     eager: get('eager'),
+    maxQueueMs: get('max-queue-time'),
+    maxAckMs: get('max-apply-time'),
     rests: get('rest') || lanes !== '',
     producer: agreed.producer.value,
     chosen: chosenSettings(agreed),

@@ -96,6 +96,14 @@ const parsed = <T>(placeholder: string, parse: Parser<T>): SettingType<T> => ({ 
 
 export const SWITCH: SettingType<boolean> = { parse: asSwitch, flag: 'switch' };
 export const DURATION: SettingType<number> = { ...parsed('DURATION', parseDuration), format: formatDuration };
+export const durationFrom = (minMs: number): SettingType<number> => ({
+  ...DURATION,
+  parse(typed, what) {
+    const ms = parseDuration(typed, what);
+    if (ms < minMs) throw badValue(what, typed, `a duration of at least ${formatDuration(minMs)}`);
+    return ms;
+  },
+});
 export const SIZE: SettingType<number> = { ...parsed('SIZE', parseSize), format: formatSize };
 export const COUNT = parsed('N', (typed, what) => parseCount(typed, what));
 export const AGE = parsed('AGE|all', asAge);

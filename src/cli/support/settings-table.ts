@@ -1,6 +1,6 @@
 // Every setting, declared once. This table yields the flags, the SEQ_* variables, the keys of the config file,
 // `seq config show`, the environment of printed services and docs/SETTINGS.md.
-import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../core/base/config.js';
+import { DEFAULT_LIMITS, DEFAULT_MAX_QUEUE_MS, DEFAULT_TIMING } from '../../core/base/config.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { mapNumericSettings } from '../../core/protocol/lane-settings.js';
 import * as types from './setting-types.js';
@@ -99,6 +99,12 @@ export const RUN_GROUPS = {
   BLOCK: {
     'block-time': declare(DURATION, DEFAULT_TIMING.blockTimeMs, 'maximum time between blocks', EVERYWHERE),
     eager: declare(SWITCH, false, 'produce a block as soon as an item arrives', SERVICE),
+    'max-queue-time': declare(
+      types.durationFrom(1),
+      DEFAULT_MAX_QUEUE_MS,
+      'refuse a submission with BUSY if the work ahead of it takes longer',
+      SERVICE,
+    ),
     rest: declare(
       SWITCH,
       false,
@@ -152,6 +158,15 @@ export const RUN_GROUPS = {
       optional(choice(['batch', 'exec'])),
       undefined,
       'batch builds blocks from submitted items; exec lets the command after -- build them',
+    ),
+    'max-apply-time': declare(
+      optional(types.durationFrom(10_000)),
+      undefined,
+      'longest timeout for the application to apply one block',
+      {
+        ...SERVICE,
+        defaultHelp: '80s, plus 8s per 100 items',
+      },
     ),
     'snapshot-every': declare(
       types.SNAPSHOT_INTERVAL,
