@@ -142,6 +142,7 @@ export const LONG = {
   'test/sim/lanes/lanes.test.ts': SEARCH,
   'test/scenarios/fleet.test.ts': DETAILS,
   'test/scenarios/overload.test.ts': DETAILS,
+  'test/integration/example-signer.test.ts': DETAILS,
   'test/scenarios/deploys.test.ts': DETAILS,
   'test/terminal/ctrl-c.test.ts': COMMANDS,
   'test/integration/backup.test.ts': DETAILS,
