@@ -5,7 +5,7 @@
 
 docs/APPLICATIONS.md describes the arguments. They are those of `seqctl/app`, with `wake_at` for `wakeAt`.
 """
-import base64, datetime, decimal, enum, hashlib, json, math, os, pathlib, sys, traceback, uuid
+import base64, datetime, decimal, enum, hashlib, json, math, os, pathlib, sys, threading, traceback, uuid
 from collections import deque, namedtuple
 
 Item = namedtuple("Item", "key bytes text")
@@ -21,6 +21,7 @@ LOSSY = "the function load does not return the same state that the function save
 NEEDS_APPLY = "this child process applies items but does not produce blocks; run it with --apply, on a batch lane"
 
 _to_seq = os.fdopen(os.dup(1), "w")
+_writing = threading.Lock()
 _encode = json.JSONEncoder(allow_nan=False, separators=(",", ":")).encode
 
 
@@ -116,10 +117,25 @@ def serve(*, initial, apply, version=None, query=None, save=None, load=None, dig
             _say("failed", lane=lane, reason=repr(error))
 
 
+def set_unavailable(reason, lane=None):
+    """Keeps this sequencer from leading the lane, or any lane, until `set_available`. Any thread may call it."""
+    _report_availability("unavailable", lane=lane, reason=str(reason))
+
+
+def set_available(lane=None):
+    _report_availability("available", lane=lane)
+
+
+def _report_availability(kind, **fields):
+    if "availability" in os.environ.get("SEQUENCER_FEATURES", "").split(","):
+        _say(kind, **fields)
+
+
 def _say(kind, last="", **fields):
     """The large field comes last, so that `seq` can use the start of a line that is too long."""
     head = _encode({"type": kind, **{name: value for name, value in fields.items() if value is not None}})
-    print(head[:-1] + last + "}", file=_to_seq, flush=True)
+    with _writing:
+        print(head[:-1] + last + "}", file=_to_seq, flush=True)
 
 
 def _item_of(item):

@@ -28,6 +28,24 @@ export function serve<State extends object, Saved = State>(app: Application<Stat
   void converse(new Lanes(app));
 }
 
+/**
+ * Keeps this sequencer from leading the lane, or any lane, until `setAvailable`. `seq status` shows the reason. Blocks
+ * and queries keep coming. Under a release before 0.5.0, this does nothing.
+ */
+export function setUnavailable(reason: string, lane?: string): void {
+  reportAvailability({ type: 'unavailable', lane, reason: String(reason) });
+}
+
+/** Lets this sequencer lead the lane, or all lanes, again. */
+export function setAvailable(lane?: string): void {
+  reportAvailability({ type: 'available', lane });
+}
+
+function reportAvailability(message: object): void {
+  if (process.env['SEQUENCER_FEATURES']?.split(',').includes('availability'))
+    writeToSeq(`${JSON.stringify(message)}\n`);
+}
+
 async function converse(lanes: Lanes): Promise<void> {
   let start = '';
   // Not node:readline: it also ends a line at U+2028, which a key or a query may hold.

@@ -14,8 +14,8 @@ interface Said {
   stderr: string;
 }
 
-async function talk([command, ...args]: string[], messages: object[]): Promise<Said> {
-  const env = { ...process.env, SEQUENCER_PROTOCOL: '2', PYTHONDONTWRITEBYTECODE: '1' };
+async function talk([command, ...args]: string[], messages: object[], features = ''): Promise<Said> {
+  const env = { ...process.env, SEQUENCER_PROTOCOL: '2', SEQUENCER_FEATURES: features, PYTHONDONTWRITEBYTECODE: '1' };
   const child = spawn(command!, args, { env });
   const text = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const)
@@ -56,11 +56,13 @@ const KITS = [
     timers: `tick: (state, block) => state.words.push(block.timestamp), wakeAt: ({ words }) => (words.length > 1 ? Infinity : 7.5)`,
     notJson: 'serve({ initial: () => ({ all: new Set() }), apply() {} })',
     misspelt: 'querry() {}',
+    outage: "import * as kit from 'seqctl/app'; kit.setUnavailable('down', 'a'); kit.setAvailable();",
     loads: { intact: 'load: (saved) => saved', lossy: 'load: () => ({ words: [] })', declines: 'load() {}' },
   },
   {
     name: 'seqapp.py',
     language: 'py' as const,
+    outage: 'import seqapp; seqapp.set_unavailable("down", "a"); seqapp.set_available()',
     source: `print("before")
 def apply(state, item, block):
     print("during")
@@ -93,6 +95,13 @@ for (const kit of KITS)
       const { replies } = await run([open(), block(1, ['a']), { type: 'snapshot', path }, block(2, ['b'])], options);
       return { snapshot: { height: 1, path, version: '1' }, next: replies.at(-1) };
     }
+
+    test.each([
+      ['availability', [{ type: 'unavailable', lane: 'a', reason: 'down' }, { type: 'available' }]],
+      ['', []],
+    ])('an outage under a sequencer with the features "%s" → %j', async (features, replies) => {
+      expect(await talk(kitProgram(kit.language, kit.outage), [], features)).toMatchObject({ code: 0, replies });
+    });
 
     test('items and a query → each result as it was then, and what the program prints is on stderr', async () => {
       const { code, replies, stderr } = await run([open(), block(1, ['a', 'é\u2028']), ask(1)]);
