@@ -11,6 +11,7 @@ interface Message {
   id: number;
   height: number;
   deadlineMs: number;
+  items?: unknown[];
   snapshot?: { height: number };
 }
 
@@ -23,6 +24,11 @@ export class Trace {
   /** The fault came before that, while an older request was under way. Nothing outside the child can attribute it. */
   isUndecidable = false;
   maxExpensive = 0;
+  /** The running child has said so. */
+  isUnavailable = false;
+  /** Blocks that took more than 10 s, and `produce` requests that were answered with `unavailable`. */
+  longBlocks = 0;
+  declinedBlocks = 0;
 }
 
 const TIMEOUT_MS: Record<string, number> = { committed: 10_000, query: 5000, snapshot: 60_000, digest: 60_000 };
@@ -44,6 +50,15 @@ export class SimChild implements ChildProcess {
     world.trace.starts++;
     const hello = { type: 'hello', protocol: 2, features: ['query', 'snapshot', 'digest'] };
     this.after(world.prng.between(10, 2000), () => this.say(hello));
+    const { plan, clock, trace } = world;
+    if (plan.outage === undefined || plan.outage.toMs <= clock.now()) return;
+    const report = (): void => {
+      trace.isUnavailable = this.isInOutage;
+      this.say({ type: this.isInOutage ? 'unavailable' : 'available', reason: 'an outage' });
+    };
+    // The child notices late, so a `produce` may meet the outage first.
+    for (const at of [plan.outage.fromMs + 5000, plan.outage.toMs + 1])
+      this.after(Math.max(0, at - clock.now()), report);
   }
 
   send(line: string): boolean {
@@ -72,6 +87,11 @@ export class SimChild implements ChildProcess {
     this.exit('ended by SIGTERM', 'SIGTERM');
   }
 
+  private get isInOutage(): boolean {
+    const { plan, clock } = this.world;
+    return plan.outage !== undefined && clock.now() >= plan.outage.fromMs && clock.now() < plan.outage.toMs;
+  }
+
   private work(name: string, queue: Message[]): void {
     const { plan, clock } = this.world;
     if (this.queues.get(name) !== queue) return;
@@ -85,7 +105,8 @@ export class SimChild implements ChildProcess {
     if (type === 'close') this.open.delete(lane);
     if (!this.open.has(lane)) return next();
     if (this.meetsFault(message)) return this.fail(message, next);
-    const ms = this.timeOf(message);
+    const ms = Math.max(this.timeOf(message), (message.items?.length ?? 0) * plan.itemMs);
+    if (type === 'committed' && ms > 10_000) this.world.trace.longBlocks++;
     const isInBackground = type === 'snapshot' && plan.style === 'background';
     if (type === 'open' && plan.style === 'blocking') this.blockedUntil = clock.now() + ms;
     const finish = (): void => {
@@ -137,7 +158,10 @@ export class SimChild implements ChildProcess {
     if (type === 'query') this.say({ type: 'answer', lane, id, answer: 1 });
     if (type === 'snapshot') this.say({ type: 'snapshotted', lane });
     if (type === 'digest') this.say({ type: 'digested', lane, state: 'x' });
-    if (type === 'produce') this.say({ type: 'block', lane, height, data: '', taken: 0 });
+    if (type !== 'produce') return;
+    if (!this.isInOutage) return this.say({ type: 'block', lane, height, data: '', taken: 0 });
+    this.world.trace.declinedBlocks++;
+    this.say({ type: 'unavailable', lane, height, reason: 'an outage' });
   }
 
   private say(message: object): void {
@@ -157,6 +181,7 @@ export class SimChild implements ChildProcess {
   private exit(how: string, signal: string | null): void {
     if (this.isGone) return;
     this.isGone = true;
+    this.world.trace.isUnavailable = false;
     this.world.clock.after(5, () => this.events.ended(how, signal));
   }
 }

@@ -10,8 +10,10 @@ test('npm run sim -- --children --seeds 100 → no sound lane or snapshot is bla
     const { anomalies, trace } = await runChildren(plan);
     expect({ seed, anomalies }).toEqual({ seed, anomalies: [] });
     if (trace.faultAt !== undefined) faults.add(plan.fault!.how);
+    if (trace.longBlocks > 0) faults.add('long block');
+    if (trace.declinedBlocks > 0) faults.add('unavailable');
   }
-  expect([...faults].sort()).toEqual(['crash', 'failed', 'hang', 'kill', 'lane hang']);
+  expect([...faults].sort()).toEqual(['crash', 'failed', 'hang', 'kill', 'lane hang', 'long block', 'unavailable']);
 });
 
 test.each([1403, 1423, 1527])(

@@ -1,4 +1,4 @@
-// What one seed draws: the kind of child, its lanes with their load times, and at most one fault.
+// What one seed draws: the kind of child, its lanes with their load times, slow items, an outage, and at most one fault.
 import { Prng } from '../random.js';
 
 /**
@@ -24,6 +24,11 @@ export interface Plan {
   slowShare: number;
   lanes: { name: string; snapshotBytes: number; loadMs: number; backlog: number; opensAtMs: number }[];
   fault: Fault | undefined;
+  /** The time for each item, and the items of one block in five. A large block can take more than 10 s. */
+  itemMs: number;
+  burstItems: number;
+  /** Meanwhile, the child reports that it is unavailable. */
+  outage: { fromMs: number; toMs: number } | undefined;
 }
 
 export function drawPlan(seed: number): Plan {
@@ -54,5 +59,9 @@ export function drawPlan(seed: number): Plan {
     height: prng.int(2, backlog + 4),
   };
   const slowShare = prng.pick([0, 0.01, 0.05]);
-  return { seed, style, produces, slowShare, lanes, fault: prng.chance(0.75) ? fault : undefined };
+  const plan = { seed, style, produces, slowShare, lanes, fault: prng.chance(0.75) ? fault : undefined };
+  const [itemMs, burstItems] = prng.chance(0.25) ? [prng.between(1, 30), prng.pick([50, 400])] : [0, 1];
+  const fromMs = prng.between(0, 60_000);
+  const outage = prng.chance(0.25) ? { fromMs, toMs: fromMs + prng.between(0, 120_000) } : undefined;
+  return { ...plan, itemMs, burstItems, outage };
 }

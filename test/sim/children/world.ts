@@ -36,6 +36,11 @@ export async function runChildren(plan: Plan): Promise<Outcome> {
   const host = new ChildHost({ spawn, clock, id: 'a', manyLanes: true, maxBlockBytes: 4096 });
   const lanes: Lane[] = [];
   for (const lane of plan.lanes) clock.after(lane.opensAtMs, () => lanes.push(new Lane(plan, lane, host, clock)));
+  const readyInOutage: Lane[] = [];
+  if (plan.outage !== undefined)
+    clock.after(plan.outage.toMs, () =>
+      readyInOutage.push(...lanes.filter((one) => trace.isUnavailable && one.isReady)),
+    );
   await clock.runUntil(END_MS);
   const { fault } = plan;
   const isStopped = fault?.at === 'committed' && fault.how !== 'kill';
@@ -47,6 +52,7 @@ export async function runChildren(plan: Plan): Promise<Outcome> {
   const anomalies = working
     .filter((lane) => !lane.isAtHead)
     .map((lane) => `${lane.name} has not caught up: ${lane.state}`);
+  for (const { name } of readyInOutage) anomalies.push(`${name} was ready while the child was unavailable`);
   if (trace.maxExpensive > MAX_EXPENSIVE) anomalies.push(`${trace.maxExpensive} expensive requests were in flight`);
   const failures = lanes.flatMap((lane) => lane.failures);
   const found = failures.find(({ blamed }) => blamed === fault?.lane);
@@ -129,8 +135,12 @@ class Lane {
     return JSON.stringify(this.producer.ready());
   }
 
+  get isReady(): boolean {
+    return this.producer.ready().ready;
+  }
+
   get isAtHead(): boolean {
-    return this.producer.ready().ready && this.producer.machine.applied === this.blocks.length;
+    return this.isReady && this.producer.machine.applied === this.blocks.length;
   }
 
   private noteFailure(why: string, failure: ChildFailure | undefined): void {
@@ -142,8 +152,8 @@ class Lane {
     this.lastFailure = failure!.why;
   }
 
-  private grow(): CommittedBlock {
-    const block = this.maker.block([{ data: text('x') }]);
+  private grow(items = 1): CommittedBlock {
+    const block = this.maker.block(Array(items).fill({ data: text('x') }));
     this.blocks.push(block);
     return block;
   }
@@ -162,7 +172,7 @@ class Lane {
       if (action !== 'block') continue;
       const request = { height: this.blocks.length + 1, parent: '', epoch: 1, deadlineMs: 1900, items: [] };
       if (plan.produces) await producer.produce(request).catch(() => {});
-      void producer.committed(this.grow());
+      void producer.committed(this.grow(done % 5 === 0 ? plan.burstItems : 1));
     }
   }
 }
