@@ -34,6 +34,7 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['terminal/transcripts', transcript('docs/TUTORIAL.md')],
   ['long/tutorial', script('docs/TUTORIAL.md')],
   ['long/divergence-guide', script('docs/DIVERGENCE.md')],
+  ['long/kubernetes', script('docs/KUBERNETES.md')],
   ['long/systemd', script('docs/DEPLOYING.md', 'systemd')],
   [
     'long/deploying',
@@ -48,11 +49,6 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
 
 /** The commands that are only checked for valid names and flags. */
 const NOT_RUN = [
-  {
-    page: 'docs/DEPLOYING.md',
-    command: /^for pod in .*kubectl exec/s,
-    reason: 'It needs a Kubernetes cluster.',
-  },
   {
     page: 'examples/README.md',
     command: /(--lane|lane add) (eth|evm)\b/,
