@@ -6,6 +6,7 @@ import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { catchUpFromPeers } from '../../src/core/lane/follow/catch-up.js';
 import { BlockSource, BlockUnavailable, type AnchoredRange } from '../../src/core/nodes/block-source.js';
 import { readLocal } from '../../src/core/read/offline.js';
+import { belowFloor, readArchives } from '../../src/core/read/tail-archive.js';
 import { CHAIN, copiesOf, type CopyShape } from '../support/block-copies.js';
 
 /** Four blocks make one chunk. */
@@ -108,6 +109,22 @@ test.each<[CopyShape[], string | undefined]>([
 ])('one block from %j → supplied by %s', async (shapes, name) => {
   const found = await new BlockSource(copiesOf(shapes)).find(5, ({ hash }) => hash === CHAIN[4]!.hash);
   expect(found?.copy.name).toBe(name);
+});
+
+test.each<[CopyShape, string]>([
+  [{ head: 2 }, 'BELOW_FLOOR'],
+  [{ first: 9 }, 'BLOCK_TRIMMED'],
+])('tail: one source is damaged, and the other is %j → %s names the damage', async (other, code) => {
+  const blocks = readArchives(
+    copiesOf([{ damaged: [3] }, other]),
+    [RANGE],
+    (failure) => belowFloor(RANGE, failure),
+    {},
+  );
+  expect(await collect(blocks)).toMatchObject({
+    blocks: [],
+    error: { code, why: expect.stringContaining('a: its block 3') },
+  });
 });
 
 test('catch-up: each peer has a different damaged block → the store gets every block', async () => {

@@ -1,8 +1,9 @@
 // Reads blocks below the nodes' retained range from a sequencer's feed or a local store (docs/PROTOCOL.md section 7).
 // An archive alone proves nothing. Its chain must lead, hash by hash, to the block that the nodes prove (their floor).
-import { blank, seq } from '../base/steps.js';
+import { advice, blank, seq } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
 import type { CommittedBlock } from '../base/ports.js';
+import { BlockTrimmed } from '../base/trimmed.js';
 import {
   BlockSource,
   BlockUnavailable,
@@ -55,8 +56,18 @@ export async function* readArchives(
 }
 
 export function belowFloor({ from, to }: AnchoredRange, failure: BlockUnavailable): SeqError {
+  const { trimmed } = failure;
+  // The usual advice for a trimmed block says that it is gone, but a source that failed may still have it.
+  if (trimmed && failure.faults.some(({ kind }) => kind === 'failed'))
+    return new BlockTrimmed(trimmed.height, trimmed.firstHeight, 'the oldest readable source', {
+      why: failure.message,
+      next: [
+        advice('start or repair the sources that failed, and run the command again'),
+        seq('stream tail', { from: trimmed.firstHeight }),
+      ],
+    });
   return (
-    failure.trimmed ??
+    trimmed ??
     new SeqError({
       code: 'BELOW_FLOOR',
       message: `height ${from} was trimmed; the nodes keep ${to + 1} and above`,
