@@ -131,6 +131,7 @@ export const LONG = {
   'test/integration/slow-links.test.ts': LEASES,
   'test/integration/status.test.ts': LEASES,
   'test/integration/store-damage.test.ts': LEASES,
+  'test/integration/recover-damage.test.ts': LEASES,
   'test/integration/state-machine.test.ts': LEASES,
   'test/integration/replay.test.ts': COMMANDS,
   'test/integration/stuck-locks.test.ts': LEASES,
