@@ -13,7 +13,7 @@ import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virt
 const log = { line: (_level: string, message: string) => expect.unreachable(message) };
 
 class World {
-  readonly cluster = new VirtualCluster();
+  readonly cluster = new VirtualCluster({ limits: { retainBlocks: 200 }, timing: { blockTimeMs: 150 } });
   readonly clock = this.cluster.clock;
 
   async start(id: string): Promise<VirtualSequencer> {
@@ -95,7 +95,7 @@ test('an outage of all nodes is written afterwards, once, and the term names the
   await world.cut(['r1', 'r2', 'r3']);
   await world.cut([]);
   const { timeline, terms } = await world.read();
-  const outage = timeline.filter(({ code }) => code === 'NO_QUORUM');
+  const outage = timeline.filter(({ code }) => code === 'NODES_UNREACHED');
   expect(outage.map(({ phase }) => phase)).toEqual(['ended', 'began']);
   expect(outage[1]!.at - cutAt).toBeLessThan(2000);
   expect(terms.at(-1)).toMatchObject({
@@ -103,6 +103,29 @@ test('an outage of all nodes is written afterwards, once, and the term names the
     endDetail: expect.stringMatching(/^r1, r2, r3 /),
   });
   expect(terms.at(-1)!.endedAt! - cutAt).toBeLessThanOrEqual(500);
+});
+
+test('repeated unplanned failovers are a notice that leaves the verdict alone and expires', async () => {
+  const { world } = await twoSequencers();
+  const { cluster } = world;
+  const noticesAfter = async (ms: number): Promise<string[]> => {
+    await world.clock.advance(ms);
+    const { view } = await world.read();
+    expect(view.verdict, view.reason).toBe('OK');
+    return view.notices.map(({ code, reason }) => `${code} ${parseInt(reason)}`);
+  };
+  for (const to of ['b', 'a']) {
+    void cluster.leader()!.sequencer.handOver([to], 'test', false);
+    expect([await noticesAfter(2000), cluster.leader()!.id]).toEqual([[], to]);
+  }
+  for (const expected of [[], ['LEADER_FLAPPING 2'], ['LEADER_FLAPPING 3']]) {
+    await world.cut(['r1', 'r2', 'r3'], [cluster.leader()!]);
+    await world.cut([]);
+    expect(await noticesAfter(0)).toEqual(expected);
+  }
+  cluster.nodeAheadMs.push(...cluster.servers.map(() => 20 * 60_000));
+  await world.clock.advance(3000);
+  expect((await world.read()).view.notices).toEqual([]);
 });
 
 test('a window selects entries and overlapping terms, and a limit says what it has left out', async () => {

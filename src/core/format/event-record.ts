@@ -31,6 +31,7 @@ export const READ_EVENT_LOG = { ...READ_TERM_LOG, log: 'events' } as const;
 
 const SERVER_CODES: ReadonlySet<string> = new Set([
   'NO_QUORUM',
+  'NODES_UNREACHED',
   'NODE_DOWN',
   'NODE_REFUSED',
   'NODE_DENIED',

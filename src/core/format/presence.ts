@@ -3,6 +3,7 @@
 // operator's order. Every fact is optional, because other releases write fewer or more; a text that does not parse
 // reads as absent. `Presence.extra` holds the texts, and only this file gives them a meaning. Pure.
 import type { Presence } from '../protocol/types.js';
+import { FLAPPING } from '../base/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
@@ -31,6 +32,10 @@ const yesOrNo: Fact<boolean> = {
 const ids: Fact<readonly string[]> = {
   write: (value) => value.join(),
   read: (value) => (value === '' ? undefined : value.split(',')),
+};
+const failoverTimes: Fact<readonly number[]> = {
+  write: (value) => value.join(),
+  read: (value) => value.split(',', FLAPPING.maxFailovers).flatMap((time) => positive.read(time) ?? []),
 };
 /** Milliseconds to two decimals. Null, written as '', when nothing was measured. */
 const latency: Fact<number | null> = { write: (value) => value?.toFixed(2) ?? '', read: number.read };
@@ -115,6 +120,8 @@ const SEQUENCER = {
   /** The time between two renewals of the lease while the lane rests. */
   restMs: positive,
   epoch: number,
+  /** The times of the lane's recent unplanned failovers, by the nodes' clocks. Present only after repeated ones. */
+  failovers: failoverTimes,
   /** How far its clock is ahead of the nodes' clocks. Present only when the difference matters. */
   clockOffMs: number,
   /** The heights at which its store is damaged, in words. */

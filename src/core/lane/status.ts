@@ -22,6 +22,7 @@ import type { ProbeReview } from './probe-review.js';
 import type { Role } from './role.js';
 import type { LaneChild } from './state/lane-child.js';
 import type { StoreRepairs } from './store-repairs.js';
+import type { TermRecorder } from './terms/term-recorder.js';
 
 export interface StatusParts {
   blockBuilder: BlockBuilder;
@@ -40,6 +41,7 @@ export interface StatusParts {
   role: Role;
   startedAtMs: number;
   storeRepairs: StoreRepairs;
+  terms: TermRecorder;
   duplicates: DuplicateIdWatch;
   window: AgreedWindow;
 }
@@ -104,6 +106,7 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       why: ready ? blocked : why,
       readmit: options.readmit,
       nodeProblems: nodeProblemsOf(parts),
+      failovers: parts.terms.failovers,
       restMs: rests === true ? schedule.times.restMs : undefined,
       priority,
       epoch,
@@ -135,6 +138,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     eligibility.margin,
     parts.child.states?.news,
     parts.child.news,
+    parts.terms.failovers?.join(),
     parts.load.news,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,

@@ -74,7 +74,7 @@ export class EventRecorder {
     const { cluster } = identity;
     const startedAt = clock.now();
     const asking = { nodes: nodes(), limitMs: timeoutMs, clock, expectedCluster: cluster, brief: isFleetLane };
-    const { view, probes } = await inspectWithProbes(asking);
+    const { view, probes } = await inspectWithProbes({ ...asking, maxWatchMs: 0 });
     // The connections of a stopped lane are closed, which says nothing about the nodes.
     if (status().role === 'stopping') return;
     this.setClock(probes, view.quorum);
@@ -125,7 +125,8 @@ export class EventRecorder {
 }
 
 /** A sequencer that reaches no quorum may be the one that is cut off, so it only records what it cannot reach. */
-function findingsOf({ findings, answered, quorum, configured, nodes }: ClusterView, id: string): SampledFinding[] {
+function findingsOf(view: ClusterView, id: string): SampledFinding[] {
+  const { findings, answered, quorum, configured, nodes } = view;
   if (answered >= quorum)
     return findings.map(({ code, nodes: about, verdict, reason }) => ({
       code,
@@ -134,8 +135,9 @@ function findingsOf({ findings, answered, quorum, configured, nodes }: ClusterVi
       message: reason,
     }));
   const message = `${id} can use only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;
+  const isOutage = answered > 0 && view.reasonCode === 'NO_QUORUM';
   return [
-    { code: 'NO_QUORUM', node: '', severity: 'CRIT', message },
+    { code: isOutage ? 'NO_QUORUM' : 'NODES_UNREACHED', node: '', severity: isOutage ? 'CRIT' : 'UNKNOWN', message },
     ...nodes
       .filter(({ state }) => state === 'DOWN' || state === 'REFUSED')
       .map(({ id: node, state, note }): SampledFinding => ({

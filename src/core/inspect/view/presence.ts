@@ -57,6 +57,8 @@ export interface SequencerRow {
   unreached?: readonly string[];
   /** The leaders to which it could forward earlier, and no longer can. Absent when there are none. */
   lostLeaders?: readonly string[];
+  /** How long ago the lane had each of its recent unplanned failovers. Present only after repeated ones. */
+  failoverAgesMs?: number[];
   /** False when it runs with --no-readmit. Absent for an older release. */
   readmit?: boolean;
   /** A leader's view of the nodes that have a problem. Absent for a follower or an older release. */
@@ -135,6 +137,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const storeFreeBytes = factOf(presence, 'storeFreeBytes');
       const unreached = factOf(presence, 'unreached');
       const lostLeaders = factOf(presence, 'lostLeaders');
+      const failoverAgesMs = factOf(presence, 'failovers')?.map((at) => Math.max(0, timeMs - at));
       const readmit = factOf(presence, 'readmit');
       const nodeProblems = factOf(presence, 'nodeProblems');
       const unable = unsaidObstacle(presence, level);
@@ -165,6 +168,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(factOf(presence, 'diskLow') ? { diskLow: true as const } : {}),
         ...(unreached ? { unreached } : {}),
         ...(lostLeaders ? { lostLeaders } : {}),
+        ...(failoverAgesMs ? { failoverAgesMs } : {}),
         ...(readmit === undefined ? {} : { readmit }),
         ...(nodeProblems ? { nodeProblems } : {}),
         producer: factOf(presence, 'producer') ?? '',

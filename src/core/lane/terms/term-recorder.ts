@@ -11,6 +11,7 @@ import type { Epoch, Header, HeadFacts, Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { storedTerms } from '../stored-terms.js';
 import { leaderChanges, type KnownLeader } from './leader-changes.js';
+import { recentFailovers } from './recent-failovers.js';
 import { ReplicatedLog } from './replicated-log.js';
 
 /** A follower gives the new leader this long to write its record. Failed exchanges are retried with this backoff. */
@@ -33,6 +34,8 @@ interface OwnTerm {
 }
 
 export class TermRecorder {
+  /** As of the last exchange. */
+  failovers: readonly number[] | undefined;
   private readonly log: ReplicatedLog;
   private own: OwnTerm | null = null;
   /** The terms that have held the lease and are not logged yet, oldest first. */
@@ -118,6 +121,7 @@ export class TermRecorder {
     const { texts, reachedAll } = await this.log.exchange();
     if (this.isStopped) return;
     const records = readTermRecords(texts, this.options.identity.cluster);
+    this.failovers = recentFailovers(records, this.chainTime());
     this.logChanges(records, attempt >= ATTEMPTS_FOR_RECORD);
     const isUnlogged = this.unlogged.length > 0 && attempt < MAX_ATTEMPTS_TO_LOG;
     // Another exchange is already planned if the attempts were reset meanwhile.

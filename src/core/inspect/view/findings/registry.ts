@@ -3,6 +3,7 @@ import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
 import { FOREIGN_STORES } from './foreign-stores.js';
+import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
 import { LEADER } from './leader.js';
 import { NODES } from './nodes.js';
@@ -27,6 +28,7 @@ export const TOPICS = [
   REACH,
   SLOWNESS,
   FOREIGN_STORES,
+  FAILOVERS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 
