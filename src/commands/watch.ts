@@ -12,12 +12,15 @@ import { EXIT } from '../core/base/errors.js';
 import type { Clock } from '../core/base/ports.js';
 import type { SessionEnd } from '../tui/components/live-terminal.js';
 import { aimAt } from '../cli/cluster/aim.js';
+import { secretsOf } from '../cli/support/operator.js';
+import { cleaner } from '../core/base/redact.js';
+import type { RunAction } from '../tui/action.js';
 import type { FleetWatch } from '../tui/fleet/readings.js';
 import type { OnceOptions } from '../tui/once.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 
 /** What is the same for all lanes, whatever the output. */
-type Common = Pick<OnceOptions, 'limitMs' | 'clock' | 'theme'> & { still: boolean };
+type Common = Pick<OnceOptions, 'limitMs' | 'clock' | 'theme' | 'clean'> & { still: boolean };
 type Way = 'data' | 'once' | 'lines' | 'screen';
 type RunSession = Awaited<ReturnType<typeof loadSession>>;
 
@@ -30,8 +33,10 @@ interface Pace {
 export default class Watch extends SeqCommand {
   static override summary = 'Show a live dashboard of the leader, the nodes and recent events';
   static override description = [
-    'Shows the same verdict and findings as `seq status`, and refreshes them continuously. No key changes the ' +
-      'cluster. Press ? for the keys, f for all findings, y to copy the suggested command, and q to quit.',
+    'Shows the same verdict and findings as `seq status`, the load and the receipt times, and the timeline of the ' +
+      'last 24 hours. Press ? for the keys, f for all findings, y to copy the suggested command, and q to quit.',
+    'No key changes the cluster unless --allow-actions is given. With it, the key a runs the suggested seq ' +
+      'command, which shows its own plan and asks for its own confirmation.',
     '--once prints one frame as text. Without a terminal on stdin and stdout, the command behaves like ' +
       '`seq status --watch -o ndjson`.',
     '--lanes shows a map of all matching lanes, the number of lanes per leader, and the lanes with problems. ' +
@@ -64,8 +69,14 @@ export default class Watch extends SeqCommand {
       description: "ring the terminal's bell when the verdict of a lane gets worse",
     }),
     count: positiveFlag({ helpGroup: 'WATCH', description: 'exit after N polls' }),
+    'allow-actions': Flags.boolean({
+      helpGroup: 'WATCH',
+      exclusive: ['once', 'from-bundle'],
+      description: 'let the key a run the suggested seq command',
+    }),
   };
   protected readonly kind = 'status';
+  private runAction: RunAction | undefined;
 
   protected async perform(): Promise<Result | null> {
     const { flags } = await this.parse(Watch);
@@ -74,6 +85,13 @@ export default class Watch extends SeqCommand {
       throw usageError(`--interval ${interval.value} ms is not between 250ms and 60s`, [advice('--interval 1s')]);
     const lanes = lanesOf(flags.lane as readonly string[] | undefined);
     const way = wayOf(flags);
+    if (flags['allow-actions']) {
+      if (way !== 'screen')
+        throw usageError('--allow-actions needs the live screen on a terminal', [advice('leave out --allow-actions')]);
+      const { runAction } = await import('../cli/compose/run-action.js');
+      this.runAction = (step, aim) =>
+        runAction(step, aim, { flags, signal: this.signal, write: (text) => this.write(text) });
+    }
     if (way === 'data') {
       if (lanes.length > 1)
         throw usageError(
@@ -104,6 +122,7 @@ export default class Watch extends SeqCommand {
       clock: still ? stillClock(cluster.clock) : systemClock,
       still,
       theme,
+      clean: cleaner(secretsOf(cluster)),
     };
     const lanesShown = [cluster, ...besides].map((one) => this.laneOf(one, still));
     if (way === 'once') await this.asFrames(common, lanesShown);
@@ -112,7 +131,11 @@ export default class Watch extends SeqCommand {
     return null;
   }
 
-  private async asFleet(pattern: string, way: Way, shown: Omit<FleetWatch, 'reader' | 'title' | 'aim'>): Promise<void> {
+  private async asFleet(
+    pattern: string,
+    way: Way,
+    shown: Omit<FleetWatch, 'reader' | 'title' | 'aim' | 'clean'>,
+  ): Promise<void> {
     const [fleet, { fleetLines, fleetOnce }] = await Promise.all([
       this.fleet(pattern),
       import('../tui/fleet/readings.js'),
@@ -122,6 +145,8 @@ export default class Watch extends SeqCommand {
       ...shown,
       reader: fleet.reader,
       aim: aimAt(fleet.cluster),
+      clean: cleaner(secretsOf(fleet.cluster)),
+      runAction: this.runAction,
       title: fleet.cluster.settings.context ?? pattern,
     };
     if (way === 'lines') return fleetLines(watch, (text) => this.write(text));
@@ -132,7 +157,13 @@ export default class Watch extends SeqCommand {
     const [{ FleetSession }, run] = await Promise.all([import('../tui/fleet/session.js'), loadSession()]);
     const openLane = async (lane: string) => {
       const cluster = await this.cluster({ lane });
-      const common = { limitMs: cluster.nodeTimeoutMs, clock: systemClock, still: false, theme: shown.theme };
+      const common = {
+        limitMs: cluster.nodeTimeoutMs,
+        clock: systemClock,
+        still: false,
+        theme: shown.theme,
+        clean: watch.clean,
+      };
       const pace = { bell: shown.bell, intervalMs: shown.intervalMs ?? 1000, count: undefined, nested: true };
       return () => this.asScreen(run, common, [this.laneOf(cluster, false)], pace).finally(() => cluster.close());
     };
@@ -190,6 +221,7 @@ export default class Watch extends SeqCommand {
       signal: this.signal,
       stdin: process.stdin,
       stdout: process.stdout,
+      runAction: this.runAction,
       snapshot: (data) => this.snapshot(data),
     });
   }

@@ -1,17 +1,18 @@
 // Draws the bands of the layout as rows of text. Pure, so that `--once`, the live screen and the soak test draw the
 // same. A frame has one row less than the terminal, and each row is exactly as wide as the terminal. There is never a
 // "too small" message: on a small screen the most important bands remain.
-import { bands, tablesHeight, type Band } from './layout.js';
+import { bands, MIN_TOP_HEIGHT, tablesHeight, type Band } from './layout.js';
 import { banner, nextLine } from './panels/banner.js';
 import { beside, box } from './panels/box.js';
 import { chainRows } from './panels/chain.js';
 import { detailRows, detailTitle, helpRows } from './panels/detail.js';
 import { leaseLines, leaseRows } from './panels/lease.js';
 import { agreementRows, eventRows, sequencerRows } from './panels/lists.js';
+import { loadLine, loadRows } from './panels/load.js';
 import { nodeRows, plainNodeRows } from './panels/nodes.js';
 import { tabsLine } from './panels/tabs.js';
 import type { Theme } from './theme.js';
-import type { WatchState } from './model-state.js';
+import { shown, type WatchState } from './model-state.js';
 
 const LOW_BOX_ROWS = 6;
 
@@ -43,11 +44,17 @@ function bandRows(band: Band, state: WatchState, theme: Theme): string[] {
       return leaseLines(state, theme, width);
     case 'plain-events':
       return eventRows(state, theme, width, height).rows;
-    case 'top':
+    case 'load':
+      return boxed('LOAD', false, width, (w, h) => loadRows(shown(state).loads, theme, w, h));
+    case 'load-line':
+      return [loadLine(shown(state).loads, theme, width)];
+    case 'top': {
+      const tall = Math.max(height, MIN_TOP_HEIGHT);
       return beside(
-        boxed('LEASE', panel === 'lease', left, (w, h) => leaseRows(state, theme, w, h)),
-        boxed('CHAIN', panel === 'chain', width - left, (w, h) => chainRows(state, theme, w, h)),
+        boxed('LEASE', panel === 'lease', left, (w, h) => leaseRows(state, theme, w, h), tall),
+        boxed('CHAIN', panel === 'chain', width - left, (w, h) => chainRows(state, theme, w, h), tall),
       );
+    }
     case 'nodes':
       return boxed('NODES', panel === 'nodes', width, (w, h) => nodeRows(state, theme, w, h));
     case 'plain-nodes':

@@ -1,11 +1,14 @@
 // Divides the screen into bands of rows, top to bottom. Pure.
 import { banner } from './panels/banner.js';
+import { loadPanelHeight } from './panels/load.js';
 import { PANELS, sizeClass, type Panel } from './size.js';
 import type { WatchState } from './model-state.js';
 
 type BandKind =
   | 'tabs'
   | 'banner'
+  | 'load'
+  | 'load-line'
   | 'top'
   | 'lease'
   | 'nodes'
@@ -24,6 +27,9 @@ export interface Band {
 const MIN_TABLE_HEIGHT = 4;
 /** A title and two events. */
 const MIN_EVENTS_HEIGHT = 3;
+/** LEASE and CHAIN with their frames. In a lower band they lose the bottom border. */
+export const MIN_TOP_HEIGHT = 5;
+const LOAD_LINE: Band = { kind: 'load-line', height: 1 };
 
 /** Whether what is shown needs the newest entries to be read. */
 export function wantsEntries(state: WatchState): boolean {
@@ -46,8 +52,15 @@ export function panelsOf(state: WatchState): readonly Panel[] {
 export function tablesHeight(state: WatchState, height: number): number {
   if (height < MIN_TABLE_HEIGHT + MIN_EVENTS_HEIGHT) return 0;
   const { sequencers = [], absent = [] } = state.data.view ?? {};
-  const wanted = Math.max(sequencers.length + absent.length + 3, Math.floor(height / 2));
+  // While the nodes agree, the rows of AGREEMENT only repeat each other, and the events make better use of the room.
+  const isOfInterest = state.ui.panel === 'agreement' || hasDisagreement(state.data.view);
+  const agreement = Math.min(Math.floor(height / 2), isOfInterest ? Infinity : MIN_TABLE_HEIGHT + 2);
+  const wanted = Math.max(sequencers.length + absent.length + 3, agreement);
   return Math.max(MIN_TABLE_HEIGHT, Math.min(wanted, height - MIN_EVENTS_HEIGHT - 1));
+}
+
+function hasDisagreement(view: WatchState['data']['view']): boolean {
+  return view !== null && (view.conflicts.length > 0 || view.nodes.some((node) => node.firstDivergentHeight !== null));
 }
 
 export function bands(state: WatchState): Band[] {
@@ -91,14 +104,18 @@ function panelBands(state: WatchState): Band[] {
       next,
     ];
   }
-  const top = kind === 'normal' ? 5 : 8;
+  const load: Band = kind === 'full' ? { kind: 'load', height: loadPanelHeight(state.size.rows) } : LOAD_LINE;
+  const rest = body - load.height;
+  const isTight = rest - MIN_TOP_HEIGHT - (nodes + 3) < MIN_TABLE_HEIGHT + MIN_EVENTS_HEIGHT;
+  const top = kind === 'normal' ? MIN_TOP_HEIGHT - (isTight ? 1 : 0) : 8;
   const least = kind === 'normal' ? 4 : kind === 'large' ? 6 : 2 * MIN_TABLE_HEIGHT;
-  const middle = Math.max(4, Math.min(nodes + 3, body - top - least));
+  const middle = Math.max(4, Math.min(nodes + 3, rest - top - least));
   return [
     ...head,
+    load,
     { kind: 'top', height: top },
     { kind: 'nodes', height: middle },
-    { kind: 'bottom', height: body - top - middle },
+    { kind: 'bottom', height: rest - top - middle },
     next,
   ];
 }

@@ -2,6 +2,7 @@
 // says what changed.
 import { stepTexts } from '../core/base/step-lines.js';
 import { watchLoop, type LoopOptions } from './loop.js';
+import { noQuorumText } from './margin.js';
 import { isWorse } from './model-since.js';
 import { clockOf, clean } from './text.js';
 import type { WatchState } from './model-state.js';
@@ -23,7 +24,7 @@ export async function watchLines(
     if (now !== summary)
       lines.push(
         `${clockOf(state.wall)} ${view.verdict}: ${view.reason}; ` +
-          `${view.margin < 0 ? 'no quorum' : `${view.margin} of the nodes can fail`}; next: ` +
+          `${view.margin < 0 ? noQuorumText(view) : `${view.margin} of the nodes can fail`}; next: ` +
           `${stepTexts(view.next, state.options.aim)[0] ?? 'nothing to do'}`,
       );
     summary = now;

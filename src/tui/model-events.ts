@@ -2,6 +2,7 @@
 // nodes that went and came back, blocks that do not fit the chain, holds. Pure. The events are in the model and not on
 // a connection, so that they survive every reconnect.
 import { describeNodeProblem } from '../core/format/node-problems.js';
+import type { TimelineEntry } from '../core/inspect/report/timeline.js';
 import { activeLeader, connectionProblem } from '../core/inspect/view/leader-view.js';
 import { pendingText } from '../core/inspect/view/pending-text.js';
 import { serverOf } from '../core/protocol/types.js';
@@ -9,10 +10,11 @@ import type { ClusterView, NodeRow } from '../core/inspect/view/cluster-view.js'
 import { age } from './text.js';
 
 type EventLevel = 'ok' | 'info' | 'warn' | 'crit';
-type EventKind = 'verdict' | 'leader' | 'fence' | 'node' | 'admission' | 'chain' | 'sequencer' | 'hold' | 'membership';
+type EventKind =
+  'verdict' | 'leader' | 'fence' | 'node' | 'admission' | 'chain' | 'sequencer' | 'hold' | 'membership' | 'history';
 
 export interface WatchEvent {
-  /** Counts from 1; the newest event has the highest number. */
+  /** Counts from 1; the newest event has the highest number. Events from before the watch are negative. */
   seq: number;
   at: number;
   wall: number;
@@ -38,7 +40,7 @@ export function changes(
   before: ClusterView | null,
   after: ClusterView,
   now: number,
-  downSince: ReadonlyMap<string, number>,
+  downSince: ReadonlyMap<string, number | undefined>,
 ): Change[] {
   if (before === null) return opening(after);
   return [
@@ -293,6 +295,26 @@ export function steppedDown({ id, epoch }: { id: string; epoch: number }): Chang
     subject: id,
     text: `${id} stepped down${epoch === 0 ? '' : ` from epoch ${epoch}`} and is now a follower`,
   };
+}
+
+/** Puts what the cluster has recorded below the events that this watch has seen itself. */
+export function withTimeline(
+  events: readonly WatchEvent[],
+  entries: readonly TimelineEntry[],
+  now: { at: number; wall: number },
+): WatchEvent[] {
+  const recorded = entries.map(({ at: wall, severity, subject, text }, index): WatchEvent => ({
+    seq: -1 - index,
+    at: now.at - (now.wall - wall),
+    wall,
+    level: levelOf(severity),
+    kind: 'history',
+    subject,
+    text,
+    count: 1,
+    facts: [],
+  }));
+  return [...events, ...recorded].slice(0, EVENT_LIMIT);
 }
 
 /** Newest first, bounded. The same change within a minute raises the count instead of filling the list. */

@@ -1,6 +1,7 @@
 // What changed since the operator marked a moment with `m`: the facts that are others now, and the events since. And
 // whether a verdict is worse than another one, for `--bell`. Pure.
 import type { ClusterView } from '../core/inspect/view/cluster-view.js';
+import { noQuorumText } from './margin.js';
 import { EVENT_LIMIT, type WatchEvent } from './model-events.js';
 import type { Data } from './model-state.js';
 
@@ -45,7 +46,7 @@ function factsOf(data: Data): Map<string, string> {
   return new Map([
     ['verdict', `${view.verdict}${view.reasonCode === view.verdict ? '' : ` ${view.reasonCode}`}`],
     ['leader', leaderOf(view)],
-    ['can fail', view.margin < 0 ? 'no quorum' : String(view.margin)],
+    ['can fail', view.margin < 0 ? noQuorumText(view) : String(view.margin)],
     ['committed', data.committed === null ? 'unknown' : String(data.committed.height)],
     ['cluster', view.cluster],
     ['elections', String(data.elections)],

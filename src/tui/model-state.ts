@@ -4,8 +4,10 @@ import type { Aim } from '../core/base/step-lines.js';
 import type { ClusterView, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 import type { EntriesRead, Height, NodeReply, NodeView } from '../core/protocol/types.js';
+import { suggestedAction } from './action.js';
 import type { KnownEntries } from './model-entries.js';
 import type { WatchEvent } from './model-events.js';
+import type { LoadSeries } from './model-load.js';
 import type { Sample } from './model-series.js';
 import type { Panel } from './size.js';
 
@@ -65,6 +67,7 @@ export interface Data {
   rates: readonly (number | null)[];
   lags: readonly (number | null)[];
   commits: readonly (number | null)[];
+  loads: LoadSeries;
   /** The time of each of those probes. */
   probedAt: readonly number[];
 }
@@ -91,6 +94,7 @@ export interface WatchState {
   tab: number;
   /** The screen shows a recorded state (a bundle) that does not change. */
   still: boolean;
+  allowsActions: boolean;
   options: Judging;
   extraFacts: ExtraFacts;
   size: { columns: number; rows: number };
@@ -107,6 +111,7 @@ export type Detail =
   | { of: 'event'; seq: number }
   | { of: 'findings' }
   | { of: 'history' }
+  | { of: 'load' }
   | { of: 'since' };
 
 export interface UiState {
@@ -155,6 +160,16 @@ export const INITIAL_UI: UiState = {
 /** What the screen shows: the frozen data, or the present data. */
 export function shown(state: WatchState): Data {
   return state.ui.frozen ?? state.data;
+}
+
+/** What the key `a` would do now. */
+export function actionOf({ allowsActions, ui, data, options }: WatchState): ReturnType<typeof suggestedAction> {
+  return suggestedAction({
+    allowsActions,
+    isFrozen: ui.frozen !== null,
+    steps: data.view?.next ?? [],
+    aim: options.aim,
+  });
 }
 
 /** The nodes that count. A node that is no member is shown, and is part of nothing else. */

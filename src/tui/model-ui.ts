@@ -1,9 +1,10 @@
-// Where the operator is on the screen, and what a key does there: (state, key) → state and at most one effect. Pure. No
-// key changes the cluster: `copy` only gives the operator the command that would.
+// Where the operator is on the screen, and what a key does there: (state, key) → state and at most one effect. Pure.
+// Only the effect `run` can change the cluster.
+import type { Action } from './action.js';
 import { listOf } from './model-lists.js';
 import { panelsOf } from './layout.js';
 import { PANELS, roomFor, type Panel } from './size.js';
-import { shown, type Detail, type UiState, type WatchState } from './model-state.js';
+import { actionOf, shown, type Detail, type UiState, type WatchState } from './model-state.js';
 import { clockOf } from './text.js';
 import { stepFields } from '../core/base/step-lines.js';
 
@@ -29,6 +30,7 @@ export type Key =
   | 'end';
 
 export type Effect =
+  | Action
   | { do: 'quit' }
   | { do: 'interrupt' }
   | { do: 'back' }
@@ -108,6 +110,12 @@ export function press(state: WatchState, key: Key): Pressed {
       return to({ detail: ui.detail?.of === 'findings' ? null : { of: 'findings' }, help: false, scroll: 0 });
     case 'h':
       return to({ detail: ui.detail?.of === 'history' ? null : { of: 'history' }, help: false, scroll: 0 });
+    case 'l':
+      return to({ detail: ui.detail?.of === 'load' ? null : { of: 'load' }, help: false, scroll: 0 });
+    case 'a': {
+      const action = actionOf(state);
+      return 'do' in action ? to({}, action) : to({ told: { text: action.refusal, at: state.now } });
+    }
     case 'm':
       return markOrShow(state, to);
     case '/':

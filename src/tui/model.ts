@@ -5,10 +5,14 @@ import { factOf } from '../core/format/presence.js';
 import { announcedTo, headsBehind } from '../core/inspect/view/inspect.js';
 import { summarize } from '../core/inspect/view/model.js';
 import type { ClusterView, SummarizeOptions } from '../core/inspect/view/cluster-view.js';
+import type { TimelineEntry } from '../core/inspect/report/timeline.js';
+import { laneLoad } from '../core/inspect/view/lane-load.js';
+import { withServiceFindings } from '../core/inspect/view/service.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 import { sequencerOf, type EntriesRead, type Height, type NodeReply } from '../core/protocol/types.js';
-import { addEvents, changes, steppedDown, type Change } from './model-events.js';
+import { addEvents, changes, steppedDown, withTimeline, type Change } from './model-events.js';
 import { addEntries, checked, NO_ENTRIES } from './model-entries.js';
+import { loadSample } from './model-load.js';
 import { push, slope, type Sample } from './model-series.js';
 import { panelsOf } from './layout.js';
 import type { Size } from './size.js';
@@ -28,6 +32,7 @@ export type WatchInput =
   | { type: 'entries'; id: string; range: { from: Height; to: Height }; read: NodeReply<EntriesRead>; pinned?: boolean }
   | { type: 'chain-at-head'; id: string; height: Height; read: NodeReply<EntriesRead> }
   | { type: 'extra-facts'; facts: ExtraFacts }
+  | { type: 'timeline'; entries: readonly TimelineEntry[] }
   /** A probe is complete, or its time is over. */
   | { type: 'settled'; at: number; wall: number }
   | { type: 'clock'; at: number; wall: number }
@@ -39,6 +44,7 @@ export type WatchInput =
 export function initialState(options: {
   title: string;
   still?: boolean;
+  allowsActions?: boolean;
   nodes: readonly { id: string; url: string }[];
   size: { columns: number; rows: number };
   at: number;
@@ -52,6 +58,7 @@ export function initialState(options: {
     tabs: [],
     tab: 0,
     still: options.still ?? false,
+    allowsActions: options.allowsActions ?? false,
     size,
     now: at,
     wall,
@@ -74,6 +81,7 @@ export function initialState(options: {
       rates: [],
       lags: [],
       commits: [],
+      loads: [],
       probedAt: [],
       nodes: freshNodes(options.nodes, at),
     },
@@ -107,6 +115,8 @@ export function reduce(state: WatchState, input: WatchInput): WatchState {
       return { ...state, data: withChainAtHead(state.data, input) };
     case 'extra-facts':
       return { ...state, extraFacts: input.facts };
+    case 'timeline':
+      return { ...state, data: { ...state.data, events: withTimeline(state.data.events, input.entries, state.data) } };
     case 'settled':
       return onVisiblePanel({
         ...state,
@@ -251,7 +261,7 @@ function settled(data: Data, options: Judging, now: { at: number; wall: number }
   const judging = { ...options, earlier: proof ?? NOTHING_EARLIER };
   const first = summarize(probes, judging);
   const known = withChainAtHeads(probes, first, data.nodes);
-  const view = known === probes ? first : summarize(known, judging);
+  const view = withServiceFindings(known === probes ? first : summarize(known, judging));
   const polls = data.polls + 1;
   const proofs = push(
     data.proofs,
@@ -267,9 +277,7 @@ function settled(data: Data, options: Judging, now: { at: number; wall: number }
   // probe.
   if (polls < 2) return { ...data, ...now, polls, proofs };
 
-  const downSince = new Map(
-    data.nodes.flatMap((node) => (node.good === null ? [] : [[node.id, lastAnswer(node, data)] as const])),
-  );
+  const downSince = new Map(data.nodes.map((node) => [node.id, lostAt(node, data)]));
   const { stepdowns, gone, ceased } = afterwards(data, view, now.at);
   const found = [...changes(data.view, view, now.at, downSince), ...stepdowns.map(steppedDown)];
   // A renewed term is the same leader under a new owner token. It is not an election.
@@ -311,6 +319,7 @@ function settled(data: Data, options: Judging, now: { at: number; wall: number }
     rates: push(data.rates, provable === null ? null : growth(heights)),
     lags: push(data.lags, view.committed === null ? null : Math.max(0, ...view.nodes.map((node) => node.lag ?? 0))),
     commits: push(data.commits, commitLatency(data.nodes, view)),
+    loads: push(data.loads, loadSample([laneLoad(view)], view.sequencers)),
     probedAt: push(data.probedAt, now.at),
     nodes: data.nodes.map((node) => {
       const lag = view.nodes.find((row) => row.id === node.id)?.lag ?? null;
@@ -388,15 +397,12 @@ function withHead(node: NodeTrack): NodeProbe {
   };
 }
 
-/**
- * For a node that is back: when it last answered before it went. That is the end of its last good answer before this
- * one.
- */
-function lastAnswer(node: NodeTrack, data: Data): number {
+/** When this watch saw the node go. Undefined if it was gone at the start. */
+function lostAt(node: NodeTrack, data: Data): number | undefined {
   const gone = data.events.find(
     (event) => event.kind === 'node' && event.subject === node.id && !event.also && event.level === 'warn',
   );
-  return gone?.at ?? node.answeredAt;
+  return gone?.at;
 }
 
 function factsOf(view: ClusterView, { aim }: Judging): string[] {

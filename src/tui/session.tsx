@@ -1,6 +1,8 @@
 // One use of the live screen: terminal, keys, probes and drawing together. Ends on request and restores the terminal.
 import type { Clock, NodePort } from '../core/base/ports.js';
 import { InvariantError } from '../core/base/errors.js';
+import type { Redact } from '../core/inspect/report/history.js';
+import type { RunAction } from './action.js';
 import type { Judging } from './model-state.js';
 import { LiveTerminal, sizeOf, type SessionEnd, type TerminalOptions } from './components/live-terminal.js';
 import { initialState } from './model.js';
@@ -33,6 +35,9 @@ interface SessionOptions extends TerminalOptions {
   bell?: boolean;
   clock: Clock;
   theme: Theme;
+  clean: Redact;
+  /** Present with --allow-actions. */
+  runAction?: RunAction | undefined;
   /** It was opened from the screen of a fleet: Esc goes back there. */
   nested?: boolean;
   /** End after this many probes. */
@@ -55,17 +60,12 @@ export async function loadInk() {
 const BESIDE_MS = 500;
 
 /** The lane on the screen first, the others one after another: five commands per second and node are soon used up. */
-async function watching(
-  [first, ...others]: readonly Poller[],
-  still: boolean,
-  wait: (ms: number) => Promise<void>,
-): Promise<void> {
-  await first?.first();
-  if (!still) first?.start();
-  for (const other of others) {
-    await wait(BESIDE_MS);
-    await other.first();
-    if (!still) other.start();
+async function watching(pollers: readonly Poller[], { still, clock, clean }: SessionOptions): Promise<void> {
+  for (const [at, poller] of pollers.entries()) {
+    if (at > 0) await pause(clock, BESIDE_MS);
+    await poller.first();
+    if (!still) poller.start();
+    await poller.readTimeline(clean);
   }
 }
 
@@ -90,14 +90,14 @@ class Session {
   }
 
   async run({ render, App }: Awaited<ReturnType<typeof loadInk>>): Promise<SessionEnd> {
-    const { count, still, nested } = this.options;
+    const { count, nested } = this.options;
     const unsubscribe = this.store.subscribe(() => {
       if (count !== undefined && this.store.state.data.polls >= count) this.terminal.finish('quit');
     });
     const stopClock = this.startClock();
     if (nested === true) this.tell('Esc goes back to all lanes');
     try {
-      const probing = () => watching(this.pollers, still === true, (ms) => pause(this.options.clock, ms));
+      const probing = () => watching(this.pollers, this.options);
       return await this.terminal.show(render, <App store={this.store} onKey={this.onKey} />, probing);
     } finally {
       for (const poller of this.pollers) poller.stop();
@@ -113,6 +113,7 @@ class Session {
       state: initialState({
         title,
         still,
+        allowsActions: this.options.runAction !== undefined,
         nodes,
         size: sizeOf(this.options.stdout),
         at: clock.now(),
@@ -200,6 +201,8 @@ class Session {
         this.store.show(effect.at);
         this.restartPollers();
         return this.probe();
+      case 'run':
+        return this.terminal.lend(async () => this.options.runAction?.(effect.step, effect.aim));
       case 'copy':
         return this.tell(this.terminal.copy(effect.text));
       case 'snapshot':

@@ -134,7 +134,7 @@ async function everyCommand(staged: Staged) {
   );
   const screen = { title: 't', summarize: {}, still: true, size: { columns: 80, rows: 24 }, theme: themeOf({}, false) };
   const { plan } = await plannedRepair(planning);
-  const { state: watched, text } = await watchOnce({ ...asked, ...screen });
+  const { state: watched, text } = await watchOnce({ clean: (value) => value, ...asked, ...screen });
   return {
     status,
     answers,

@@ -47,6 +47,7 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): O
     epoch: 1,
     height: 5,
     rate: null,
+    load: null,
     lag: 0,
     sequencers: 2,
     ...changes[at],
@@ -55,6 +56,7 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): O
     lanes,
     whole: judgeWhole(lanes, null),
     findings: [],
+    notices: [],
     margin: 1,
     restartUnsafe: '',
     manual: [],
@@ -108,9 +110,12 @@ describe('the screen', () => {
 
   test('any size, any text → exactly that size, the verdict, and no control character', () => {
     const survey = fleet(300, [{ ...as('CRIT'), leader: '主\u001b[2J', reason: 'a\nb' }]);
-    for (const columns of [10, 39, 60, 80, 200])
+    for (const columns of [10, 39, 40, 60, 80, 200])
       for (const rows of [1, 3, 4, 5, 16, 24, 60])
-        for (const state of [shown(survey, columns, rows), after(shown(fleet(0), columns, rows), '?')]) {
+        for (const state of [
+          shown(survey, columns, rows),
+          ...[...'?le'].map((key) => after(shown(fleet(0), columns, rows), key)),
+        ]) {
           const frame = fleetFrame(state, PLAIN);
           expect(frame.map(widthOf)).toEqual(Array(Math.max(1, rows - 1)).fill(columns));
           expect(frame[0]).toContain(state.reading!.survey.whole.verdict);

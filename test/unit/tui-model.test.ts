@@ -503,9 +503,9 @@ describe('tui: sizes', () => {
       bands(reduce(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), { type: 'resized', columns, rows }))
         .map((band) => band.kind)
         .join(' ');
-    expect(shows(140, 40)).toBe('banner top nodes bottom next');
-    expect(shows(100, 30)).toBe('banner top nodes bottom next');
-    expect(shows(80, 24)).toBe('banner top nodes bottom next');
+    expect(shows(140, 40)).toBe('banner load top nodes bottom next');
+    expect(shows(100, 30)).toBe('banner load-line top nodes bottom next');
+    expect(shows(80, 24)).toBe('banner load-line top nodes bottom next');
     expect(shows(60, 16)).toBe('banner lease nodes plain-events next');
     expect(shows(40, 8)).toBe('banner plain-nodes next');
     expect(shows(30, 5)).toBe('banner');
@@ -513,11 +513,11 @@ describe('tui: sizes', () => {
 
   test.each([
     [80, 24, 2, 'lease chain nodes sequencers agreement events', 2],
-    [80, 24, 20, 'lease chain nodes sequencers agreement events', 3],
+    [80, 24, 20, 'lease chain nodes sequencers agreement events', 2],
     [100, 30, 2, 'lease chain nodes sequencers agreement events', 3],
-    [100, 30, 20, 'lease chain nodes sequencers agreement events', 6],
-    [140, 40, 2, 'lease chain nodes sequencers agreement events', 8],
-    [140, 40, 20, 'lease chain nodes sequencers agreement events', 16],
+    [100, 30, 20, 'lease chain nodes sequencers agreement events', 5],
+    [140, 40, 2, 'lease chain nodes sequencers agreement events', 3],
+    [140, 40, 20, 'lease chain nodes sequencers agreement events', 9],
     [60, 16, 2, 'lease nodes events', 0],
   ])('frame: %d×%d, %d sequencers → %s; AGREEMENT has %d heights', (columns, rows, sequencers, panels, heights) => {
     const words = 'x99@3 x99@3 x99@3';
@@ -531,6 +531,17 @@ describe('tui: sizes', () => {
     expect(drawn.some((row) => row.includes(' AGREEMENT '))).toBe(heights > 0);
     expect(drawn.filter((row) => /\|\| +\d+ [A?.] +[A?.] +[A?.] /.test(row)).length).toBe(heights);
     expect(drawn.filter((row) => /\|\| +HEIGHT r1 r2 r3 CLASS /.test(row)).length).toBe(heights > 0 ? 1 : 0);
+  });
+
+  test.each([
+    ['x99@3 x99@3 x99@3', '', 3],
+    ['x99@3 x99@3 x99@3', '5', 7],
+    ['x99@3 x99@3 y99@3', '', 7],
+  ])('frame: 160×50, heads %s, key "%s" → AGREEMENT has %d heights', (words, key, heights) => {
+    const state = reduce(probe(probe(start(3), words), words), { type: 'resized', columns: 160, rows: 50 });
+    expect(frame(press(state, key).state, PLAIN).filter((row) => /\|\|[ >]+\d+ [AB?] /.test(row))).toHaveLength(
+      heights,
+    );
   });
 
   test('frame: many nodes need the rows of AGREEMENT → the keys leave it', () => {

@@ -43,6 +43,18 @@ export function divertSignals(names: readonly NodeJS.Signals[], listener: (name:
   return () => void (isDiverted = false);
 }
 
+let ignoresSigint = false;
+
+/** Ctrl-C reaches every process on the terminal. While `runChild` runs, it is meant for the child alone. */
+export async function whileIgnoringSigint<T>(runChild: () => Promise<T>): Promise<T> {
+  ignoresSigint = true;
+  try {
+    return await runChild();
+  } finally {
+    ignoresSigint = false;
+  }
+}
+
 let sawSigint = false;
 let readCtrlC = false;
 
@@ -81,6 +93,7 @@ export function listenForSignals(end: (code: number) => void): void {
   process.on('SIGUSR1', () => undefined);
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     process.on(name, () => {
+      if (name === 'SIGINT' && ignoresSigint) return;
       sawSigint ||= name === 'SIGINT';
       if (isDiverted) return;
       if (name === 'SIGHUP' && hangup !== null) return hangup();

@@ -80,12 +80,16 @@ function written(step: NextStep, aim: Aim): StepLine {
       return commandLine(step.words);
     case 'redis':
       return aim.redisCli?.(step) ?? commandLine(['redis-cli', '-u', step.url, ...step.words]);
-    case 'seq': {
-      const flags = [step.flags, aimedFlags(step, aim)].flatMap(flagWords);
-      const child = step.child === undefined ? [] : ['--', ...step.child];
-      return commandLine(['seq', ...step.command.split(' ').filter(Boolean), ...step.args, ...flags, ...child]);
-    }
+    case 'seq':
+      return commandLine(['seq', ...seqArguments(step, aim)]);
   }
+}
+
+/** The words after `seq`, unquoted. */
+export function seqArguments(step: SeqStep, aim: Aim): Word[] {
+  const flags = [step.flags, aimedFlags(step, aim)].flatMap(flagWords);
+  const child = step.child === undefined ? [] : ['--', ...step.child];
+  return [...step.command.split(' ').filter(Boolean), ...step.args, ...flags, ...child];
 }
 
 const isUnder = ({ command }: SeqStep, topic: string): boolean => command === topic || command.startsWith(`${topic} `);

@@ -1,5 +1,6 @@
 // The terminal while a live screen has it: drawing, size, suspension, and its restoration at every kind of end. Ink
 // draws into a stream of this program and never into the terminal, which gets only the rows that changed (screen.ts).
+import { setImmediate } from 'node:timers/promises';
 import type { render as Render } from 'ink';
 import type { ReactNode } from 'react';
 import { FrameSink } from '../frame-sink.js';
@@ -18,7 +19,7 @@ export type SessionEnd = 'quit' | 'interrupt' | 'signal' | 'switch';
 interface Content {
   lastWords(): string[];
   resized(size: Size): void;
-  /** The process goes on after Ctrl-Z. */
+  /** The process has the terminal again, after Ctrl-Z or an action. */
   resumed(): void;
 }
 
@@ -31,7 +32,12 @@ export class LiveTerminal {
   /** The terminal is restored before the error is shown. */
   fail: (error: unknown) => void = () => undefined;
   private readonly screen: Screen;
-  private readonly sink = new FrameSink((frame) => this.screen.draw(frame));
+  private sink: FrameSink | null = null;
+  /** Null once the session has ended. */
+  private attach: (() => void) | null = null;
+  /** Null while Ink does not have the keyboard. */
+  private detach: (() => void) | null = null;
+  private lent: Promise<void> | undefined;
   private readonly ended = new Promise<SessionEnd>((resolve, reject) => {
     this.finish = resolve;
     this.fail = reject;
@@ -43,39 +49,72 @@ export class LiveTerminal {
   ) {
     const { fd } = options.stdout as NodeJS.WriteStream & { fd: number };
     this.screen = new Screen(terminalOf(fd), () => content.lastWords());
-    Object.assign(this.sink, sizeOf(options.stdout));
   }
 
   /** Draws `root` and starts `work`, until `finish`, `fail`, a signal or the end of the input. */
   async show(render: typeof Render, root: ReactNode, work: () => Promise<void>): Promise<SessionEnd> {
-    const { stdin, signal } = this.options;
+    const { signal } = this.options;
     if (signal.aborted) return 'signal';
-    this.listen('on');
     signal.addEventListener('abort', this.onAbort);
-    this.screen.enter();
-    const app = render(root, {
-      stdout: this.sink as unknown as NodeJS.WriteStream,
-      stderr: this.sink as unknown as NodeJS.WriteStream,
-      stdin,
-      debug: true,
-      exitOnCtrlC: false,
-      patchConsole: false,
-      isScreenReaderEnabled: false,
-    });
-    app.waitUntilExit().then(() => this.finish('quit'), this.fail);
+    this.attach = () => this.mount(render, root);
+    this.attach();
     try {
       work().catch(this.fail);
       const end = await this.ended;
       if (end === 'switch') this.screen.pause();
       return end;
     } finally {
-      this.sink.close();
-      app.unmount();
-      if (stdin.isTTY) stdin.setRawMode(false);
+      this.attach = null;
+      await this.lent;
+      this.detach?.();
       this.screen.leave();
-      this.listen('off');
       signal.removeEventListener('abort', this.onAbort);
     }
+  }
+
+  /** Gives the normal screen and the keyboard to `task`, and takes them back afterwards. Polling goes on meanwhile. */
+  lend(task: () => Promise<void>): void {
+    if (this.detach === null) return;
+    this.screen.pause();
+    this.detach();
+    this.lent = this.runLent(task).catch(this.fail);
+  }
+
+  private async runLent(task: () => Promise<void>): Promise<void> {
+    // Node stops reading the terminal only at a pause that follows the removal of Ink's listener.
+    await setImmediate();
+    this.options.stdin.pause();
+    await task();
+    await setImmediate();
+    if (this.attach === null) return;
+    this.attach();
+    this.redraw();
+    this.content.resumed();
+  }
+
+  private mount(render: typeof Render, root: ReactNode): void {
+    const { stdin, stdout } = this.options;
+    const sink = Object.assign(new FrameSink((frame) => this.screen.draw(frame)), sizeOf(stdout));
+    this.sink = sink;
+    this.listen('on');
+    this.screen.enter();
+    const app = render(root, {
+      stdout: sink as unknown as NodeJS.WriteStream,
+      stderr: sink as unknown as NodeJS.WriteStream,
+      stdin,
+      debug: true,
+      exitOnCtrlC: false,
+      patchConsole: false,
+      isScreenReaderEnabled: false,
+    });
+    app.waitUntilExit().catch(this.fail);
+    this.detach = () => {
+      this.detach = null;
+      sink.close();
+      app.unmount();
+      if (stdin.isTTY) stdin.setRawMode(false);
+      this.listen('off');
+    };
   }
 
   bell(): void {
@@ -90,7 +129,7 @@ export class LiveTerminal {
 
   readonly redraw = (): void => {
     const size = sizeOf(this.options.stdout);
-    Object.assign(this.sink, size);
+    if (this.sink !== null) Object.assign(this.sink, size);
     this.screen.forget();
     this.content.resized(size);
   };

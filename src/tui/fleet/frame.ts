@@ -2,15 +2,22 @@
 // lanes, the next command. Pure. A frame has one row less than the terminal. A small one keeps what matters most.
 import { countsText, whichLanes } from '../../core/inspect/survey/whole.js';
 import { stepLines, type StepLine } from '../../core/base/step-lines.js';
+import { ACTION_HINT } from '../action.js';
+import { loadLine, loadPanelHeight } from '../panels/load.js';
+import { sizeClass } from '../size.js';
+import { noQuorumText } from '../margin.js';
 import { badgeTone } from '../panels/banner.js';
 import { beside, box, ends, line, type Span } from '../panels/box.js';
 import { age, clean, clockOf, cut, widthOf } from '../text.js';
 import { paint, type Theme } from '../theme.js';
 import { laneMap } from './map.js';
-import { shownReading, stepsOf, type FleetState, type Reading } from './model.js';
-import { keyBox, laneBox, laneLines, nodeBox, sequencerBox, type Room } from './panels.js';
+import { fleetAction, shownReading, stepsOf, type FleetState, type Reading } from './model.js';
+import { eventBox, keyBox, laneBox, laneLines, loadBox, nodeBox, sequencerBox, type Room } from './panels.js';
 
 const KEYS = ['Enter opens  / filter  s sort  q quit  ? help ', 'Enter opens  ? help ', ''];
+/** A frame, a heading and three lanes. EVENTS needs four rows more. */
+const MIN_LANES_HEIGHT = 6;
+const MIN_HEIGHT_WITH_EVENTS = 10;
 
 export function fleetFrame(state: FleetState, theme: Theme): string[] {
   const { columns: width, rows } = state.size;
@@ -24,11 +31,17 @@ export function fleetFrame(state: FleetState, theme: Theme): string[] {
 function body(state: FleetState, room: Room): string[] {
   const { theme, width, height } = room;
   const reading = shownReading(state);
-  if (state.help && width >= 20) return keyBox(room);
+  if (state.overlay === 'help' && width >= 20) return keyBox(room);
+  if (state.overlay !== null && reading !== null && width >= 40)
+    return (state.overlay === 'load' ? loadBox : eventBox)(reading, room);
   if (reading === null || width < 60 || height < 12) return laneLines(state, room);
   const { lanes, sequencers, nodes } = reading.survey;
-  const map = laneMap(lanes, theme, width - 4, Math.floor(height / 4));
-  const drawn = box(theme, map.rows, { title: 'MAP', note: `(${map.legend})`, width, height: map.rows.length + 2 });
+  const drawn =
+    sizeClass(state.size) === 'full'
+      ? loadBox(reading, { ...room, height: loadPanelHeight(state.size.rows) })
+      : [loadLine(reading.loads, theme, width)];
+  const map = laneMap(lanes, theme, width - 4, Math.floor((height - drawn.length) / 4));
+  drawn.push(...box(theme, map.rows, { title: 'MAP', note: `(${map.legend})`, width, height: map.rows.length + 2 }));
   if (height >= 20) {
     const tall = 2 + Math.min(Math.floor(height / 5), Math.max(sequencers.length, nodes.length));
     const left = Math.floor(width * 0.62);
@@ -39,7 +52,14 @@ function body(state: FleetState, room: Room): string[] {
       ),
     );
   }
-  return [...drawn, ...laneBox(state, { theme, width, height: height - drawn.length })];
+  const rest = height - drawn.length;
+  if (rest < MIN_HEIGHT_WITH_EVENTS) return [...drawn, ...laneBox(state, { ...room, height: rest })];
+  const laneHeight = Math.min(Math.max(MIN_LANES_HEIGHT, lanes.length + 3), Math.floor(rest * 0.6));
+  return [
+    ...drawn,
+    ...laneBox(state, { ...room, height: laneHeight }),
+    ...eventBox(reading, { ...room, height: rest - laneHeight }),
+  ];
 }
 
 function banner(state: FleetState, theme: Theme): string {
@@ -53,7 +73,7 @@ function banner(state: FleetState, theme: Theme): string {
   ];
   const right = freshness(state);
   // The counts matter more than the margin, and the margin more than the clock.
-  for (const span of [marginOf(survey?.margin ?? null), { text: ` ${clockOf(state.wall)} `, tone: 'dim' } as const])
+  for (const span of [marginOf(survey), { text: ` ${clockOf(state.wall)} `, tone: 'dim' } as const])
     if (widthOf([...left, ...right, span].map(({ text }) => text).join('')) <= columns) right.push(span);
   return ends(theme, left, right, columns);
 }
@@ -64,8 +84,9 @@ function freshness({ frozen, reading, now, intervalMs }: FleetState): Span[] {
   return isOld ? [{ text: ` data ${age(now - reading.at)} old `, tone: 'warn' }] : [];
 }
 
-function marginOf(margin: number | null): Span {
-  if (margin !== null && margin < 0) return { text: ' no quorum ', tone: 'crit' };
+function marginOf(survey: Reading['survey'] | undefined): Span {
+  const margin = survey?.margin;
+  if (survey && (margin ?? 0) < 0) return { text: ` ${noQuorumText(survey.whole)} `, tone: 'crit' };
   return { text: ` ${margin ?? '?'} can fail `, tone: margin === 0 ? 'warn' : 'plain' };
 }
 
@@ -77,6 +98,8 @@ function headline(reading: Reading | null): Span {
   if (worst?.verdict === whole.verdict)
     return { text: `${whichLanes(worst)}: ${worst.reason}`, tone: worst.verdict === 'CRIT' ? 'crit' : 'plain' };
   if (whole.verdict !== 'OK') return { text: whole.reason };
+  const [notice] = reading.survey.notices;
+  if (notice) return { text: `notice: ${whichLanes(notice)}: ${notice.reason}`, tone: 'warn' };
   if (lanes.length === 0) return { text: 'no lane matches the pattern' };
   if (lanes.every(({ rate }) => rate === null)) return { text: 'measuring the rates', tone: 'dim' };
   const rates = lanes.flatMap(({ rate }) => rate || []);
@@ -88,14 +111,15 @@ function headline(reading: Reading | null): Span {
 function footer(state: FleetState, theme: Theme): string {
   const { columns } = state.size;
   const [step] = stepsOf(state);
-  const text = state.typing ? `filter: ${state.filter}_` : state.told || (state.reading ? stepText(step) : '');
+  const hint = state.allowsActions && 'do' in fleetAction(state) ? ACTION_HINT : '';
+  const text = state.typing ? `filter: ${state.filter}_` : state.told || (state.reading ? stepText(step, hint) : '');
   const choices = state.typing ? ['Enter apply  Esc clear '] : KEYS;
   const keys = choices.find((one) => widthOf(text) + one.length + 3 <= columns) ?? '';
   return ends(theme, [{ text: ` ${text}`, tone: 'accent' }], [{ text: keys, tone: 'dim' }], columns);
 }
 
-function stepText(step: StepLine | undefined): string {
-  return step === undefined ? 'next: nothing to do' : `${step.label}: ${step.text}`;
+function stepText(step: StepLine | undefined, hint = ''): string {
+  return step === undefined ? 'next: nothing to do' : `${step.label}${hint}: ${step.text}`;
 }
 
 /** What stays on the normal screen: verdict, who leads how many lanes, next command. */

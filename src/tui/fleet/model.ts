@@ -1,4 +1,4 @@
-// What the screen of a fleet knows, and what a reading or a key changes. Pure. No key changes the cluster.
+// What the screen of a fleet knows, and what a reading or a key changes. Pure. Only `run` can change the cluster.
 import {
   LANE_ORDERS,
   rateOf,
@@ -7,6 +7,11 @@ import {
   type LaneRow,
 } from '../../core/inspect/survey/overview.js';
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
+import type { NextStep } from '../../core/base/steps.js';
+import type { TimelineEntry } from '../../core/inspect/report/timeline.js';
+import { suggestedAction, type Action } from '../action.js';
+import { loadSample, type LoadSeries } from '../model-load.js';
+import { push } from '../model-series.js';
 import type { Key } from '../model-ui.js';
 import type { Size } from '../size.js';
 
@@ -20,6 +25,9 @@ export interface Reading {
   moves: number;
   /** The last leader that was seen in each lane. */
   leaders: ReadonlyMap<string, string>;
+  loads: LoadSeries;
+  /** Newest first. */
+  timeline: readonly TimelineEntry[];
 }
 
 export interface FleetState {
@@ -34,7 +42,9 @@ export interface FleetState {
   order: LaneOrder;
   filter: string;
   typing: boolean;
-  help: boolean;
+  /** What covers the panels. */
+  overlay: 'help' | 'load' | 'events' | null;
+  allowsActions: boolean;
   /** The cursor stays on this lane when the order changes. Null: on the first row, whichever lane that is. */
   chosen: string | null;
   /** A message in place of the next command. '' without one. */
@@ -42,12 +52,14 @@ export interface FleetState {
 }
 
 export type FleetEffect =
+  | Action
   | { do: 'quit' | 'interrupt' | 'suspend' | 'redraw' | 'probe' }
   | { do: 'open'; lane: string }
   | { do: 'copy'; text: string };
 
 const ORDERS = Object.keys(LANE_ORDERS) as LaneOrder[];
 const CONTROL = { 'ctrl-c': 'interrupt', 'ctrl-z': 'suspend', 'ctrl-l': 'redraw' } as const;
+const OVERLAYS = { '?': 'help', l: 'load', e: 'events' } as const;
 const STEPS: Record<string, number> = {
   j: 1,
   down: 1,
@@ -62,8 +74,8 @@ const STEPS: Record<string, number> = {
 };
 
 export function initialFleet(given: Pick<FleetState, 'title' | 'size' | 'now' | 'wall' | 'intervalMs'>): FleetState {
-  const ui = { order: 'trouble', filter: '', typing: false, help: false, chosen: null, told: '' } as const;
-  return { ...given, ...ui, reading: null, frozen: null };
+  const ui = { order: 'trouble', filter: '', typing: false, overlay: null, chosen: null, told: '' } as const;
+  return { ...given, ...ui, allowsActions: false, reading: null, frozen: null };
 }
 
 /** Rates and changes of leader come from the comparison with the reading before. */
@@ -81,7 +93,9 @@ export function nextReading(before: Reading | null, survey: Overview, at: number
       ? row
       : { ...row, rate: rateOf(row.height - height, at - before!.at) };
   });
-  return { survey: { ...survey, lanes }, aim, at, moves, leaders };
+  const open = lanes.filter(({ state }) => state === 'open').map(({ load }) => load);
+  const loads = push(before?.loads ?? [], loadSample(open, survey.sequencers));
+  return { survey: { ...survey, lanes }, aim, at, moves, leaders, loads, timeline: before?.timeline ?? [] };
 }
 
 export function shownReading({ frozen, reading }: FleetState): Reading | null {
@@ -104,11 +118,20 @@ export function listed(state: FleetState): { rows: LaneRow[]; cursor: number } {
 }
 
 /** The steps for the lane under the cursor if it is in trouble, else those for the whole. */
-export function stepsOf(state: FleetState): StepLine[] {
+function suggestedSteps(state: FleetState): readonly NextStep[] {
   const { rows, cursor } = listed(state);
   const own = rows[cursor]?.next ?? [];
-  const reading = shownReading(state);
-  return stepLines(own.length > 0 ? own : (reading?.survey.whole.next ?? []), reading?.aim);
+  return own.length > 0 ? own : (shownReading(state)?.survey.whole.next ?? []);
+}
+
+export function stepsOf(state: FleetState): StepLine[] {
+  return stepLines(suggestedSteps(state), shownReading(state)?.aim);
+}
+
+/** What the key `a` would do now. */
+export function fleetAction(state: FleetState): ReturnType<typeof suggestedAction> {
+  const { allowsActions, frozen, reading } = state;
+  return suggestedAction({ allowsActions, isFrozen: frozen !== null, steps: suggestedSteps(state), aim: reading?.aim });
 }
 
 /** A key changes the state, or has an effect. */
@@ -126,11 +149,17 @@ export function pressFleet(state: FleetState, key: Key): Partial<FleetState> | F
     case 'r':
       return { do: 'probe' };
     case 'enter':
-      return state.help || rows.length === 0 ? {} : { do: 'open', lane: rows[cursor]!.name };
+      return state.overlay || rows.length === 0 ? {} : { do: 'open', lane: rows[cursor]!.name };
     case 'escape':
-      return state.help ? { help: false } : { filter: '', chosen: null };
+      return state.overlay ? { overlay: null } : { filter: '', chosen: null };
     case '?':
-      return { help: !state.help };
+    case 'l':
+    case 'e':
+      return { overlay: state.overlay === OVERLAYS[key] ? null : OVERLAYS[key] };
+    case 'a': {
+      const action = fleetAction(state);
+      return 'do' in action ? action : { told: action.refusal };
+    }
     case '/':
       return { typing: true, chosen: null };
     case 's':

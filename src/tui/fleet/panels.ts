@@ -1,10 +1,14 @@
-// The lists on the screen of a fleet: sequencers, nodes, lanes, keys. Pure. What is in trouble comes first, so it is
-// never what has no room.
+// The lists on the screen of a fleet: sequencers, nodes, load, events, lanes, keys. Pure. What is in trouble comes
+// first, so it is never what has no room.
 import { statesText, type LaneRow } from '../../core/inspect/survey/overview.js';
+import { groupAcrossLanes } from '../../core/inspect/report/timeline.js';
+import { latencyText, worstWaitMs } from '../../core/inspect/view/lane-load.js';
 import { box, line, table, type Column, type Span } from '../panels/box.js';
-import { fit } from '../text.js';
+import { countText, loadRows } from '../panels/load.js';
+import { clockOf, fit, wrap } from '../text.js';
 import { bar, type Theme, type Tone } from '../theme.js';
 import { listed, type FleetState, type Reading } from './model.js';
+import { TIMELINE_LANES } from './timeline.js';
 
 /** Including the frame of the box. */
 export interface Room {
@@ -20,7 +24,8 @@ const KEYS = [
   ['/', 'filter by name, leader, verdict or code; Esc clears it'],
   ['s', 'sort by severity, name or rate'],
   ['Space, r', 'freeze the screen, poll now'],
-  ['y', 'copy the next command'],
+  ['l, e', 'show the load, show the events'],
+  ['y, a', 'copy the next command, run it (with --allow-actions)'],
   ['q, Ctrl-Z', 'quit, suspend'],
 ] as const;
 
@@ -61,6 +66,37 @@ export function nodeBox({ survey: { nodes } }: Reading, room: Room): string[] {
   return listBox('NODES', rows, room);
 }
 
+export function loadBox({ loads }: Reading, { theme, width, height }: Room): string[] {
+  const { rows, note } = loadRows(loads, theme, width - 4, height - 2);
+  const sample = loads.at(-1);
+  const missing = sample?.unknownLanes ? `; lanes without a report: ${sample.unknownLanes}` : '';
+  return box(theme, rows, {
+    title: 'LOAD',
+    note: `(${note}${sample ? ' of the worst lane' : ''}${missing})`,
+    width,
+    height,
+  });
+}
+
+export function eventBox({ timeline, survey }: Reading, { theme, width, height }: Room): string[] {
+  const rows = groupAcrossLanes(timeline)
+    .slice(0, height)
+    .flatMap(({ at, severity, lane, lanes, text }) => {
+      const time = `${clockOf(at).slice(0, 8)} `;
+      const level = `${fit(severity === 'UNKNOWN' ? '?' : severity, 4)} `;
+      const indent = ' '.repeat(time.length + level.length);
+      const prefix: Span[] = [
+        { text: time, tone: 'dim' },
+        { text: level, tone: TONES[severity] },
+      ];
+      return wrap(lane ? `${lanes}: ${text}` : text, width - 4 - indent.length).map((part, row) =>
+        line(theme, [...(row === 0 ? prefix : [{ text: indent }]), { text: part }], width - 4),
+      );
+    });
+  const note = survey.lanes.length > TIMELINE_LANES ? `(of the servers and the ${TIMELINE_LANES} worst lanes)` : '';
+  return box(theme, rows, { title: 'EVENTS', note, width, height });
+}
+
 export function keyBox(room: Room): string[] {
   return listBox(
     'KEYS',
@@ -96,6 +132,12 @@ export function laneLines(state: FleetState, { theme, width, height }: Room): st
     column('LEADER', ({ leader }) => leader ?? '-', 12),
     ...(width < 96 ? [] : [number('EPOCH', ({ epoch }) => epoch), number('LAG', ({ lag }) => lag)]),
     ...(width < 70 ? [] : [number('HEIGHT', ({ height }) => height), number('RATE', ({ rate }) => rate?.toFixed(1))]),
+    ...(width < 96
+      ? []
+      : [
+          number('ITEMS/S', ({ load }) => (load ? countText(load.itemsPerSecond) : '?')),
+          number('WAIT', ({ load }) => (load ? latencyText(worstWaitMs(load)) : '?')),
+        ]),
   ];
   const left = columns.reduce((rest, one) => rest - one.width - 1, width - 2);
   const why = ({ verdict, state, reason }: LaneRow): string => (verdict === 'OK' && state === 'open' ? '' : reason);

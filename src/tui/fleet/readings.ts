@@ -1,6 +1,7 @@
 // Reads a fleet again and again, and shows it where there is no live screen: as one frame, or as appended lines.
 import type { Aim } from '../../core/base/step-lines.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
+import type { Redact } from '../../core/inspect/report/history.js';
 import type { LaneReader } from '../../core/inspect/survey/reader.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
 import { pause } from '../../core/nodes/pause.js';
@@ -10,10 +11,12 @@ import { clockOf } from '../text.js';
 import type { Theme } from '../theme.js';
 import { fleetFrame, fleetWords } from './frame.js';
 import { initialFleet, nextReading, type Reading } from './model.js';
+import { FleetTimeline } from './timeline.js';
 
 export interface FleetWatch extends FleetReading {
   title: string;
   theme: Theme;
+  clean: Redact;
 }
 
 export interface FleetReading {
@@ -35,7 +38,11 @@ export class Readings {
   private taken = 0;
   private entries: LaneEntry[] = [];
 
-  constructor(private readonly watch: FleetReading) {}
+  /** Only a screen has a `timeline`. */
+  constructor(
+    private readonly watch: FleetReading,
+    private readonly timeline?: FleetTimeline,
+  ) {}
 
   get intervalMs(): number {
     return this.watch.intervalMs ?? Math.max(1000, PAUSE_MS_A_LANE * this.entries.length);
@@ -56,6 +63,7 @@ export class Readings {
     );
     const rings = bell && isWorse(this.last?.survey.whole.verdict ?? '', survey.whole.verdict);
     this.last = nextReading(this.last, survey, reader.options.clock.now(), this.watch.aim);
+    if (this.timeline) this.last.timeline = await this.timeline.read(survey);
     this.taken += 1;
     return { reading: this.last, rings };
   }
@@ -64,7 +72,7 @@ export class Readings {
 /** `verdict`: the first line again, for a terminal from which it has scrolled away. */
 export async function fleetOnce(watch: FleetWatch, size: Size): Promise<{ text: string; verdict: string }> {
   const { title, theme, reader } = watch;
-  const { reading } = await new Readings(watch).take(ONCE_RATE_MS);
+  const { reading } = await new Readings(watch, new FleetTimeline(reader, watch.clean)).take(ONCE_RATE_MS);
   const state = initialFleet({ title, size, now: reading.at, wall: reader.options.clock.wall(), intervalMs: 0 });
   const rows = fleetFrame({ ...state, reading }, theme);
   return { text: rows.map((row) => `${row.trimEnd()}\n`).join(''), verdict: fleetWords(reading, theme)[0]! };

@@ -1,13 +1,17 @@
 // The live screen of a fleet. Enter gives the terminal to the screen of one lane; the fleet is not read meanwhile.
 import { pause } from '../../core/nodes/pause.js';
+import type { RunAction } from '../action.js';
 import { LiveTerminal, sizeOf, type SessionEnd, type TerminalOptions } from '../components/live-terminal.js';
 import type { Key } from '../model-ui.js';
 import { loadInk } from '../session.js';
 import { fleetFrame, fleetWords } from './frame.js';
 import { initialFleet, pressFleet, type FleetEffect, type FleetState } from './model.js';
 import { Readings, type FleetWatch } from './readings.js';
+import { FleetTimeline } from './timeline.js';
 
 interface FleetSessionOptions extends FleetWatch, TerminalOptions {
+  /** Present with --allow-actions. */
+  runAction?: RunAction | undefined;
   /** Connects to a lane, and returns what shows its screen. */
   openLane(lane: string): Promise<() => Promise<SessionEnd>>;
 }
@@ -23,8 +27,9 @@ export class FleetSession {
   private hurry = new AbortController();
 
   constructor(private readonly options: FleetSessionOptions) {
-    this.readings = new Readings(options);
+    this.readings = new Readings(options, new FleetTimeline(options.reader, options.clean));
     this.state = initialFleet({ title: options.title, size: sizeOf(options.stdout), now: 0, wall: 0, intervalMs: 0 });
+    this.state.allowsActions = options.runAction !== undefined;
   }
 
   async run(): Promise<SessionEnd> {
@@ -108,6 +113,8 @@ export class FleetSession {
         return this.terminal[effect.do]();
       case 'probe':
         return this.hurry.abort();
+      case 'run':
+        return this.terminal.lend(async () => this.options.runAction?.(effect.step, effect.aim));
       case 'copy':
         return this.update({ told: this.terminal.copy(effect.text) });
       case 'open':

@@ -2,10 +2,12 @@
 // the line with the next command.
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { voterCount } from '../../core/inspect/view/write-refusal.js';
+import { ACTION_HINT } from '../action.js';
+import { noQuorumText } from '../margin.js';
 import { age, clean, clockOf, cut, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { ends, line, type Span } from './box.js';
-import { shown, type Data, type Tab, type WatchState } from '../model-state.js';
+import { actionOf, shown, type Data, type Tab, type WatchState } from '../model-state.js';
 import { stepLines } from '../../core/base/step-lines.js';
 
 const ALSO = ' also: ';
@@ -38,17 +40,12 @@ export function verdictOf(data: Data): { verdict: string; reason: string } {
   };
 }
 
-/** How many more nodes can fail before the quorum is lost. */
-function marginText(margin: number): string {
-  return margin < 0 ? 'no quorum' : `${margin} can fail`;
-}
-
 /** For example `3/3` and `1 can fail`. */
 function marginOf({ view, nodes }: Data): { votes: string; margin: string; tone: Tone } {
   if (view === null) return { votes: `?/${nodes.length}`, margin: '? can fail', tone: 'dim' };
   const votes = `${voterCount(view)}/${view.configured}`;
   const tone = view.margin < 0 ? 'crit' : view.margin === 0 ? 'warn' : 'plain';
-  return { votes, margin: marginText(view.margin), tone };
+  return { votes, margin: view.margin < 0 ? noQuorumText(view) : `${view.margin} can fail`, tone };
 }
 
 /** The verdict, followed by the findings of `seq status` as far as they fit into `maxRows`. */
@@ -86,8 +83,8 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
   const reasonTone = verdict === 'CRIT' ? 'crit' : 'plain';
   const head = (shownText: string): string =>
     ends(theme, [...left, { text: shownText, tone: reasonTone }], right, width);
-  if (maxRows === 1 || verdict === 'OK') return [head(text)];
-  const [first = ''] = widthOf(text) <= room ? [text] : wrap(text, Math.max(10, room));
+  if (maxRows === 1) return [head(text)];
+  const [first = ''] = verdict === 'OK' || widthOf(text) <= room ? [text] : wrap(text, Math.max(10, room));
   const continued = wrap(clean(text).slice(first.length).trim(), width - 2).filter((part) => part !== '');
   const others = (data.view?.findings ?? []).slice(1).map((one) => one.reason);
   const rows = [
@@ -98,6 +95,7 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
         { text: part },
       ]),
     ),
+    ...(data.view?.notices ?? []).map((one): Span[] => [{ text: ' notice: ', tone: 'warn' }, { text: one.reason }]),
   ];
   const more: Span[] = [{ text: '  f: more ', tone: 'accent' }];
   const below = rows.slice(0, maxRows - 1).map((spans, at) => {
@@ -148,7 +146,7 @@ export function nextLine(state: WatchState, theme: Theme, width: number): string
   const [first, ...others] = stepLines(view?.next ?? [], state.options.aim);
   const next = view === null ? '' : (first?.text ?? 'nothing to do');
   const more = others.length > 0 ? `  (+${others.length})` : '';
-  const label = ` ${first?.label ?? 'next'}: `;
+  const label = ` ${first?.label ?? 'next'}${'do' in actionOf(state) ? ACTION_HINT : ''}: `;
   const left: Span[] = [
     { text: label, tone: 'bold' },
     { text: next, tone: first === undefined ? 'dim' : 'accent' },

@@ -12,6 +12,7 @@ import { age, bytes, clockOf, duration, fit, wrap } from '../text.js';
 import { bar, sparkline, type Theme } from '../theme.js';
 import { line, type Span } from './box.js';
 import { historyRows } from './history.js';
+import { loadRows } from './load.js';
 import { stateTone } from './nodes.js';
 import { memberTracks, shown, type Data, type NodeTrack, type WatchState, type Detail } from '../model-state.js';
 
@@ -35,11 +36,13 @@ export function detailTitle(detail: Detail): string {
     case 'sequencer':
       return `SEQUENCER ${detail.id}`;
     case 'event':
-      return `EVENT ${detail.seq}`;
+      return detail.seq < 0 ? 'RECORDED EVENT' : `EVENT ${detail.seq}`;
     case 'findings':
       return 'FINDINGS';
     case 'history':
       return 'HISTORY';
+    case 'load':
+      return 'LOAD';
     case 'since':
       return 'SINCE';
   }
@@ -54,6 +57,7 @@ export function detailRows(
   const { detail } = state.ui;
   const data = shown(state);
   if (detail?.of === 'history') return historyRows(state, theme, width, height);
+  if (detail?.of === 'load') return loadRows(data.loads, theme, width, height);
   if (detail?.of === 'findings') return scrolled(findingLines(state, width), state.ui.scroll, theme, width, height);
   const lines =
     detail === null
@@ -318,7 +322,12 @@ function eventLines(data: Data, seq: number, width: number): Line[] {
     ...(event.count > 1 ? [fact('seen', `${event.count} times within a minute`)] : []),
     ...(event.subject === '' ? [] : [fact('about', event.subject)]),
     EMPTY,
-    [{ text: 'the cluster at that moment', tone: 'dim' }],
+    [
+      {
+        text: event.kind === 'history' ? 'recorded before this watch started' : 'the cluster at that moment',
+        tone: 'dim',
+      },
+    ],
     ...event.facts.flatMap((text) => wrap(text, Math.max(10, width - 2)).map((part): Line => [{ text: `  ${part}` }])),
   ];
 }
@@ -327,8 +336,9 @@ function eventLines(data: Data, seq: number, width: number): Line[] {
 function findingLines(state: WatchState, width: number): Line[] {
   const { view } = shown(state);
   if (view === null) return [];
-  if (view.findings.length === 0) return long(view.verdict, view.reason, width);
-  return view.findings.flatMap(({ code, reason, next }) => [
+  const all = [...view.findings, ...view.notices];
+  if (all.length === 0) return long(view.verdict, view.reason, width);
+  return all.flatMap(({ code, reason, next }) => [
     [{ text: code, tone: 'bold' } as const],
     ...wrap(reason, Math.max(10, width)).map((text): Line => [{ text }]),
     ...stepLines(next, state.options.aim).flatMap(({ label, text }) => long(label, text, width)),
@@ -362,13 +372,13 @@ const HELP: [string, string][] = [
   ['Enter, Esc', 'open the selected row, go back'],
   ['[ ], arrows', 'previous or next lane, if several are watched'],
   ['f', 'list all findings with their next steps'],
-  ['h', 'chart commit latency, blocks per second and lag'],
+  ['l, h', 'chart the load; chart commit latency, block rate and lag'],
   ['m', 'set a mark; press again to see what has changed since'],
   ['/', 'filter the panel; Enter applies the filter, Esc clears it'],
   ['s', 'change the sort order'],
   ['Space', 'freeze the screen; polling continues'],
   ['+ - r', 'poll more often, less often (250 ms to 60 s), or now'],
-  ['y', 'copy the suggested command to the clipboard (OSC 52)'],
+  ['y, a', 'copy the suggested command; run it (with --allow-actions)'],
   ['o', 'save the current state to a JSON file in this directory'],
   ['Ctrl-L Ctrl-Z', 'redraw; suspend (resume with fg)'],
 ];
@@ -383,7 +393,8 @@ export function helpRows(
     ...HELP.map(([keys, text]) => fact(keys, text)),
     EMPTY,
     ...wrap(
-      'No key changes the cluster. A value marked ? is the last known value of an unreachable node, and SEEN is ' +
+      (state.allowsActions ? 'Only the key a can change the cluster. ' : 'No key changes the cluster. ') +
+        'A value marked ? is the last known value of an unreachable node, and SEEN is ' +
         'its age. In AGREEMENT, equal letters are the same block, and A is the committed or most widely held one. ' +
         'The other signs are . no block, - trimmed, _ hole, ! damaged and ? unknown.',
       Math.max(10, width),

@@ -4,7 +4,8 @@ import type { AgreementRow } from '../model-agreement.js';
 import type { WatchEvent } from '../model-events.js';
 import { since } from '../model-since.js';
 import type { AbsentSequencer, SequencerRow } from '../../core/inspect/view/presence.js';
-import { clockOf, shortAge, widthOf, wrap } from '../text.js';
+import { latencyText } from '../../core/inspect/view/lane-load.js';
+import { bytes, clockOf, shortAge, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
 import { table, type Column } from './box.js';
 import { noteText } from './nodes.js';
@@ -16,6 +17,17 @@ export interface Rows {
 }
 
 const isRunning = (one: SequencerRow | AbsentSequencer): one is SequencerRow => 'role' in one;
+
+const MIN_HOST_FIGURES_WIDTH = 32;
+
+/** They show whether a standby would do better than the leader. */
+function hostFigures({ load, storeFreeBytes }: SequencerRow): string {
+  const sync = load?.latency.sync;
+  return (
+    (sync ? `  sync ${latencyText(sync.p99Ms)}` : '') +
+    (storeFreeBytes === undefined ? '' : `  ${bytes(String(storeFreeBytes))} free`)
+  );
+}
 
 export function sequencerRows(state: WatchState, theme: Theme, width: number, height: number): Rows {
   const list = sequencerList(state).map((one) => one.value);
@@ -71,7 +83,12 @@ export function sequencerRows(state: WatchState, theme: Theme, width: number, he
       text: (one) => {
         if (!isRunning(one)) return one.lastWord ?? '';
         const drift = one.configDigest !== usual && one.configDigest !== '' ? 'CONFIG DRIFT ' : '';
-        return drift + (one.ready ? one.version : one.why || 'not ready');
+        return (
+          drift +
+          (one.ready
+            ? one.version + (width - used >= MIN_HOST_FIGURES_WIDTH ? hostFigures(one) : '')
+            : one.why || 'not ready')
+        );
       },
     });
   }

@@ -24,6 +24,9 @@ import { readAnswer } from '../../format/leader-answer.js';
 
 type AuditRecord = Record<string, string>;
 
+/** Removes secrets from the text of records. */
+export type Redact = <T>(value: T) => T;
+
 export interface History {
   view: Omit<ClusterView, 'reasonCode'> & { reasonCode: string };
   range: { from: Height; to: Height } | null;
@@ -42,19 +45,24 @@ export interface HistoryOptions extends LaneOptions {
   lanes?: LaneSet | undefined;
   limit: number;
   window?: TimeWindow | undefined;
-  /** Reads no blocks, and so leaves out the terms that have no record. */
-  recordsOnly?: boolean;
   /** For the sequencers, whose stores show the terms below the nodes' range. Absent: they are not asked. */
   access?: (() => Promise<SequencerAccess>) | undefined;
-  /** Removes secrets from the text of operators' records. */
-  clean: <T>(value: T) => T;
+  clean: Redact;
   progress: (done: number, total: number) => void;
 }
 
+interface LaneHistoryOptions extends Omit<HistoryOptions, 'nodes' | 'strangers' | 'lanes'> {
+  /** Reads no blocks, and so leaves out the terms that have no record. */
+  recordsOnly?: boolean;
+  /** In the timeline of a fleet, the default lane contributes the servers' events, but not its own terms. */
+  isOneOfMany?: boolean;
+}
+
+export const RECENT_TIMELINE = { ageMs: 24 * 60 * 60 * 1000, entries: 100 };
 /** Whole streams are read. */
 const LANES_AT_ONCE = 8;
 const ALL_TIME: TimeWindow = { since: -Infinity, until: Infinity };
-/** The audit records that are read, without and with a window. */
+/** The audit records that are read. A window that ends in the past needs all of them. */
 const AUDIT_RECORDS = { recent: 200, all: 1000 };
 
 /** Of many lanes, the newest terms and changes are kept. A change without `lane` is one of the default lane or list. */
@@ -63,15 +71,14 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   const home = await readLane(options);
   refuseNoAnswer(home.view);
   if (set === undefined) return historyOf(home, options);
-  const ofDefault = await historyOf(home, { ...options, recordsOnly: true });
+  const ofDefault = await historyOf(home, { ...options, recordsOnly: true, isOneOfMany: true });
   let { changes, completeSince } = ofDefault;
-  // The default lane of a fleet takes no items, so its terms are of no interest.
-  let timeline = ofDefault.timeline.flatMap((entry) => (entry.kind === 'term' ? [] : { lane: DEFAULT_LANE, ...entry }));
+  let timeline = ofDefault.timeline.map((entry) => ({ lane: DEFAULT_LANE, ...entry }));
   let terms: Term[] = [];
   let done = 0;
   let lacksOlder = false;
   const { lanes, doubt } = await set.survey(async (lane, total) => {
-    const own = await historyOf(lane, { ...options, progress: () => undefined });
+    const own = await historyOf(lane, { ...options, isOneOfMany: true, progress: () => undefined });
     const named = <T>(one: T) => ({ lane: lane.name, ...one });
     terms = [...terms, ...own.terms.map(named)].sort((a, b) => b.firstAt - a.firstAt).slice(0, limit);
     changes = [...changes, ...own.changes.map(named)].sort(newestFirst).slice(0, limit);
@@ -87,9 +94,19 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   return { view, range: null, terms, changes, timeline, completeSince, lacksOlder };
 }
 
-async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<History> {
+/** The timeline that `seq watch` starts with. It costs three reads per node, however long the stream is. */
+export async function readRecentTimeline(
+  lane: ReadLane,
+  options: Pick<LaneHistoryOptions, 'clock' | 'limitMs' | 'clean' | 'isOneOfMany'>,
+): Promise<TimelineEntry[]> {
+  const window = { since: options.clock.wall() - RECENT_TIMELINE.ageMs, until: Infinity };
+  const recent = { window, limit: RECENT_TIMELINE.entries, recordsOnly: true, progress: () => undefined };
+  return (await historyOf(lane, { ...options, ...recent })).timeline;
+}
+
+async function historyOf(lane: ReadLane, options: LaneHistoryOptions): Promise<History> {
   const { nodes, view, probes } = lane;
-  const { limit, window = ALL_TIME, recordsOnly = false } = options;
+  const { limit, window = ALL_TIME, recordsOnly = false, isOneOfMany = false } = options;
   const range = heldRange(probes);
   const records = options.clean(
     readTermRecords(await readLog(answeringNodes(lane), READ_TERM_LOG, options), view.cluster),
@@ -117,8 +134,9 @@ async function historyOf(lane: ReadLane, options: HistoryOptions): Promise<Histo
   const lacksOlder = !recordsOnly && !(await fillFromStores(spans, view, options));
   const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
   const events = await readEvents(answeringNodes(lane), view, options);
-  const shared = options.lanes === undefined ? await readServerEvents(lane, options) : [];
-  const entries = timelineOf(terms, [...events, ...shared], changes).filter(({ at }) => isWithin(window, at));
+  const shared = isOneOfMany ? [] : await readServerEvents(lane, options);
+  const listed = isOneOfMany && lane.name === DEFAULT_LANE ? [] : terms;
+  const entries = timelineOf(listed, [...events, ...shared], changes).filter(({ at }) => isWithin(window, at));
   const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);
   const keptSince = latestOf(
     isFull(events) ? events[0]!.at : undefined,
@@ -150,7 +168,7 @@ function answeringNodes({ nodes, probes }: ReadLane): NodePort[] {
 async function readLog(
   nodes: readonly NodePort[],
   call: Extract<NodeCall, { script: 'term_log' }>,
-  options: HistoryOptions,
+  options: LaneHistoryOptions,
 ): Promise<string[]> {
   const replies = await askAll(nodes, (node) => node.call(call, options.limitMs), options);
   return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.records : []));
@@ -159,13 +177,13 @@ async function readLog(
 async function readEvents(
   nodes: readonly NodePort[],
   view: ClusterView,
-  options: HistoryOptions,
+  options: LaneHistoryOptions,
 ): Promise<EventRecord[]> {
   return options.clean(readEventRecords(await readLog(nodes, READ_EVENT_LOG, options), view.cluster));
 }
 
 /** The events of the servers, which a fleet records in the default lane for all its lanes. */
-async function readServerEvents(lane: ReadLane, options: HistoryOptions): Promise<EventRecord[]> {
+async function readServerEvents(lane: ReadLane, options: LaneHistoryOptions): Promise<EventRecord[]> {
   if (lane.name === DEFAULT_LANE) return [];
   const nodes = answeringNodes(lane).flatMap((node) => node.inLane?.(DEFAULT_LANE) ?? []);
   try {
@@ -176,7 +194,7 @@ async function readServerEvents(lane: ReadLane, options: HistoryOptions): Promis
 }
 
 /** Asks the sequencers about heights that no listed term covers. False when that was needed and none has answered. */
-async function fillFromStores(spans: Span[], view: ClusterView, options: HistoryOptions): Promise<boolean> {
+async function fillFromStores(spans: Span[], view: ClusterView, options: LaneHistoryOptions): Promise<boolean> {
   const { access, limit, signal } = options;
   const hole = highestHole(spans);
   const newer = spans.length - hole;
@@ -254,9 +272,12 @@ function inferredEnd({ leader }: Span, next: Span | undefined): string {
 }
 
 /** The records of all nodes, newest first. Each record appears once. */
-async function readChanges(lane: ReadLane, options: HistoryOptions): Promise<AuditRecord[]> {
+async function readChanges(lane: ReadLane, options: LaneHistoryOptions): Promise<AuditRecord[]> {
   const { limitMs, clock } = options;
-  const count = Math.max(options.window ? AUDIT_RECORDS.all : AUDIT_RECORDS.recent, options.limit);
+  const count = Math.max(
+    Number.isFinite(options.window?.until) ? AUDIT_RECORDS.all : AUDIT_RECORDS.recent,
+    options.limit,
+  );
   const reads = await askAll(
     answeringNodes(lane).filter((node) => node.readAudit !== undefined),
     (node) => node.readAudit!(count, limitMs),

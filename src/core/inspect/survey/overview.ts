@@ -38,6 +38,8 @@ interface Share {
   standby: number;
   /** False: nothing shows that its process runs. */
   alive: boolean;
+  /** The free space on the disk of its store, if possible from a busy lane, because the record of an idle one is old. */
+  storeFreeBytes?: number;
 }
 
 /** In how many lanes a node has each state. */
@@ -188,9 +190,11 @@ class Tally {
     for (const notice of new Map(view.notices.map((one) => [one.code, one])).values()) this.addNotice(name, notice);
     if (view.leader !== null) this.share(view.leader.id).led += 1;
     for (const { id, waiting = false } of view.absent) this.share(id).alive ||= waiting;
-    for (const { id, alive, ready, role } of view.sequencers) {
+    for (const { id, alive, ready, role, load, storeFreeBytes } of view.sequencers) {
       const share = this.share(id);
       share.alive ||= alive;
+      if (storeFreeBytes !== undefined && (load?.windowMs || share.storeFreeBytes === undefined))
+        share.storeFreeBytes = storeFreeBytes;
       if (alive && ready && role !== 'stopping' && id !== view.leader?.id) share.standby += 1;
     }
     for (const { id, state } of view.nodes) {
