@@ -11,6 +11,8 @@ import type { RosterStore } from '../ports.js';
 const ID_BYTES = 6;
 
 export class OwnMembership {
+  /** A write of the roster is waiting for the disk. */
+  isSyncing = false;
   private synced: Membership;
   /** False until the store has a record of its present identity. */
   private isStored: boolean;
@@ -71,7 +73,12 @@ export class OwnMembership {
   }
 
   async keep(next: Membership): Promise<void> {
-    await this.store.write(postText(this.cluster, next, this.inherited));
+    this.isSyncing = true;
+    try {
+      await this.store.write(postText(this.cluster, next, this.inherited));
+    } finally {
+      this.isSyncing = false;
+    }
     this.synced = next;
     this.isStored = true;
   }

@@ -321,7 +321,8 @@ export class RosterKeeper {
     const now = this.host.ports.clock.now();
     if (this.seen !== null && now - this.postedAt > LIVE_MS) {
       this.awayAt = now;
-      this.unread = 'the process was paused, or could not reach the nodes';
+      if (this.own.isSyncing) this.unread = 'its disk has stalled while syncing that list';
+      else this.unread ||= 'the process was paused, or could not reach the nodes';
     }
   }
 
