@@ -140,6 +140,25 @@ describe('sustained symptoms', () => {
     expect(lane.meter.summary().sustained).toEqual({});
   });
 
+  test('a child that is applying a block is slow only while items wait for it', () => {
+    const lane = new Lane({ eager: true });
+    lane.block({});
+    lane.meter.applying(new Promise(() => {}));
+    expect(lane.repeat(20, () => lane.pass(500))).toEqual([]);
+    lane.waiting = { items: 1, oldestAt: lane.now, oldestQueuedAt: lane.now };
+    expect(lane.repeat(12, () => lane.pass(500))).toEqual(['child']);
+  });
+
+  test('one slow node is named, although the commits are fast', () => {
+    const lane = new Lane();
+    const symptoms = lane.repeat(12, () => {
+      lane.block({ queue: 1000 });
+      lane.meter.written('r1', 1);
+      lane.meter.written('r3', 400);
+    });
+    expect([symptoms, lane.meter.summary().slowNodes]).toEqual([[], ['r3']]);
+  });
+
   test('a sync that never ends counts, and is news for the heartbeat', () => {
     const lane = new Lane({ isInFleet: true });
     const { news } = lane.meter;

@@ -21,7 +21,7 @@ function factsOf(leader: Row, standby: Row): Facts {
     { id: 'a', role: 'leader', alive: true, ready: true, ...leader },
     { id: 'b', role: 'follower', alive: true, ready: true, ...standby },
   ];
-  return { lane: 'orders', leader: { id: 'a' }, nodes: [], sequencers } as unknown as Facts;
+  return { lane: 'orders', leader: { id: 'a' }, nodes: [{ id: 'r1' }], sequencers } as unknown as Facts;
 }
 
 const evaluate = (leader: Row, standby: Row) =>
@@ -48,6 +48,9 @@ test.each<[string, Row, Row, string[]]>([
     FORWARDS_IN_2S,
     ['CPU_STARVED'],
   ],
+  ['one slow node', reports([], { slowNodes: ['r1'] }), HEALTHY, ['NODES_SLOW']],
+  ['a slow node that is no member', reports([], { slowNodes: ['r9'] }), HEALTHY, []],
+  ['lost answers', HEALTHY, reports(['unknown'], { unknown: 5 }), ['FORWARDING_DEGRADED', 'SUBMISSIONS_FAILING']],
   ['a lost leader', HEALTHY, { lostLeaders: ['a'] }, ['FORWARDING_DEGRADED']],
   ['a lost leader of other lanes', HEALTHY, { lostLeaders: ['c'] }, []],
 ])('findings: %s', (_, leader, standby, codes) => {

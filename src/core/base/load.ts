@@ -49,6 +49,8 @@ export interface LoadSummary {
   /** The longest recent delay of the process's event loop. Null when it was not measured. */
   eventLoopDelayMs: number | null;
   sustained: Partial<Record<Symptom, SustainedSymptom>>;
+  /** The nodes that are persistently slow to accept this sequencer's blocks. */
+  slowNodes: readonly string[];
   /** What limits the throughput during a backlog. Null without a backlog, or when no single limit stands out. */
   bottleneck: Bottleneck | null;
 }
@@ -64,6 +66,7 @@ export const IDLE_LOAD: LoadSummary = {
   unknown: 0,
   eventLoopDelayMs: null,
   sustained: {},
+  slowNodes: [],
   bottleneck: null,
 };
 

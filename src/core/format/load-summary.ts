@@ -20,19 +20,20 @@ export function writeLoad({ summary, idleAtMs }: PublishedLoad): string {
   return JSON.stringify({ idleAtMs, ...Object.fromEntries(fields) });
 }
 
-/** Reads only known names and numbers, because any process with access to a node can write a heartbeat. */
+/** Reads only well-formed fields, because any process with access to a node can write a heartbeat. */
 export function readLoad(text: string): PublishedLoad | undefined {
   if (text === IDLE_TEXT) return { summary: IDLE_LOAD };
   const fields = parseObject(text);
   const counts = fields && readNumbers({ ...IDLE_LOAD, ...fields }, COUNTS);
   if (fields === undefined || counts === undefined) return undefined;
-  const { latency, sustained, eventLoopDelayMs, bottleneck, idleAtMs } = fields;
+  const { latency, sustained, slowNodes, eventLoopDelayMs, bottleneck, idleAtMs } = fields;
   return {
     summary: {
       ...counts,
       latency: readTable(latency, LATENCY_NAMES, ['p50Ms', 'p99Ms']),
       eventLoopDelayMs: isAmount(eventLoopDelayMs) ? eventLoopDelayMs : null,
       sustained: readTable(sustained, SYMPTOMS, ['forMs', 'delayMs']),
+      slowNodes: Array.isArray(slowNodes) ? slowNodes.filter((id) => typeof id === 'string') : [],
       bottleneck: BOTTLENECKS.find((name) => name === bottleneck) ?? null,
     },
     idleAtMs: isAmount(idleAtMs) ? idleAtMs : undefined,

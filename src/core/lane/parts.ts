@@ -370,6 +370,7 @@ function makeLeadership(
     promoting: () => parts.role.become('promoting', 'the lease is free'),
     leads: (first) => parts.leader.leads(first),
     take: (block, epoch, commitMs) => parts.leader.committed(block, epoch, commitMs),
+    written: (node, tookMs) => parts.load.written(node, tookMs),
     request: (request) => void parts.requests.take(request),
     node: (id, standing, why, routine) => {
       parts.clusterState.stands(id, standing, why, routine);

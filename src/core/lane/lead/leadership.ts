@@ -58,6 +58,7 @@ export interface LeadershipParts {
   /** This sequencer leads. `first`: it did not lead before. */
   leads(first: boolean): void;
   take(block: Block, epoch: Epoch, commitMs: number): void;
+  written(node: string, tookMs: number): void;
   request(request: LeaderRequest): void;
   node(id: string, state: Standing, why: string, routine?: boolean): void;
   /** This sequencer no longer leads, and has announced it. */
@@ -250,6 +251,7 @@ export class Leadership {
       adopted: (blocks) => {
         for (const block of blocks) parts.take(block, 0, 0);
       },
+      written: (node, tookMs) => parts.written(node, tookMs),
       request: (request) => parts.request(request),
       node: (...standing) => parts.node(...standing),
       alarm: (code, reason, node, height) => {

@@ -54,6 +54,8 @@ export interface TermHooks {
   node(id: string, state: Standing, why: string, routine?: boolean): void;
   alarm(code: TermAlarmCode, reason: string, node?: string, height?: Height): void;
   backfilled(node: string, from: Height, head: Height): void;
+  /** One node has accepted a block, whether or not the commit has waited for it. */
+  written?(node: string, tookMs: number): void;
   orphanReplaced?(node: string, block: Header, orphan: Hash): void;
   /** A node has begun a re-admission. */
   readmits?(): void;
@@ -324,6 +326,8 @@ export class TermDriver {
       const now = this.clock.now();
       this.rates.learn(node, effect.bytes, reply, now - sentAt);
       this.observe(effect, reply);
+      if (effect.call.script === 'write_block' && reply.outcome === 'accepted')
+        this.hooks.written?.(node.id, now - sentAt);
       if (readmits && reply.outcome === 'accepted') this.hooks.readmits?.();
       this.feed({ type: 'reply', now, node: effect.node, id: effect.id, reply });
     });

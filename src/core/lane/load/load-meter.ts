@@ -43,6 +43,8 @@ interface BlockInFlight {
 interface Measurements {
   window: LoadWindow;
   symptoms: Symptoms;
+  /** By node id. */
+  slowNodes: Symptoms<string>;
   thresholdsMs: Record<Delay, number>;
   blocks: Map<Height, BlockInFlight>;
 }
@@ -85,6 +87,15 @@ export class LoadMeter implements LoadApi {
     if (by === 'leader') this.recordWork(measured, 'nodes', now, now - block.proposedAt);
   }
 
+  /** One node has accepted a block. A slow minority delays no commit, so only this shows it. */
+  written(node: string, tookMs: number): void {
+    const { clock, eventLoop } = this.options;
+    const measured = this.measurements;
+    if (measured === undefined || tookMs <= measured.thresholdsMs.nodes) return;
+    if (tookMs - (eventLoop?.blockedMs(tookMs) ?? 0) > measured.thresholdsMs.nodes)
+      measured.slowNodes.observe(node, clock.now(), tookMs);
+  }
+
   /** `tookMs` excludes the wait for earlier syncs, so it is about 0 for a block that shared the previous block's. */
   synced(height: Height, tookMs: number): void {
     const now = this.options.clock.now();
@@ -117,7 +128,7 @@ export class LoadMeter implements LoadApi {
     window.observe('disk', syncedAt - committedAt, items);
   }
 
-  /** The next receipts wait until `applied` resolves. */
+  /** The next block or its receipts wait until `applied` resolves. */
   applying(applied: Promise<void>): void {
     const { clock, hasChild } = this.options;
     if (!hasChild || this.measurements === undefined) return;
@@ -126,7 +137,9 @@ export class LoadMeter implements LoadApi {
       const now = clock.now();
       this.applyingSince = Infinity;
       const measured = this.measure(now);
-      if (measured !== undefined) this.recordWork(measured, 'child', now, now - since);
+      if (measured === undefined) return;
+      measured.window.add('child', now - since);
+      this.checkChildWait(measured, now, since);
     };
     applied.then(finish, finish);
   }
@@ -171,6 +184,7 @@ export class LoadMeter implements LoadApi {
       unknown: window.total('unknown'),
       eventLoopDelayMs: eventLoop === undefined ? null : Math.round(eventLoop.maxDelayMs(windowMs)),
       sustained,
+      slowNodes: Object.keys(measured.slowNodes.sustained(now)).sort(),
       bottleneck: (sustained.queue ?? sustained.busy) ? this.findBottleneck(window, windowMs) : null,
     };
   }
@@ -205,6 +219,7 @@ export class LoadMeter implements LoadApi {
     this.measurements ??= {
       window: new LoadWindow(this.periodMs, now),
       symptoms: new Symptoms(),
+      slowNodes: new Symptoms(),
       thresholdsMs: slowThresholdsMs(timing, eager),
       blocks: new Map(),
     };
@@ -225,10 +240,16 @@ export class LoadMeter implements LoadApi {
     if (blockedMs > Math.max(thresholdsMs.cpu, tookMs / 2)) symptoms.observe('cpu', now, blockedMs);
   }
 
+  /** A child that applies a block after its receipts does harm only for as long as other items wait for it. */
+  private checkChildWait(measured: Measurements, now: number, since: number): void {
+    if (now - since <= measured.thresholdsMs.child) return;
+    this.checkDelay(measured, 'child', now, now - Math.max(since, this.options.inbox.waiting().oldestAt));
+  }
+
   private examineUnfinished(measured: Measurements, now: number, oldestQueuedAt: number): void {
     const { symptoms, thresholdsMs } = measured;
     this.checkDelay(measured, 'disk', now, this.options.pendingSyncMs());
-    this.checkDelay(measured, 'child', now, now - this.applyingSince);
+    this.checkChildWait(measured, now, this.applyingSince);
     const queuedMs = now - oldestQueuedAt;
     if (oldestQueuedAt < this.offeredAt && queuedMs > thresholdsMs.queue) symptoms.observe('queue', now, queuedMs);
     const loopDelayMs = this.options.eventLoop?.maxDelayMs(Math.min(now - this.examinedAt, this.periodMs)) ?? 0;

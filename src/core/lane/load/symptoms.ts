@@ -1,6 +1,6 @@
 // Decides which delays count as slow, and when a symptom is sustained (docs/MONITORING.md). Pure.
 import type { Timing } from '../../base/config.js';
-import type { LoadSummary, Symptom } from '../../base/load.js';
+import type { SustainedSymptom, Symptom } from '../../base/load.js';
 
 /** A symptom is sustained once it has affected 10 of the last 20 seconds, and ends after 6 seconds without it. */
 const MIN_AFFECTED_SECONDS = 10;
@@ -35,11 +35,11 @@ interface Episode {
   isSustained: boolean;
 }
 
-export class Symptoms {
-  private readonly episodes = new Map<Symptom, Episode>();
+export class Symptoms<Name extends string = Symptom> {
+  private readonly episodes = new Map<Name, Episode>();
 
   /** `affectedMs` is how long before `now` the symptom was present. */
-  observe(symptom: Symptom, now: number, delayMs: number, affectedMs = delayMs): void {
+  observe(symptom: Name, now: number, delayMs: number, affectedMs = delayMs): void {
     const from = now - Math.min(affectedMs, MAX_OBSERVATION_MS);
     this.expire(from);
     const episode: Episode = this.episodes.get(symptom) ?? {
@@ -59,9 +59,9 @@ export class Symptoms {
     episode.isSustained = seconds.size >= (episode.isSustained ? MIN_AFFECTED_SECONDS / 2 : MIN_AFFECTED_SECONDS);
   }
 
-  sustained(now: number): LoadSummary['sustained'] {
+  sustained(now: number): Partial<Record<Name, SustainedSymptom>> {
     this.expire(now);
-    const sustained: LoadSummary['sustained'] = {};
+    const sustained: Partial<Record<Name, SustainedSymptom>> = {};
     for (const [symptom, { isSustained, startedAt, seconds }] of this.episodes) {
       if (!isSustained) continue;
       const latest = [...seconds.values()].slice(-MIN_AFFECTED_SECONDS / 2);

@@ -41,7 +41,9 @@ const FINDINGS = {
     ...SLOW,
     check: 'nodes',
     explanation: {
-      meaning: 'A quorum of the nodes is persistently slow to accept the blocks of the leader.',
+      meaning:
+        "One or more nodes are persistently slow to accept the leader's blocks. Receipts are late as soon as the " +
+        'other nodes are not a quorum.',
       causes: [
         'the network between the leader and the nodes is slow or congested',
         'the Redis servers are overloaded, or wait for their disks (appendfsync always)',
@@ -75,7 +77,7 @@ const FINDINGS = {
       ],
       todo: [
         'after a burst, wait until the queue has drained',
-        'if the blocks are full, use --eager, a shorter --block-time or a larger --max-block-bytes',
+        'if the blocks are full, use --eager or a shorter --block-time, or run `seq cluster set --max-block-bytes SIZE`',
         'otherwise submit fewer items, or speed up the stage that the message names',
       ],
     },
@@ -128,7 +130,7 @@ const MIN_FORWARDING_OVERHEAD_MS = 500;
 const BOTTLENECKS: Record<Bottleneck, { reason: string; remedy: string }> = {
   'block-size': {
     reason: 'the blocks are full',
-    remedy: 'use --eager, a shorter --block-time or a larger --max-block-bytes',
+    remedy: 'make blocks more often (--eager) or larger (seq cluster set)',
   },
   child: { reason: 'the child process is the bottleneck', remedy: 'speed up the child process' },
   nodes: { reason: 'writing to the nodes is the bottleneck', remedy: 'speed up the nodes and their links' },
@@ -153,7 +155,8 @@ function slownessFindings(facts: Facts): Observation[] {
 }
 
 function hasProblem({ load, diskLow, lostLeaders }: SequencerRow): boolean {
-  return diskLow === true || lostLeaders !== undefined || Object.keys(load?.sustained ?? {}).length > 0;
+  if (diskLow === true || lostLeaders !== undefined) return true;
+  return load !== undefined && load.slowNodes.length + Object.keys(load.sustained).length > 0;
 }
 
 /** Only for a standby that is known to be better off. */
@@ -206,23 +209,23 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
 }
 
 function slowNodes({ id, load }: SequencerRow, facts: Facts): Observation[] {
-  const delayMs = load?.sustained.nodes?.delayMs;
-  if (delayMs === undefined) return [];
-  const slow = idsOf(members(facts).filter(({ rttMs }) => (rttMs ?? 0) > delayMs / 3));
+  const commitMs = load?.sustained.nodes?.delayMs;
+  const slow = idsOf(members(facts)).filter((node) => load?.slowNodes.includes(node));
+  if (commitMs === undefined && slow.length === 0) return [];
+  const names = list(slow) || 'the nodes';
   const reason =
-    `the nodes or their links to the leader ${id} are slow; a commit takes up to ${latencyText(delayMs)}` +
-    (slow.length > 0 ? `, and this command also waited for ${list(slow)}` : '');
-  const step =
-    slow.length > 0
-      ? `check the load and the network of ${list(slow)}`
-      : `check the network between ${id} and the nodes, and the nodes' load and disks`;
-  return [observed('NODES_SLOW', reason, slow, [advice(step), seq('doctor')])];
+    `${names} ${slow.length === 1 ? 'responds' : 'respond'} slowly to the leader ${id}; ` +
+    (commitMs === undefined
+      ? 'commits are slow whenever their quorum needs a slow node'
+      : `a commit on the nodes takes up to ${latencyText(commitMs)}`);
+  const step = advice(`check the load of ${names}, and the network links from ${id}`);
+  return [observed('NODES_SLOW', reason, slow, [step, seq('doctor')])];
 }
 
 function slowChild({ id, load }: SequencerRow): Observation[] {
   const delayMs = load?.sustained.child?.delayMs;
   if (delayMs === undefined) return [];
-  const reason = `the child process of the leader ${id} is slow; blocks wait up to ${latencyText(delayMs)} for it`;
+  const reason = `the child process of the leader ${id} is slow; it causes waits of up to ${latencyText(delayMs)}`;
   return [
     observed('PRODUCER_SLOW', reason, [], [advice(`check the child process of ${id} and the services that it calls`)]),
   ];
@@ -264,6 +267,10 @@ function forwarding({ id, load, lostLeaders }: SequencerRow, leader: SequencerRo
   if (lostLeaders?.includes(leader.id)) {
     const reason = `${id} can no longer forward submissions to the leader ${leader.id}`;
     return [observed('FORWARDING_DEGRADED', reason, [], [advice(`${checkLink}; the log of ${id} has the error`)])];
+  }
+  if (load?.sustained.unknown && load.unknown > 0 && leader.load?.unknown === 0 && !hasProblem(leader)) {
+    const reason = `${id} gets no answer to submissions that it forwards to the leader ${leader.id}`;
+    return [observed('FORWARDING_DEGRADED', reason, [], [advice(checkLink)])];
   }
   const forwardMs = load?.sustained.forward && load.latency.forward?.p50Ms;
   // Requests wait unmeasured in the sockets of a leader that does not run.
