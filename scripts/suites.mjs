@@ -129,6 +129,7 @@ export const LONG = {
   'test/integration/service.test.ts': COMMANDS,
   'test/integration/setups.test.ts': COMBINATIONS,
   'test/integration/slow-links.test.ts': LEASES,
+  'test/integration/unreached-nodes.test.ts': LEASES,
   'test/integration/status.test.ts': LEASES,
   'test/integration/store-damage.test.ts': LEASES,
   'test/integration/recover-damage.test.ts': LEASES,
