@@ -90,7 +90,10 @@ async function askWhose(nodes: readonly NodePort[], limitMs: number, rounds: num
   ) {
     await Promise.all(
       nodes.map(async (node, at) => {
-        if (replies[at]?.outcome === 'unknown') replies[at] = await node.call({ script: 'inspect' }, limitMs);
+        if (replies[at]?.outcome !== 'unknown') return;
+        const reply = await node.call({ script: 'inspect' }, limitMs);
+        // A connection that is still opening was not asked again, so the node keeps its right to a second try.
+        if (reply.outcome !== 'unknown' || reply.late !== 'opening') replies[at] = reply;
       }),
     );
   }

@@ -257,7 +257,8 @@ export function seconds(ms: number): string {
 }
 
 /** During a recovery, admitted nodes may belong to a generation that can no longer commit. */
-function isMarginUnknown({ reasonCode, margin }: ClusterView): boolean {
+function isMarginUnknown({ reasonCode, margin, answered }: ClusterView): boolean {
+  if (answered === 0) return true;
   return (
     reasonCode === 'NODE_DENIED' || reasonCode === 'NODES_UNREACHED' || (reasonCode === 'NO_QUORUM' && margin >= 0)
   );

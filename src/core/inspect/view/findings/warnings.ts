@@ -209,7 +209,8 @@ function softFindings(facts: Facts, blocker: Observation | undefined): Observati
 
 function pendingFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
   const { pending, quorum } = facts;
-  if (pending === null) return [];
+  // Seen through a minority of the nodes, the newest block of a working leader always looks pending.
+  if (pending === null || blocker?.code === 'NODES_UNREACHED') return [];
   const { height, nodes } = pending;
   const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
