@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { redis, seq } from '../../src/core/base/steps.js';
-import { crit, type Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { restartSteps, type Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
 import { withWaiting } from '../../src/core/inspect/view/presence.js';
@@ -10,6 +10,8 @@ import { madeAnew } from '../../src/core/format/generation.js';
 import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
+import { withoutRetired, withStoreDirectories } from '../../src/core/inspect/view/findings/known-stores.js';
+import { observed } from '../../src/core/inspect/view/findings/topic.js';
 
 function seenWith(stores: Record<string, Partial<SeenPost>>, trouble = '') {
   const seats = new Map(Object.keys(stores).map((id) => [id, { name: id, host: 'h', dir: '/s' }]));
@@ -62,7 +64,7 @@ test.each([
   ['a store calls it lost', ['x'], '1 of 1 nodes have lost their data; the sequencers are recovering them'],
 ])('status of a lane on empty nodes: %s → only then it is being recovered', (_, lost, reason) => {
   const facts = { cluster: '', lane: 'x', configured: 1, nodes: [{ id: 'r1', state: 'EMPTY', admitted: false }] };
-  const finding = crit('NO_QUORUM', 'they are empty', [], []);
+  const finding = observed('NO_QUORUM', 'they are empty', [], []);
   expect(withRecovery(finding, facts as Facts, { roster: seenWith({ a: { lost } }) }).reason).toBe(reason);
 });
 
@@ -72,7 +74,7 @@ test.each([
 ])('status after dumps: the post of a store is %i ms old → %s, and a wait of %s', (ageMs, reason, timeout) => {
   const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
   const roster = seenWith({ a: { lost: [''] }, b: { ageMs } });
-  expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster })).toMatchObject({
+  expect(withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster })).toMatchObject({
     reason: expect.stringMatching(reason),
     next: [
       seq('wait', { for: 'leader', timeout }),
@@ -93,7 +95,7 @@ test.each([
   const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
   const roster = seenWith({ a: { isLive: false }, b: {} });
   roster.roster.stores.set('b', { name, host: 'h', dir });
-  const [step] = withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).next;
+  const [step] = withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster }).next;
   expect(stepLine(step!)).toEqual({ label: 'advice', text });
 });
 
@@ -112,7 +114,7 @@ test.each([
     { id: 'r3', url, state: 'OUT' },
   ];
   const facts = { cluster: 'c.1', lane: '', configured: 3, nodes };
-  expect(withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster }).reason).toMatch(reason);
+  expect(withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster }).reason).toMatch(reason);
 });
 
 test.each([
@@ -126,7 +128,7 @@ test.each([
     roster.roster.home.config = configurationText(firstConfiguration(members, undefined, 2));
     const nodes = states.split(' ').map((state, at) => ({ id: `r${at + 1}`, state, admission: null }));
     const facts = { cluster: 'c.1', lane: '', configured: nodes.length, nodes };
-    const { reason, next } = withRecovery(crit('NO_QUORUM', '', [], []), facts as Facts, { roster });
+    const { reason, next } = withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster });
     expect(reason).toMatch(/too few of the member nodes recorded in the stores respond$/);
     expect(next.slice(1)).toEqual(silent.map((id) => redis(`redis://${id}`, 'ping')));
   },
@@ -178,6 +180,31 @@ test.each([
     admission,
   }));
   const facts = { cluster: 'c.1', lane: '', configured: 3, nodes } as Facts;
-  const { reason } = withRecovery(crit('NO_QUORUM', '', [], []), facts, { roster: seenWith({ a: { lost: [''] } }) });
+  const { reason } = withRecovery(observed('NO_QUORUM', '', [], []), facts, {
+    roster: seenWith({ a: { lost: [''] } }),
+  });
   expect(reason.slice(0, start.length)).toBe(start);
+});
+
+test.each([
+  ['its store was forgotten', true, ['old'], '', ['b']],
+  ['no store was forgotten', true, [], '', ['b', 'c']],
+  ['the roster was not read completely', true, ['old'], 'r1: denied', ['b', 'c']],
+  ['its lane does not use the roster', false, ['old'], '', ['b', 'c']],
+])('c is absent and has no registered store, and %s', (_, autoRecover, gone, trouble, expected) => {
+  const seen = seenWith({ a: {}, b: { isLive: false } }, trouble);
+  const posts = { ...seen, roster: { ...seen.roster, gone: new Set(gone) } };
+  const facts = { autoRecover, sequencers: [], absent: [{ id: 'b' }, { id: 'c' }] } as unknown as Facts;
+  for (const options of [{ roster: posts }, { sharedRoster: posts }])
+    expect(withoutRetired(facts, options).absent.map(({ id }) => id)).toEqual(expected);
+});
+
+test('a restart names the registered store, and stays advice because it lacks the other flags', () => {
+  const facts = { autoRecover: true, producer: '' } as Facts;
+  const finding = observed('NO_LEADER', '', [], restartSteps(facts, 'a', 'c'));
+  const { next } = withStoreDirectories(finding, facts, { roster: seenWith({ a: {} }) });
+  expect(next.slice(0, 2).map((step) => stepLine(step))).toEqual([
+    { label: 'advice', text: 'seq run --id a --store /s' },
+    { label: 'advice', text: 'seq run --id c --store DIR' },
+  ]);
 });
