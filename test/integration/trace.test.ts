@@ -61,13 +61,24 @@ test('an item that came by a follower → its way through both; what is nowhere,
     reasonCode: 'ITEM_NOT_SEEN',
     item: null,
   });
-  expect(await trace('order-18')).toMatchObject({ code: 1, verdict: 'WARN', reasonCode: 'ITEM_NOT_SEEN', steps: [] });
+  expect(await trace('order-18')).toMatchObject({
+    code: 1,
+    verdict: 'WARN',
+    reasonCode: 'ITEM_NOT_SEEN',
+    state: 'absent',
+    steps: [],
+  });
 
   follows.child.kill('SIGKILL');
   // By address: the nodes announce a dead sequencer for three seconds only.
   expect(await trace('order-18', '--http', a.url, '--http', b.url), 'one does not answer').toMatchObject({
     code: 3,
     reasonCode: 'ITEM_UNKNOWN',
+    state: 'unknown',
   });
-  expect(await trace('order-17'), 'the other one knows').toMatchObject({ code: 0, reasonCode: 'ITEM_FOUND' });
+  expect(await trace('order-17'), 'the other one knows').toMatchObject({
+    code: 0,
+    reasonCode: 'ITEM_FOUND',
+    state: 'committed',
+  });
 }, 180_000);

@@ -126,6 +126,10 @@ export class FakeSequencer implements SequencerApi {
   receipt(key: string) {
     return this.keys.get(key);
   }
+  isQueued(): boolean {
+    return false;
+  }
+
   blockTimes(height: number) {
     const block = this.block(height);
     return block && { height, hash: block.hash, proposedMs: 1, committedMs: 2, syncedMs: 3 };

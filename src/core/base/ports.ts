@@ -399,6 +399,8 @@ export interface SequencerApi {
   block(height: Height): CommittedBlock | undefined;
   /** Where the item of this key is, from the local store. See ChainStore. */
   receipt(key: string): ReturnType<ChainStore['receipt']>;
+  /** An item with this key waits for its commit here, whether or not its caller still does. */
+  isQueued(key: string): boolean;
   /** When this process saw the block at this height. undefined: not in this process' life, or too long ago. */
   blockTimes(height: Height): BlockTimes | undefined;
   /**

@@ -14,6 +14,8 @@ export interface TraceAnswer {
   key: string | null;
   /** Where it is in the chain, as far as this store knows. */
   item: { height: number; index: number } | null;
+  /** The item waits for its commit here, even if its caller has timed out. Absent before release 0.5.0. */
+  queued?: boolean;
   /** What this store remembers of the key is damaged, and is being repaired. */
   damaged: boolean;
   /** `items`: how many the block holds. null: its data has no format that this version knows. */

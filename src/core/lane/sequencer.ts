@@ -128,6 +128,10 @@ export class Sequencer implements SequencerApi {
     return storedTerms(this.options.store, Math.min(below, this.parts.commits.pipeline.height + 1), limit);
   }
 
+  isQueued(key: string): boolean {
+    return this.options.inbox.has(key);
+  }
+
   blockTimes(height: Height): ReturnType<SequencerApi['blockTimes']> {
     return this.parts.commits.times.at(height);
   }

@@ -65,6 +65,7 @@ function trace(
   return {
     key,
     item: there === undefined || block === undefined ? null : { height: there.height, index: there.index },
+    queued: 'key' in wanted && there === undefined && api.isQueued(wanted.key),
     damaged: receipt === 'unproven',
     block: block
       ? {

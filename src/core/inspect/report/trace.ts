@@ -66,7 +66,9 @@ export async function traceItem(options: TraceOptions): Promise<ItemTrace> {
   return {
     key: 'key' in options.wanted ? options.wanted.key : (all.find(({ told }) => told.key !== null)?.told.key ?? null),
     item: found ? { ...found.block!, ...found.item! } : null,
-    waits: all.some(({ told }) => told.submissions.some(({ answeredMs }) => answeredMs === null)),
+    waits: all.some(
+      ({ told }) => told.queued === true || told.submissions.some(({ answeredMs }) => answeredMs === null),
+    ),
     leads: all.some(({ told }) => told.role === 'leader'),
     damaged: all.flatMap(({ told }) => (told.damaged ? [told.id] : [])),
     steps: steps.sort((a, b) => a.atMs - b.atMs || ORDER.indexOf(a.what) - ORDER.indexOf(b.what)),

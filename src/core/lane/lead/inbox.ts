@@ -156,6 +156,10 @@ export class Inbox {
     this.listeners.push(listener);
   }
 
+  has(key: string): boolean {
+    return this.byKey.has(key);
+  }
+
   /**
    * Resolves when the outcome of every item is known. The outcomes have the order of the items. Throws RangeError for a
    * key that keyProblem refuses.

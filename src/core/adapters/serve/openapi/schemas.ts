@@ -157,6 +157,7 @@ export const SCHEMAS: Record<string, Schema> = {
     rememberedSinceMs: orNull(number('This sequencer has no record of submissions that it received before this time.')),
     key: orNull(text()),
     item: orNull(object({ height: long(), index: whole() })),
+    'queued?': flag('The item waits for its commit on this sequencer, even if its caller has timed out.'),
     damaged: flag("This store's record of the idempotency key is damaged and is being repaired."),
     block: orNull(object({ height: long(), hash: HASH, epoch: long(), timestamp: TIME, items: orNull(whole()) })),
     times: orNull(object({ proposedMs: orNull(number()), committedMs: orNull(number()), syncedMs: orNull(number()) })),
