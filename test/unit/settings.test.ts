@@ -15,7 +15,7 @@ import { settingsPage } from '../support/settings-page.js';
 
 /** By placeholder: a text that is no default, and what it means. */
 const SAMPLES: Record<string, [text: string, value: unknown]> = {
-  DURATION: ['7s', 7000],
+  DURATION: ['17s', 17_000],
   SIZE: ['7KiB', 7168],
   N: ['7', 7],
   'AGE|all': ['7d', 7 * 86_400_000],

@@ -460,7 +460,7 @@ export class ChildMachine implements StateMachine {
 
   private advance(digest?: { height: Height; state: string }): void {
     if (!this.isOpen) return;
-    this.pace.publishLoad();
+    this.pace.advanced(this.feed.applied);
     const before = this.acked;
     this.acked = this.feed.applied;
     if (this.state.phase === 'catching-up' && this.acked >= this.feed.target && !this.delay) {

@@ -53,6 +53,7 @@ export class LanePace implements ChildPace, TurnTaker {
 
   requestTurn(request: TurnRequest): number | Promise<number> {
     const { turns, clock } = this.options;
+    this.dropUnusedTurn();
     let immediate: number | undefined;
     const waiting = (this.waiting = { request, resolve: (items: number): void => void (immediate = items) });
     turns.enqueue(this);
@@ -84,8 +85,7 @@ export class LanePace implements ChildPace, TurnTaker {
   }
 
   proposed(height: Height, items: number): void {
-    if (this.granted.at(-1)?.height !== Infinity) return;
-    this.granted.pop();
+    this.dropUnusedTurn();
     if (items > 0) this.granted.push({ height, items });
     this.reschedule();
   }
@@ -126,12 +126,19 @@ export class LanePace implements ChildPace, TurnTaker {
     if (!produces) this.record(items, ms);
     else if (lastBuilt?.height === height) this.record(lastBuilt.items, lastBuilt.ms + ms);
     if (items > 0) turns.progress++;
+  }
+
+  /** The child was sent a block or has applied one. Its state includes the blocks up to `height`. */
+  advanced(height: Height): void {
     while ((this.granted[0]?.height ?? Infinity) <= height) this.granted.shift();
     this.reschedule();
   }
 
-  /** Call this when the lane's work in the child has changed. */
-  publishLoad(): void {
+  private dropUnusedTurn(): void {
+    if (this.granted.at(-1)?.height === Infinity) this.granted.pop();
+  }
+
+  private publishLoad(): void {
     const { turns, unackedItems } = this.options;
     const { grantedMs } = this;
     const otherMs = this.estimateMs(unackedItems() + (this.waiting?.request.queued() ?? 0));

@@ -17,7 +17,7 @@ export class Suspects {
   /** How often the child failed while it was offered this item. */
   private readonly failures = new Map<string, number>();
   private readonly aside = new Map<string, { why: string; trials: number; until: number }>();
-  /** `down`: since its last block, the child has failed without any item. */
+  /** `down`: the child has failed with items and without any. It gets none until it has made a block. */
   private child: 'working' | 'failed' | 'down' = 'working';
   /** The lane's budget: after a failed trial, no item gets one until then. */
   private nextTrialAt = -Infinity;
@@ -26,6 +26,7 @@ export class Suspects {
 
   /** How many items, from the front, may be offered now. */
   offerable(items: readonly Item[]): number {
+    if (this.child === 'down') return 0;
     if (this.isEmpty) return items.length;
     const first = items.findIndex((item) => this.isSuspect(nameOf(item)));
     if (first < 0) return items.length;
@@ -49,7 +50,7 @@ export class Suspects {
     const alone = offered.length === 1 ? nameOf(offered[0]!) : '';
     if (this.aside.has(alone)) this.nextTrialAt = now + TRIAL_PAUSE.firstMs;
     if (!mayBeCause || this.child === 'down') return;
-    this.child = offered.length === 0 ? 'down' : 'failed';
+    this.child = offered.length === 0 && this.failures.size > 0 ? 'down' : 'failed';
     // Otherwise every item that waited during an outage would need a block of its own afterwards.
     if (this.child === 'down') return this.failures.clear();
     if (this.isSuspect(alone)) {

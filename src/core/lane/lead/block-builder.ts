@@ -248,7 +248,7 @@ export class BlockBuilder {
       const childItems = typeof turn === 'number' ? turn : await turn;
       const count = Math.min(inbox.queued, childItems, MOST_BLOCK_ITEMS);
       const mostItems = count > SMALL_BLOCK_ITEMS ? await this.awaitTurn(wanted.driver, count) : count;
-      if (this.wanted !== wanted) return this.options.producer.machine?.pace?.cancelTurns();
+      if (this.wanted !== wanted) return;
       this.splitMs = this.isSplit && !this.options.eager ? this.splitMs + clock.now() - this.lastAt : 0;
       const isLimited = inbox.queued > childItems;
       this.lastAt = clock.now();
