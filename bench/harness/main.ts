@@ -16,6 +16,7 @@ const ORDER = [
   'client',
   'journal',
   'applications',
+  'overload',
   'replicas',
   'replay',
   'commit',

@@ -14,6 +14,11 @@ import { usage } from '../support/process.js';
 
 export interface Build extends Product {
   leaderPid: number;
+  /** Of the sequencers, the leader first. */
+  urls: string[];
+  home: string;
+  /** Runs a command of this build on its cluster. Rejects if the command fails. */
+  command(...args: string[]): Promise<unknown>;
   /** Since the start: the calls, and the processor time of all threads of each part. */
   spent(): { calls: number; cpuMs: Record<string, number> };
 }
@@ -25,9 +30,12 @@ export interface BuildOptions {
   node?: string;
   /** Above 0: a fleet of one process, whose callers take these lanes in turn. */
   lanes?: number;
+  /** Of `seq run`, instead of `--eager` and a long lease. */
+  flags?: string[];
 }
 
-export async function startBuild({ name, bin, node = process.execPath, lanes = 0 }: BuildOptions): Promise<Build> {
+export async function startBuild(options: BuildOptions): Promise<Build> {
+  const { name, bin, node = process.execPath, lanes = 0, flags = ['--eager', '--ttl', '6s'] } = options;
   const servers = await Servers.start(3, 'none');
   const home = mkdtempSync(join(tmpdir(), 'seq-bench-build-'));
   const nodes = servers.all.map(({ port }, at) => `r${at + 1}=redis://127.0.0.1:${port}`);
@@ -39,14 +47,15 @@ export async function startBuild({ name, bin, node = process.execPath, lanes = 0
   };
   process.once('exit', end);
 
-  const command = (...args: string[]) => promisify(execFile)(process.execPath, [bin, ...args], { env });
+  const command = (...args: string[]) =>
+    promisify(execFile)(process.execPath, [bin, ...args], { env, maxBuffer: 64 * 2 ** 20 });
   const names = Array.from({ length: lanes }, (_, at) => `lane-${at}`);
   await command('cluster', 'init');
   if (lanes > 0) await command('lane', 'add', ...names);
   const urls = (await freePorts(lanes > 0 ? 1 : 2)).map((port) => `http://127.0.0.1:${port}`);
   for (const [at, url] of urls.entries()) {
     const own = ['--id', `seq-${at}`, '--store', join(home, `store-${at}`), '--http', new URL(url).host];
-    const flags = ['--eager', '--ttl', '6s', '--block-time', '1s', ...(lanes > 0 ? ['--lanes', '*'] : [])];
+    own.push('--block-time', '1s', ...(lanes > 0 ? ['--lanes', '*'] : []));
     sequencers.push(spawn(node, [bin, 'run', ...own, ...flags], { env, stdio: 'ignore' }));
     // The first one leads before the second one starts.
     const isUp = async () => (await fetch(url + (at === 0 ? '/leader' : '/readyz')).catch(() => {}))?.ok || undefined;
@@ -62,6 +71,9 @@ export async function startBuild({ name, bin, node = process.execPath, lanes = 0
   return {
     name,
     leaderPid: sequencers[0]!.pid!,
+    urls,
+    home,
+    command,
     caller() {
       const client = clients[callers++ % clients.length]!;
       return () => {
@@ -79,7 +91,9 @@ export async function startBuild({ name, bin, node = process.execPath, lanes = 0
     }),
     async stop() {
       for (const client of clients) client.close();
-      const ended = sequencers.filter(({ exitCode }) => exitCode === null).map((one) => once(one, 'exit'));
+      const ended = sequencers
+        .filter((one) => (one.exitCode ?? one.signalCode) === null)
+        .map((one) => once(one, 'exit'));
       process.off('exit', end);
       end();
       await Promise.all([...ended, servers.stop()]);
