@@ -21,6 +21,7 @@ const DISK_RUNBOOKS = [
   'The loss of everything',
   'The disk fills up',
   'A forked chain',
+  'Run a drill',
   'A quorum is gone for good',
 ];
 

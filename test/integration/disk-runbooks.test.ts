@@ -1,12 +1,12 @@
 // The runbooks about backups, disks and forks, line by line. They start sequencers of their own, so they have no lab.
 import { type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePort } from '../../src/lab/free-port.js';
 import { shellWords } from '../support/command-lines.js';
-import { afterTest, endAllAfterEach, flagsOf, initialise, redis, start } from '../support/live-sequencers.js';
+import { afterTest, client, endAllAfterEach, flagsOf, initialise, redis, start } from '../support/live-sequencers.js';
 import type { Nodes } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';
 import { startRedis } from '../support/redis-server.js';
@@ -16,7 +16,7 @@ import { newHome, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
-const threeServers = async (): Promise<Nodes> => ({ r1: await redis(), r2: await redis(), r3: await redis() });
+const threeServers = async () => ({ r1: await redis(), r2: await redis(), r3: await redis() });
 
 /** A cluster whose sequencer seq-a has committed the item `order-1`. */
 async function running() {
@@ -87,6 +87,63 @@ test('runbook: the loss of everything', async () => {
   await stop();
   const url = await follow('The loss of everything', home, await threeServers());
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
+});
+
+test('runbook: run a drill; its store and its own backup then meet production → both are refused', async () => {
+  const home = newHome();
+  const at = (name: string) => join(home, name);
+  const guarded = async (password: string) => {
+    writeFileSync(at(password), password, { mode: 0o600 });
+    const server = () => redis(['--requirepass', password]);
+    return { r1: await server(), r2: await server(), r3: await server() };
+  };
+  const [nodes, spare] = [await guarded('prod-secret'), await guarded('drill-secret')];
+  const password = ['--password-file', at('prod-secret')];
+  await initialise(nodes, ['--auto-recover', ...password]);
+  const a = await start('seq-a', nodes, password, at('stores/a'));
+  const receipt = await until('a receipt', () => a.submit('order-1'));
+  await runSeq(home, ['backup', 'create', at('backup'), '--store', at('stores/a')]);
+  const url = await follow('Run a drill', home, nodes, undefined, {
+    ...Object.fromEntries(Object.values(spare).map((server, index) => [`DRILL${index + 1}:PORT`, server.url])),
+    'PROD1:PORT': nodes.r1.url,
+    '/etc/seq/drill-password': at('drill-secret'),
+  });
+  expect(await placeOf(url)).toMatchObject({ height: receipt.height });
+
+  await until(
+    'a test item',
+    async () => (await fetch(`${url}/v1/submit`, { method: 'POST', body: 'x' })).ok || undefined,
+  );
+  await runSeq(home, ['backup', 'create', at('drill-backup'), '--store', at('stores/drill')]);
+  await runSeq(home, ['backup', 'restore', at('drill-backup'), '--store', at('stores/again')]);
+  for (const store of ['stores/drill', 'stores/again']) {
+    const refused = await runSeq(home, ['run', '--id', 'drill', '--store', at(store), ...flagsOf(nodes), ...password]);
+    expect([refused.code, refused.stderr]).toEqual([76, expect.stringMatching(/CHAIN_MISMATCH.*other servers/s)]);
+  }
+  expect(await until('the same receipt', () => a.submit('order-1'))).toMatchObject({ height: receipt.height });
+});
+
+test('a copied store starts beside dumps of production → it uses no unlisted address, and forwards no item', async () => {
+  const { home, nodes, stop } = await running();
+  await stop();
+  cpSync(join(home, 'stores/a'), join(home, 'stores/copy'), { recursive: true });
+  const a = await start('seq-a', nodes, [], join(home, 'stores/a'));
+  await until('a receipt', () => a.submit('order-2'));
+  const staging = await threeServers();
+  for (const id of ['r1', 'r2', 'r3'] as const) {
+    await client(nodes[id]).save();
+    cpSync(join(nodes[id].dir, 'dump.rdb'), join(staging[id].dir, 'dump.rdb'));
+    await staging[id].restart();
+  }
+  const copy = await start('staging', staging, [], join(home, 'stores/copy'));
+  await until('its port', () => copy.get('/v1/status'));
+  expect(await copy.submit('test-item')).toBeUndefined();
+  const events = copy.log.filter((line) => line.includes('"event":"address"')).map((line) => JSON.parse(line));
+  expect(events.map(({ url, used }) => [url, used]).sort()).toEqual(
+    Object.values(nodes)
+      .map(({ url }) => [url, false])
+      .sort(),
+  );
 });
 
 test('runbook: a quorum is gone for good', async () => {

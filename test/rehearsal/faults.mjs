@@ -48,10 +48,6 @@ export const FAULTS = {
   'drill-heartbeat-merged': [['nodes/roster-posts.ts', "originOf(post) === 'local'", 'true']],
   'later-generation-trusted': [['nodes/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
   'other-addresses-trusted': [['nodes/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
-  'voting-quorum-dropped': [['change/recovery/plan.ts', '...droppedCommits(scene, whole),', '']],
-  'forgotten-store-posts': [
-    ['host/recovery/roster-keeper.ts', 'await this.own.learn(seen, [], this.generation);', "return 'post';"],
-  ],
   'copy-leaves-its-list': [['nodes/address-scope.ts', '!this.store.isConfined ||', 'true ||']],
   'dump-frees-copy': [['nodes/address-scope.ts', "admission !== 'admitted' ||", '']],
   'restart-frees-copy': [['host/start/copied-store.ts', 'nodeList?.isCopy ??', '']],

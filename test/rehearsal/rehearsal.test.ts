@@ -85,6 +85,12 @@ const MENDED = [
   ['a lane is recovered from dumps that are older than a resize, and its sequencer lists the new nodes', 824],
   ['the only store of a lane that was made anew is lost and forgotten', 2239],
   ['only the stores of a lane of cluster init --lane are at hand, and the fleet is away', 3358],
+  ["a drill's store is the first to start on production's empty nodes", 18],
+  ['a drill of an earlier release sends its heartbeats to a healthy cluster', 22],
+  ['a snapshot has recovered on spare servers, and meets a healthy cluster', 294],
+  ["a drill has forgotten production's stores, and starts in its power cut", 98],
+  ['a copy starts on empty servers with other ids', 378],
+  ['a restored store starts twice on dumps of production', 302],
 ] as const;
 
 describe('rehearsal', () => {

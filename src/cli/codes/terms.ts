@@ -70,6 +70,7 @@ export const TERMS = {
       'finds this exits rather than choosing one of them.',
     causes: [
       'the store is from before the cluster was initialised again',
+      'the store was recovered on other servers, as in a restore drill, and the node list is wrong',
       'the data in the store or on the nodes was modified',
     ],
     todo: [

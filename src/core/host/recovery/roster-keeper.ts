@@ -49,6 +49,7 @@ export class RosterKeeper {
   private readonly review: LaneReview;
   /** The forks that this store has found. The next turn syncs and posts them. */
   private reported = EMPTY_ROSTER;
+  private readonly loggedForeign = new Set<string>();
   private readonly over = new AbortController();
   private turning: Promise<void> | null = null;
   private seen: Posts | null = null;
@@ -278,11 +279,12 @@ export class RosterKeeper {
       const lineage = lineageOf(roster.home)!;
       if (roster.home.config === this.own.now.roster.home.config) throw storeFromElsewhere(this.store.dir, lineage);
       const seat = roster.stores.get(id);
-      if (seat === undefined || this.seen?.ignored?.some((before) => before.post.id === id)) continue;
+      if (seat === undefined || this.loggedForeign.has(id)) continue;
+      this.loggedForeign.add(id);
       const text =
         `ignoring ${seatText({ id, ...seat })}, because its generation ${lineage.generation} began on other ` +
         'servers; stop that sequencer, and check its node list';
-      this.host.ports.log.line('warn', text, { event: 'roster', store: id }, `foreign store ${id}`);
+      this.host.ports.log.line('warn', text, { event: 'roster', store: id });
     }
   }
 
