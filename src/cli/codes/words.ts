@@ -197,6 +197,12 @@ export const WORDS: Record<string, Term[]> = {
       'seq history -o wide',
     ),
     term(
+      'timeline, severity',
+      'The timeline lists terms, findings, re-admissions and changes by time. EVENT says what happened, SEVERITY ' +
+        'is its verdict, and BY is the sequencer that saw it or the operator who caused it.',
+      'seq history --since 8h',
+    ),
+    term(
       'voting',
       'In `seq watch`, "2/3 voting" means that 2 of the 3 member nodes are reachable and admitted, so that they ' +
         'count toward the quorum.',

@@ -81,7 +81,7 @@ export function loadBox({ loads }: Reading, { theme, width, height }: Room): str
 export function eventBox({ timeline, survey }: Reading, { theme, width, height }: Room): string[] {
   const rows = groupAcrossLanes(timeline)
     .slice(0, height)
-    .flatMap(({ at, severity, lane, lanes, text }) => {
+    .flatMap(({ at, severity, kind, lane, lanes, text }) => {
       const time = `${clockOf(at).slice(0, 8)} `;
       const level = `${fit(severity === 'UNKNOWN' ? '?' : severity, 4)} `;
       const indent = ' '.repeat(time.length + level.length);
@@ -89,7 +89,7 @@ export function eventBox({ timeline, survey }: Reading, { theme, width, height }
         { text: time, tone: 'dim' },
         { text: level, tone: TONES[severity] },
       ];
-      return wrap(lane ? `${lanes}: ${text}` : text, width - 4 - indent.length).map((part, row) =>
+      return wrap(lane || kind === 'finding' ? `${lanes}: ${text}` : text, width - 4 - indent.length).map((part, row) =>
         line(theme, [...(row === 0 ? prefix : [{ text: indent }]), { text: part }], width - 4),
       );
     });

@@ -21,7 +21,7 @@ export function timelineResult(history: History, { byLane = false } = {}): Resul
     columns: [
       { key: 'at' },
       ...(byLane ? [{ key: 'lane' }] : []),
-      { key: 'level' },
+      { key: 'severity' },
       { key: 'kind', wide: true },
       { key: 'event', prose: true },
       { key: 'by', wide: true },
@@ -29,7 +29,7 @@ export function timelineResult(history: History, { byLane = false } = {}): Resul
     rows: groupAcrossLanes(timeline).map(({ at, lanes, severity, kind, text, by }) => ({
       at: isoTime(at),
       ...(byLane && { lane: lanes }),
-      level: severity,
+      severity,
       kind,
       event: text,
       by,
