@@ -54,12 +54,13 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 
 /** The view of the cluster, together with the nodes' answers. */
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
+  const startedAt = given.clock.now();
   let first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
   const lane = given.nodes[0]?.lane ?? DEFAULT_LANE;
   const options = { brief: false, ...given, lane, roster: await postsBeside(first, given) };
   let view = summarize(first, options);
   if (view.reasonCode === 'NODES_UNREACHED') {
-    ({ probes: first, hasSeenCommit: options.hasSeenCommit } = await watchLeader(first, view, options));
+    ({ probes: first, hasSeenCommit: options.hasSeenCommit } = await watchLeader(first, view, options, startedAt));
     view = summarize(first, options);
   }
   const ofFleet = await fleetFacts(view, options);
@@ -100,10 +101,12 @@ async function watchLeader(
   first: NodeProbe[],
   before: ClusterView,
   options: InspectOptions,
+  startedAt: number,
 ): Promise<{ probes: NodeProbe[]; hasSeenCommit: boolean }> {
   const { clock, brief, nodes, maxWatchMs = Infinity } = options;
-  const canWait = !brief && nodes[0]?.recordedRttMs === undefined;
-  const deadline = clock.now() + (canWait ? Math.min(maxWatchMs, MAX_WATCH_MS) : 0);
+  if (brief || nodes[0]?.recordedRttMs !== undefined) return { probes: first, hasSeenCommit: false };
+  // The wait for hanging nodes counts, because the leader has had that time too. One more probe is always made.
+  const deadline = Math.max(startedAt + Math.min(maxWatchMs, MAX_WATCH_MS), clock.now() + WATCH_POLL_MS);
   let probes = first;
   let view = before;
   while (findDistantLeader(view) && !hasCommittedSince(before, view) && clock.now() < deadline) {
