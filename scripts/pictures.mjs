@@ -226,6 +226,20 @@ function startLane(lane) {
   seq('wait', '--lane', lane, '--for', 'leader', '--timeout', '1m');
 }
 
+/** Submits a load that rises and falls, so that the sparklines have a shape. Returns the function that ends it. */
+function startLoad() {
+  const stdio = ['pipe', 'ignore', 'ignore'];
+  const child = spawn(process.execPath, [program, 'submit', '-'], { env: environment, cwd: home, stdio });
+  children.push(child);
+  const items = () => 'buy 1\n'.repeat(30 + Math.round(25 * Math.sin(performance.now() / 3000)));
+  const timer = setInterval(() => child.stdin.write(items()), 250).unref();
+  child.stdin.on('error', () => clearInterval(timer));
+  return () => {
+    clearInterval(timer);
+    child.stdin.end();
+  };
+}
+
 async function takeLab() {
   const watch = { columns: 80, rows: 24, line: 'seq watch' };
   seq('lab', 'up');
@@ -245,8 +259,10 @@ async function takeLab() {
     line: 'seq stream inspect --limit 6',
     shows: /the nodes agree[\s\S]*the same block[\s\S]*\n\$/,
   });
-  const rated = / OK [\s\S]*max 1\.0\/s/;
+  const rated = /^.* OK .*\n items\/s [\d.]+ +[▁-█]{10}/;
+  const stopLoad = startLoad();
   await picture('watch', { ...watch, shows: rated });
+  stopLoad();
 
   seq('lab', 'pause', 'r3');
   await picture('status-warn', {
@@ -272,8 +288,10 @@ async function takeLab() {
 
   // This comes last: a lane that nobody leads any more would decide the verdict of the other pictures.
   startLane('orders');
+  const stopLargeLoad = startLoad();
   const lanes = { columns: 140, rows: 40, line: 'seq watch --lane ,orders' };
-  await picture('watch-large', { ...lanes, shows: /orders {2}OK[\s\S]*commit \d[\s\S]*next: nothing to do/ });
+  await picture('watch-large', { ...lanes, shows: /orders {2}OK[\s\S]*receipt .*[▁-█]{8}[\s\S]*next: nothing to do/ });
+  stopLargeLoad();
   for (const child of children.splice(0)) child.kill('SIGTERM');
   seq('lab', 'down');
 }

@@ -35,7 +35,7 @@ export default class Watch extends SeqCommand {
   static override description = [
     'Shows the same verdict and findings as `seq status`, the load and the receipt times, and the timeline of the ' +
       'last 24 hours. Press ? for the keys, f for all findings, y to copy the suggested command, and q to quit.',
-    'No key changes the cluster unless --allow-actions is given. With it, the key a runs the suggested seq ' +
+    'No key changes the cluster unless --allow-actions is given. With it, the key a runs the suggested ' +
       'command, which shows its own plan and asks for its own confirmation.',
     '--once prints one frame as text. Without a terminal on stdin and stdout, the command behaves like ' +
       '`seq status --watch -o ndjson`.',
@@ -72,7 +72,7 @@ export default class Watch extends SeqCommand {
     'allow-actions': Flags.boolean({
       helpGroup: 'WATCH',
       exclusive: ['once', 'from-bundle'],
-      description: 'let the key a run the suggested seq command',
+      description: 'let the key a run the suggested command',
     }),
   };
   protected readonly kind = 'status';

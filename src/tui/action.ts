@@ -33,7 +33,7 @@ export function suggestedAction({
   const [shown] = stepLines(steps, aim);
   if (shown?.label !== 'next') return { refusal: 'there is no command to run' };
   const step = steps.find((one) => stepLine(one, aim).text === shown.text);
-  if (!isSeq(step)) return { refusal: 'only seq commands run from here; press y to copy this one' };
+  if (!isSeq(step)) return { refusal: 'other programs are not run from here; press y to copy the command' };
   if (step.command === 'run') return { refusal: 'a sequencer must outlive this watch; press y to copy the command' };
   // The command must ask for its confirmation itself.
   return { do: 'run', step: { ...step, flags: { ...step.flags, yes: undefined, confirm: undefined } }, aim };

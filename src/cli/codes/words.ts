@@ -197,7 +197,7 @@ export const WORDS: Record<string, Term[]> = {
       'seq history -o wide',
     ),
     term(
-      'timeline, severity',
+      'timeline',
       'The timeline lists terms, findings, re-admissions and changes by time. EVENT says what happened, SEVERITY ' +
         'is its verdict, and BY is the sequencer that saw it or the operator who caused it.',
       'seq history --since 8h',
