@@ -65,11 +65,11 @@ test('two sequencers with different lists → nobody leads, until one adopts all
   // The records of stopped sequencers are gone after some seconds.
   const c = await until('a start without a record of other lists', async () => {
     const one = await start('c', nodes, ['--adopt-nodes']);
-    const led = await until(
+    const outcome = await until(
       'c to lead or to end',
-      async () => (await one.leads()) ?? (one.ended() === null ? undefined : false),
+      async () => (await one.leads()) ?? (one.ended() === null ? undefined : 'ended'),
     );
-    return led ? one : undefined;
+    return outcome === 'ended' ? undefined : one;
   });
   await until('all nodes to note it', async () =>
     (await configurations(nodes)).every((version) => version === '0.0') ? true : undefined,

@@ -30,7 +30,8 @@ test('case 3: a cluster of three, a sequencer with a list of five → no fork; i
   const b2 = await Link.to(r2);
   await initialise({ r1, r2, r3 });
   const b = await start('b', { r1: b1, r2: b2, r3, r4, r5 });
-  const led = await until('b to lead or to end', async () => (b.ended() === null ? b.leads() : false));
+  const outcome = await until('b to lead or to end', async () => (b.ended() === null ? b.leads() : 'ended'));
+  const led = outcome !== 'ended';
   if (led) {
     await soon(5000, async () => ((await view(r5)).admission === 'admitted' ? true : undefined));
     b1.cut();

@@ -134,11 +134,11 @@ test.each([53, 48, 33])(
 test('the epoch 2^53-2 by hand on one node → the others do not take it over: somebody can always lead', async () => {
   const { servers } = await strayEpoch('9007199254740990');
   const [r1] = servers as [RedisServer];
-  const lifted = await soon(20_000, async () => {
+  const outcome = await soon(20_000, async () => {
     const [one, , three] = await Promise.all(servers.map(view));
-    return three!.epoch < 1e6 && three!.admission === 'admitted' ? false : one!.epoch > 1e6 ? true : undefined;
+    return three!.epoch < 1e6 && three!.admission === 'admitted' ? 'readmitted' : one!.epoch > 1e6 && 'lifted';
   });
-  expect(lifted, `the epoch of r1 is ${(await view(r1)).epoch}`).toBe(false);
+  expect(outcome, `the epoch of r1 is ${(await view(r1)).epoch}`).toBe('readmitted');
 }, 180_000);
 
 test('a stray epoch, and nobody re-admits → nobody follows it; status and doctor name the way out', async () => {
