@@ -141,7 +141,7 @@ export const PUBLIC_FILES = {
   lab: `
     act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
     scenario/catalog scenario/running-lab scenario/stage self state status up`,
-  tui: 'components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
+  tui: 'action components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
   'core/adapters/redis': 'bench-lane follow-name fuel/fuel-node keys node node-certificates rights shared/lines',
   'core/adapters/store': `
     chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,

@@ -11,7 +11,13 @@ import { withLab, type Lab } from '../support/lab.js';
 import { until } from '../support/patience.js';
 import { allOnRoster, cutPower, powerOn } from '../support/power-cuts.js';
 
-const SETTINGS = { eager: true, persist: 'none', ttlMs: 3000, blockTimeMs: 300, runArgs: ['--rest'] } as const;
+const SETTINGS = {
+  eager: true,
+  persist: 'none',
+  ttlMs: 3000,
+  blockTimeMs: 300,
+  runArgs: ['--rest'] as string[],
+} as const;
 const KEYS = ['k1', 'k2', 'k3'];
 
 /** Returns the height of each key. A second call gets the stored receipts. */

@@ -56,7 +56,7 @@ const FINDINGS = {
 export const CHILDREN: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => childFindings(facts) };
 
 /** Replicas usually fail alike. Those that say the same are one finding. */
-function childFindings({ sequencers, lane }: Facts): Observation[] {
+export function childFindings({ sequencers, lane }: Facts): Observation[] {
   const running = sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
   const each = (
     textOf: (child: ChildReport) => string | undefined,

@@ -51,7 +51,7 @@ const FINISH_DEPLOY =
   'or, if the new behaviour is intended, restart each sequencer that still runs the earlier build ' +
   'once with the new build and --trust-state; retries of old items then return the new results';
 
-function stateFindings({ sequencers, leader }: Facts): Observation[] {
+export function stateFindings({ sequencers, leader }: Facts): Observation[] {
   const disputes = sequencers.flatMap(({ id, dispute }) =>
     dispute === undefined || dispute.standing === 'trusted' ? [] : { id, ...dispute },
   );
