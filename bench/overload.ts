@@ -135,7 +135,9 @@ async function compareThroughput(on: Measuring, child: string, mode: string): Pr
   const path = child === 'none' ? '/v1/submit' : '/v1/submit?wait=result';
   // A timer sets the pace of the other rows, so they do not vary and need no warm-up.
   const isCpuBound = mode === 'eager' && child !== 'slow';
-  const seconds = Number(process.env['BENCH_SECONDS'] ?? (isCpuBound ? 1 : on.pick(5.5, 2.5)));
+  // The last block time of a round is only partly used, which distorts a short round of a slow child.
+  const timedSeconds = child === 'slow' && mode === 'timed' ? 15 : on.pick(5.5, 2.5);
+  const seconds = Number(process.env['BENCH_SECONDS'] ?? (isCpuBound ? 1 : timedSeconds));
   const round = ({ urls }: Build): Promise<number> => closedLoop(urls[0] + path, child === 'slow' ? 40 : 500, seconds);
   const ratios: number[] = [];
   await withBuild({ name: '0.4.0', bin: releasedBin(FIFTH), flags }, (old) =>
