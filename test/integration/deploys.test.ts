@@ -7,7 +7,7 @@ import { endAllAfterEach, flagsOf, type LiveSequencer } from '../support/live-se
 import { until } from '../support/patience.js';
 import { ask, Replicas } from '../support/replicas.js';
 import { schemaProblems } from '../support/schemas.js';
-import { newHome, runSeq } from '../support/spawn-seq.js';
+import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
 endAllAfterEach();
 
@@ -66,7 +66,7 @@ test('deploy: changed logic on an empty store → the history in its backup name
   const { height } = await replicas.submit(a, '5');
   // The nodes carry only the records of these.
   for (let item = 10; item < 30; item++) await replicas.submit(a, `${item}`);
-  const child = [process.execPath, 'test/support/deployed-child.mjs'];
+  const child = [process.execPath, join(root, 'test/support', CHILD)];
   await until('the history in the backup', async () => {
     const { stdout } = await runSeq(newHome(), ['replay', '--backup', backup, '-o', 'json', '--', ...child]);
     return JSON.parse(stdout).data?.compared.results > 0 || undefined;
@@ -91,7 +91,7 @@ test('deploy: --trust-state from a snapshot → seq replay passes the build that
   expect(await total(replicas, trusted)).toBe(19);
   trusted.child.kill('SIGTERM');
   await once(trusted.child, 'exit');
-  const replay = ['replay', '--store', replicas.store('a'), '--', process.execPath, 'test/support/deployed-child.mjs'];
+  const replay = ['replay', '--store', replicas.store('a'), '--', process.execPath, join(root, 'test/support', CHILD)];
   expect([(await runSeq(newHome(), [...replay, ...changed])).code, (await runSeq(newHome(), replay)).code]).toEqual([
     0, 1,
   ]);
