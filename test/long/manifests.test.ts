@@ -9,6 +9,7 @@ import { parseAllDocuments } from 'yaml';
 import { freePorts } from '../../src/lab/free-port.js';
 import { makeCertificate, makeCertificates } from '../support/certificates.js';
 import { condaTool } from '../../scripts/conda-tools.mjs';
+import { FIFTH, releasedBin } from '../../scripts/releases.mjs';
 import { DebianHosts, mayDeploy, output, PACKAGE } from '../support/debian-hosts.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { runSeq } from '../support/spawn-seq.js';
@@ -19,8 +20,8 @@ writeFileSync(join(home, 'redis-password'), 'a "hard" $password\n', { mode: 0o60
 writeFileSync(join(home, 'http-token'), 'a-token-of-some-length\n', { mode: 0o600 });
 cpSync(join(home, 'ca.crt'), join(home, 'tls-ca'));
 
-async function seq(line: string): Promise<string> {
-  const { code, stdout, stderr } = await runSeq(home, line.trim().split(/\s+/));
+async function seq(line: string, options: { bin?: string } = {}): Promise<string> {
+  const { code, stdout, stderr } = await runSeq(home, line.trim().split(/\s+/), options);
   expect(code, stderr).toBe(0);
   return stdout;
 }
@@ -80,7 +81,24 @@ describe.skipIf(!server || !client || !etcd)('a Kubernetes API server', () => {
   });
   afterAll(() => started.forEach((child) => child.kill('SIGKILL')));
 
-  test.each([...VARIANTS, '--node-labels app=redis', '--redis-image redis:7', '--redis-image redis:7 --lanes *'])(
+  const variants = [...VARIANTS, '--node-labels app=redis', '--redis-image redis:7', '--redis-image redis:7 --lanes *'];
+  test.each(variants)('kubernetes %s → applies over 0.4.0, and then server-side with another image', async (flags) => {
+    const namespace = `variant-${variants.indexOf(flags)}`;
+    const print = `service print kubernetes --namespace ${namespace}`;
+    await kubectl(`create namespace ${namespace}`);
+    writeFileSync(file, await seq(`${print} ${flags}`, { bin: releasedBin(FIFTH) }));
+    await kubectl(`apply -f ${file}`);
+    for (const [image, apply] of [
+      ['seqctl:1', 'apply'],
+      ['seqctl:2', 'apply --server-side --force-conflicts'],
+    ]) {
+      writeFileSync(file, await seq(`${print} --image ${image} ${flags}`));
+      await kubectl(`${apply} -f ${file}`);
+      const images = `get statefulset/seq-prod -n ${namespace} -o jsonpath={.spec.template.spec.containers[*].image}`;
+      expect(await kubectl(images)).toBe(`${image} ${image}`);
+    }
+  });
+  test.each(variants)(
     'kubernetes %s → taken without a warning, and so is the command of its comment',
     async (flags) => {
       const text = await seq(`service print kubernetes ${flags}`);
