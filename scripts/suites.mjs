@@ -139,6 +139,7 @@ export const LONG = {
   'test/terminal/watch-changes.test.ts': LEASES,
   'test/terminal/watch-cost.test.ts': 'measures what the screen costs',
   'test/terminal/watch-crowd.test.ts': COMBINATIONS,
+  'test/terminal/watch-incident.test.ts': LEASES,
   'test/terminal/watch-live.test.ts': LEASES,
   'test/rehearsal/rehearsal.test.ts': SEARCH,
   'test/sim/lanes/lanes.test.ts': SEARCH,
