@@ -98,10 +98,17 @@ test('runbook: run a drill; its store and its own backup then meet production â†
     return { r1: await server(), r2: await server(), r3: await server() };
   };
   const [nodes, spare] = [await guarded('prod-secret'), await guarded('drill-secret')];
-  const password = ['--password-file', at('prod-secret')];
-  await initialise(nodes, ['--auto-recover', ...password]);
-  const a = await start('seq-a', nodes, password, at('stores/a'));
-  const receipt = await until('a receipt', () => a.submit('order-1'));
+  await runSeq(home, ['context', 'set', 'live', ...flagsOf(nodes), '--password-file', at('prod-secret')]);
+  const live = ['-c', 'live', '--node-timeout', '1s'];
+  expect(await runSeq(home, ['cluster', 'init', '--auto-recover', ...live])).toMatchObject({ code: 0 });
+  const a = startSequencer(home, [...live, '--ttl', '5s', '--store', at('stores/a'), '--http', '127.0.0.1:0']);
+  afterTest(() => a.child.kill('SIGKILL'));
+  const submit = (to: string, key: string) =>
+    until('a receipt', async () => {
+      const answer = await fetch(`${to}/v1/submit`, { method: 'POST', body: key, headers: { 'idempotency-key': key } });
+      return answer.ok ? ((await answer.json()) as { height: number }) : undefined;
+    });
+  const receipt = await submit(await a.url(), 'order-1');
   await runSeq(home, ['backup', 'create', at('backup'), '--store', at('stores/a')]);
   const url = await follow('Run a drill', home, nodes, undefined, {
     ...Object.fromEntries(Object.values(spare).map((server, index) => [`DRILL${index + 1}:PORT`, server.url])),
@@ -110,20 +117,17 @@ test('runbook: run a drill; its store and its own backup then meet production â†
   });
   expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 
-  await until(
-    'a test item',
-    async () => (await fetch(`${url}/v1/submit`, { method: 'POST', body: 'x' })).ok || undefined,
-  );
+  await submit(url, 'test-item');
   await runSeq(home, ['backup', 'create', at('drill-backup'), '--store', at('stores/drill')]);
   await runSeq(home, ['backup', 'restore', at('drill-backup'), '--store', at('stores/again')]);
   for (const store of ['stores/drill', 'stores/again']) {
-    const refused = await runSeq(home, ['run', '--id', 'drill', '--store', at(store), ...flagsOf(nodes), ...password]);
+    const refused = await runSeq(home, ['run', '--id', 'drill', '--store', at(store), ...live, '--ttl', '5s']);
     expect([refused.code, refused.stderr]).toEqual([76, expect.stringMatching(/CHAIN_MISMATCH.*other servers/s)]);
   }
-  expect(await until('the same receipt', () => a.submit('order-1'))).toMatchObject({ height: receipt.height });
+  expect(await submit(await a.url(), 'order-1')).toMatchObject({ height: receipt.height });
 });
 
-test('a copied store starts beside dumps of production â†’ it uses no unlisted address, and forwards no item', async () => {
+test('a copied store starts beside dumps of production â†’ it uses no unlisted address, and commits no item', async () => {
   const { home, nodes, stop } = await running();
   await stop();
   cpSync(join(home, 'stores/a'), join(home, 'stores/copy'), { recursive: true });

@@ -110,8 +110,13 @@ export class AddressScope {
     port.call = <C extends NodeCall>(call: C, limitMs: number): Promise<ReplyTo<C>> => {
       if (call.script !== 'inspect' || !this.isLearning) return send(call, limitMs);
       return send(call, limitMs).then((reply) => {
-        if (reply.outcome === 'accepted') this.learn(port.url, reply.value as NodeView);
-        return reply;
+        if (reply.outcome !== 'accepted') return reply;
+        const view = reply.value as NodeView;
+        this.learn(port.url, view);
+        if (!this.store.isConfined || this.hasAdmittedNode) return reply;
+        // A fresh dump also has the lease and the address of production's leader, to which items would be forwarded.
+        const sequencers = view.sequencers.map((sequencer) => ({ ...sequencer, url: '' }));
+        return { ...reply, value: { ...view, sequencers } } as ReplyTo<C>;
       });
     };
   }
