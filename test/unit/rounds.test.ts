@@ -30,7 +30,7 @@ function called() {
     now: { id: 'b', joined: true, round: 1, roster },
     keep: async (next: never) => void (own.now = next),
   };
-  const chain = { cluster: 'c.1', head: () => ({ height, hash: `hash-${height}` }) };
+  const chain = { cluster: 'c.1', head: () => ({ height, hash: `hash-${height}` }), range: () => [] };
   const host = {
     settings: {},
     ports: { clock: { now: () => 0 }, log: { line: () => undefined } },

@@ -26,7 +26,7 @@ const FINDINGS = {
       ],
       todo: [
         'copy the stores of both chains, and do not yet empty any of them or run `seq store forget`',
-        'seq status prints one recovery command for each chain; run the command for the chain that you ' +
+        '`seq status` prints one recovery command for each chain; run the command for the chain that you ' +
           'want to keep (docs/RECOVERY.md)',
         'then give empty stores to the sequencers of the discarded chain, and have clients resubmit the lost items',
       ],
