@@ -1,7 +1,7 @@
 // `seq trace` asks the leader's queue, because an item stays there after its caller has got 504.
 import { expect, test } from 'vitest';
 import { traceResult } from '../../src/cli/present/trace.js';
-import { startHttpServer } from '../../src/core/adapters/serve/server.js';
+import { startHttpServer } from '../support/http-server.js';
 import { traceItem } from '../../src/core/inspect/report/trace.js';
 import { VirtualCluster } from '../support/virtual-cluster.js';
 
