@@ -13,7 +13,8 @@ test('every signer is down → status gives the reason, and a waiting item is co
   const signer = ['sh', '-c', 'test -e "$0" && exit 7; cksum', down];
   const runArgs = ['--producer', 'exec', '--', process.execPath, join(root, 'examples/signer.mjs'), ...signer];
   await withLab({ ttlMs: 3000, blockTimeMs: 250, runArgs }, async (lab) => {
-    const seq = (...args: string[]) => runSeq(home, [...args, ...lab.nodeFlags, '--node-timeout', '2s', '-o', 'json']);
+    const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+    const seq = (...args: string[]) => runSeq(home, [...args, ...nodes, '--node-timeout', '2s', '-o', 'json']);
     await lab.waitForLeader();
     writeFileSync(down, '');
     await eventually(async () => {
