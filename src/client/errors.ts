@@ -23,7 +23,8 @@ const NEXT: Partial<Record<ErrorCode, string[]>> = {
     "pass another `token`, or add the missing scope to this token's line in the token file of the " + 'sequencers',
   ],
   ITEM_SET_ASIDE: [
-    'change the item, or fix the producer (the child process that builds blocks) and submit it again after 30 s or more',
+    'change the item, or fix the producer (the child process that builds blocks) ' +
+      'and submit it again after 30 s or more',
   ],
   WRONG_CLUSTER: ['list only sequencers of one cluster in `urls`', 'or omit `cluster` and `lane`'],
   LANE_NOT_FOUND: ['select a lane with `lane` (GET /v1/lanes lists them)'],

@@ -37,7 +37,8 @@ export function volumeWarnings({ env }: Service, volumeBytes: number): string[] 
   if (keep?.unit !== 'bytes' || keep.amount <= volumeBytes * MAX_KEEP_SHARE) return [];
   return [
     `keep is ${keep.text}, but each sequencer's volume is ${formatQuantity(volumeBytes)}, so the volume can fill up. ` +
-      `Lower keep to three quarters of the volume, or pass --volume-size ${Math.ceil(keep.amount / MAX_KEEP_SHARE / 2 ** 30)}Gi`,
+      'Lower keep to three quarters of the volume, or pass ' +
+      `--volume-size ${Math.ceil(keep.amount / MAX_KEEP_SHARE / 2 ** 30)}Gi`,
   ];
 }
 

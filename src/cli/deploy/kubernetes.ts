@@ -83,7 +83,7 @@ function secretCommand({ name, secrets }: Service, namespace: string): string[] 
   ];
 }
 
-/** For `kubectl exec`. When a sequencer exits, as it does in a recovery, every process of its own container is killed. */
+/** For `kubectl exec`. When a sequencer exits, as in a recovery, every process of its own container is killed. */
 function toolsContainer({ name }: Service, { image }: KubernetesOptions) {
   return {
     name: 'tools',

@@ -28,7 +28,7 @@ export interface Archive extends BlockCopy {
 const CHUNK_BYTES = 16 * 1024 * 1024;
 
 /**
- * Yields the first of `ranges` that the archives can supply together. If they can supply none, `toError` gets the failure
+ * Yields the first of `ranges` that the archives can supply together. If there is none, `toError` gets the failure
  * of the last range. An abort ends the read without an error.
  */
 export async function* readArchives(

@@ -81,7 +81,7 @@ export class Batcher {
     return batch.items > 1 && batch.bytes > this.#size.bytes;
   }
 
-  /** The outcome of this batch is unknown. After so long, the lane may be too slow to commit that many items in time. */
+  /** This batch's outcome is unknown. After so long, the lane may be too slow to commit that many items in time. */
   unconfirmed({ items }: BatchSize, tookMs: number): void {
     if (tookMs <= SLOW_MS / 2) return;
     this.#size = { ...this.#size, items: Math.min(this.#size.items, items, UNCONFIRMED_ITEMS) };

@@ -23,7 +23,8 @@ export function droppedCommits(scene: Scene, chain: Chain): Doubt[] {
   const height = views.map(({ head }) => head).sort((a, b) => b - a)[scene.quorum - 1] ?? 0;
   const isKept = views.some(({ head, headHash }) => head >= height && hashAt(chain, head) === headHash);
   if (height === 0 || isKept || scene.roster?.fork !== undefined) return [];
-  const text = `a quorum of nodes still votes and holds block ${height}, which the chain being recovered does not continue`;
+  const text =
+    `a quorum of nodes still votes and holds block ${height}, ` + 'which the chain being recovered does not continue';
   const holder = { name: `the chain of generation ${scene.newest} on the nodes`, aboveHeight: 0 };
   return [doubt('contradiction', text, { holder })];
 }

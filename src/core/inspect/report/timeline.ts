@@ -59,7 +59,8 @@ function termStart(term: Term, previous: Term | undefined): TimelineEntry[] {
   if (term.trimmed || term.copied) return [];
   const isRenewal = previous?.endCause === 'renewal' && previous.leader === leader;
   const gap = gapBeforeMs === null ? '' : `, ${formatDuration(gapBeforeMs)} after the previous block`;
-  const text = `${leaderName(term)} ${isRenewal ? `continued in epoch ${epoch}` : `began to lead in epoch ${epoch}${gap}`}`;
+  const action = isRenewal ? `continued in epoch ${epoch}` : `began to lead in epoch ${epoch}${gap}`;
+  const text = `${leaderName(term)} ${action}`;
   return [{ at, kind: 'term', phase: 'began', severity: 'OK', code: '', subject: leader, text, by: '' }];
 }
 

@@ -38,7 +38,7 @@ interface Share {
   standby: number;
   /** False: nothing shows that its process runs. */
   alive: boolean;
-  /** The free space on the disk of its store, if possible from a busy lane, because the record of an idle one is old. */
+  /** Free space on the store's disk, if possible from a busy lane, because the record of an idle one is old. */
   storeFreeBytes?: number;
 }
 

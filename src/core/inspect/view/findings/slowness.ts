@@ -77,7 +77,8 @@ const FINDINGS = {
       ],
       todo: [
         'after a burst, wait until the queue has drained',
-        'if the blocks are full, use --eager or a shorter --block-time, or run `seq cluster set --max-block-bytes SIZE`',
+        'if the blocks are full, use --eager or a shorter --block-time, or run ' +
+          '`seq cluster set --max-block-bytes SIZE`',
         'otherwise submit fewer items, or speed up the stage that the message names',
       ],
     },
@@ -100,7 +101,8 @@ const FINDINGS = {
     check: 'leader',
     explanation: {
       meaning:
-        'A follower can no longer forward submissions to the leader, or takes much longer for them than the leader does.',
+        'A follower can no longer forward submissions to the leader, or takes much longer for them ' +
+        'than the leader does.',
       causes: [
         'the network or a proxy between the sequencers is slow or broken',
         'a token or certificate was changed on only one of the sequencers',

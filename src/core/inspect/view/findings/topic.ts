@@ -94,7 +94,7 @@ export interface RuleContext {
 
 export interface Topic<Declared extends Declarations = Declarations> {
   findings: Declared;
-  /** Pure and cheap, because it runs for every lane of a fleet. Absent when verdict.ts calls the topic's rule itself. */
+  /** Pure and cheap, because it runs for every lane of a fleet. Absent when verdict.ts calls the rule itself. */
   rule?: (context: RuleContext) => Observation[];
 }
 
