@@ -32,6 +32,8 @@ test.each([
     await first.line(/b must also report/);
     const second = await run(nodes, lanes, newStore(), JOINT, {}, 'b');
     await first.line(/^created cluster/);
+    // A new store can lead only after a running member has recorded it.
+    if (lane.length === 0) await second.line(/store is registered for automatic recovery/);
     await first.stop();
     if (lanes === ALL) await done(nodes, 'lane', 'add', 't1');
     await second.submit('t1', 'k');
