@@ -129,6 +129,19 @@ export function itemRefusedFault(name: string, why: string): Fault {
   };
 }
 
+export function itemSetAsideFault(name: string, why: string): Fault {
+  return {
+    code: 'ITEM_SET_ASIDE',
+    exit: EXIT.data,
+    message: `${name} was set aside, and later items may already be in the chain`,
+    why,
+    next: [
+      advice('change the item, or fix the child process and wait 30 s or more; then submit that item separately'),
+      advice('to see which of the other items are in the chain, run seq stream tail --items'),
+    ],
+  };
+}
+
 export function itemChangedFault(name: string): Fault {
   return {
     code: 'USAGE',

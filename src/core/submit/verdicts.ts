@@ -15,6 +15,7 @@ import {
   accessFault,
   bodyTooLargeFault,
   itemRefusedFault,
+  itemSetAsideFault,
   itemTooLargeFault,
   keyConflictFault,
   laneRemovedFault,
@@ -83,6 +84,7 @@ export function faultOf({ problem, code = '', error }: Miss, call: Call, item: O
   if (code === 'ITEM_TOO_LARGE') return itemTooLargeFault(name, item.bytes, problem);
   if (code === 'BODY_TOO_LARGE') return bodyTooLargeFault(name, item.bytes, problem);
   if (code === 'ITEM_REFUSED') return itemRefusedFault(name, error?.why ?? problem);
+  if (code === 'ITEM_SET_ASIDE') return itemSetAsideFault(name, problem);
   if (code === 'LANE_REMOVED') return laneRemovedFault(url);
   if (code === 'TOKEN_SCOPE') return scopeFault(url, problem);
   return accessFault(code, [{ url }], problem) ?? refusedFault(url, name, code, problem, error?.facts['next']);
