@@ -185,6 +185,15 @@ test('inspect: the leader finds an unknown server at the old address of a node â
   expect(findings).toMatchObject([{ code: 'NODE_DOWN', cause: { code: 'ADDRESS_UNCONFIRMED' } }]);
 });
 
+test.each([
+  ['no sequencer runs', [], 0],
+  ['the sequencer is not ready', [announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its child' } })], -1],
+])('inspect: no leader, different epochs, and %s â†’ the place of epoch heal among the steps', (_, sequencers, at) => {
+  const { next } = shown('-x9@3 -x9@3 -x9@2', said(sequencers));
+  expect(next.length).toBeGreaterThan(1);
+  expect(next.at(at)).toMatchObject({ command: 'epoch heal' });
+});
+
 describe('inspect: is the leader alive, can anybody take over, can these locks be leases?', () => {
   // prettier-ignore
   test.each([

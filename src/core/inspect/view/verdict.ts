@@ -22,8 +22,12 @@ export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   // they would be pointless after the steps that start a sequencer.
   const remedies =
     judgement.reasonCode === 'NO_LEADER' ? availability.flatMap(({ next }) => next.filter(isRemedy)) : [];
+  // Differing epochs never keep a running sequencer from leading, so healing them must not hide the real step.
+  const isRunning = facts.sequencers.some(({ alive, role }) => alive && role !== 'stopping');
+  const first = remedies.filter((step) => !(isRunning && isSeq(step, 'epoch heal')));
+  const next = distinct([...first, ...judgement.next, ...remedies]);
   const serviceFindings = service.length === 0 ? undefined : judgeFindings(service, '').findings;
-  return { untoldFailures, serviceFindings, notices, ...judgement, next: distinct([...remedies, ...judgement.next]) };
+  return { untoldFailures, serviceFindings, notices, ...judgement, next };
 }
 
 function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
