@@ -9,7 +9,8 @@ import { given } from '../../src/core/base/steps.js';
 import { gather } from '../../src/core/change/recovery/gather.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import { carryOut } from '../../src/core/change/recovery/recover.js';
-import { recoveryExpectation, type Block, type NodeCall } from '../../src/core/protocol/types.js';
+import { makeBlock } from '../../src/core/format/block.js';
+import { recoveryExpectation, type NodeCall } from '../../src/core/protocol/types.js';
 import { quorumOf } from '../../src/core/protocol/quorum.js';
 import { newNodeState, type MemoryNodeState } from '../support/memory-node.js';
 import { NODE_IDS, type Open, type ProcessConfig, type Request, type World } from './processes.js';
@@ -20,8 +21,9 @@ const LEADER = 'seq-1/1';
 const SUCCESSOR = 'seq-2/2';
 const NONCE = 'nonce-1';
 const NO_DATA = new Uint8Array(0);
-const FIRST: Block = { height: 1, hash: '1'.repeat(64), parent: GENESIS, timestamp: 0, data: NO_DATA };
-const SECOND: Block = { height: 2, hash: '2'.repeat(64), parent: FIRST.hash, timestamp: 0, data: NO_DATA };
+// A recovery copies only blocks that match their hashes.
+const FIRST = makeBlock({ height: 1, parent: GENESIS, timestamp: 0, data: NO_DATA });
+const SECOND = makeBlock({ height: 2, parent: FIRST.hash, timestamp: 0, data: NO_DATA });
 
 /** A rule of the recovery that is broken on purpose. */
 export type RecoveryBreak = '' | 'moved-nodes-are-marked';
