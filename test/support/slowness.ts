@@ -37,10 +37,10 @@ export async function loadStatus(lab: Lab, ...flags: string[]): Promise<LoadStat
   return (await lab.ask(['status', ...flags])) as LoadStatus;
 }
 
-/** Lets the process run for 60 ms in every 600 ms, like a tight CPU limit. Returns a function that ends that. */
+/** Lets the process run for 60 ms in every 480 ms, like a tight CPU limit. Returns a function that ends that. */
 export function starve(pid: number): () => void {
   let tick = 0;
-  const timer = setInterval(() => process.kill(pid, tick++ % 10 === 0 ? 'SIGCONT' : 'SIGSTOP'), 60);
+  const timer = setInterval(() => process.kill(pid, tick++ % 8 === 0 ? 'SIGCONT' : 'SIGSTOP'), 60);
   return () => {
     clearInterval(timer);
     process.kill(pid, 'SIGCONT');

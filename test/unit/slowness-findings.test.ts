@@ -91,3 +91,8 @@ test('the load line of a fleet names the lanes whose callers wait longest, with 
   ];
   expect(fleetLoadText(lanes)).toBe('1250 items/s, slowest stuck 4s, busy 8.4ms; unknown in 1 of 4 lanes');
 });
+
+test('a late renewal of the lease is blamed only on the CPU of the leader', () => {
+  const causes = evaluate(reports(['cpu']), reports(['cpu'])).map(({ explains }) => explains);
+  expect(causes).toEqual([['LEASE_CLOSING'], undefined]);
+});

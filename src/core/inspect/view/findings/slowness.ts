@@ -146,10 +146,14 @@ function slownessFindings(facts: Facts): Observation[] {
   const leader = running.find(({ id }) => id === facts.leader?.id);
   if (leader === undefined) return running.flatMap((one) => hostFindings(one, one.id, []));
   const standbys = running.filter((one) => one !== leader);
-  return [
+  const ofLeader = [
     ...hostFindings(leader, `the leader ${leader.id}`, handOverSteps(leader, standbys, facts.lane)),
     ...slowNodes(leader, facts),
     ...slowChild(leader),
+  ];
+  return [
+    // A leader renews its lease with each block, so a leader that rarely runs renews it late.
+    ...ofLeader.map((one): Observation => (one.code === 'CPU_STARVED' ? { ...one, explains: ['LEASE_CLOSING'] } : one)),
     ...backlog(leader),
     ...standbys.flatMap((one) => [...hostFindings(one, `the standby ${one.id}`, []), ...forwarding(one, leader)]),
     ...running.flatMap(failingSubmissions),
