@@ -175,7 +175,8 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   if (known === undefined)
     return [
       'this recovery resets the list of stores that automatic recovery waits for (the roster), so ' +
-        `every earlier store is forgotten. ${FORK_REMEDIES}`,
+        `every earlier store is forgotten. ${FORK_REMEDIES}. ` +
+        "In a restore drill, leave production's stores and nodes as they are",
     ];
   const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
   if (absent.length === 0) return [];

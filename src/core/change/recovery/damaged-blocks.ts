@@ -92,7 +92,7 @@ export function describeDamage(stores: readonly StoreEvidence[]): string[] {
   return stores.flatMap(({ id, damaged = [] }) =>
     [...new Set(damaged.map(({ suppliedBy }) => suppliedBy))].map((supplier) => {
       const subject = blocksAre(damaged.filter(({ suppliedBy }) => suppliedBy === supplier));
-      const outcome = supplier ? `${supplier} has an intact copy` : 'the recovery could not read an intact copy';
+      const outcome = supplier ? `${supplier} has an intact copy` : 'no intact copy has been read yet';
       return `${subject} damaged in the store of ${id}, and ${outcome}`;
     }),
   );

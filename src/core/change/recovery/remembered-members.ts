@@ -59,7 +59,9 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
   const shared = planned.members.filter(({ id, url }) => memberOf(stored, id)?.url === url).length;
   // Other servers are no older list. Neither may one exchanged node be: a store of release 0.2.0 has kept no change.
   const isOlder = shared > 0 && (shared === planned.members.length || unlisted.length >= quorumFor(stored!));
-  const remedy = advice(`if these nodes are still members, add them to your node list: ${listed}`);
+  const remedy = advice(
+    `if these nodes are still members, and this is not a restore drill, add them to your node list: ${listed}`,
+  );
   const current = members.map(({ id, url }) => ({ id, url: memberOf(planned, id)?.url ?? url }));
   return [doubt('unread', text, isOlder ? { holder, members: current } : { holder, remedy })];
 }
