@@ -48,7 +48,7 @@ export const FAULTS = {
   'drill-heartbeat-merged': [['nodes/roster-posts.ts', "originOf(post) === 'local'", 'true']],
   'later-generation-trusted': [['nodes/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
   'other-addresses-trusted': [['nodes/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
-  'copy-leaves-its-list': [['nodes/address-scope.ts', '!this.store.isConfined ||', 'true ||']],
+  'copy-leaves-its-list': [['nodes/address-scope.ts', 'return !this.store.isConfined ||', 'return true ||']],
   'dump-frees-copy': [['nodes/address-scope.ts', "admission !== 'admitted' ||", '']],
   'restart-frees-copy': [['host/start/copied-store.ts', 'nodeList?.isCopy ??', '']],
   'fleet-never-added': [

@@ -93,13 +93,19 @@ const MENDED = [
   ['a restored store starts twice on dumps of production', 302],
 ] as const;
 
-describe('rehearsal', () => {
+/** One process runs a batch, which must end before the test runner takes the suite for hung. */
+const BATCH_STORIES = 26;
+const batches = Array.from({ length: Math.ceil(MENDED.length / BATCH_STORIES) }, (_, at) => ({
+  stories: MENDED.slice(at * BATCH_STORIES, (at + 1) * BATCH_STORIES),
+}));
+
+describe.each(batches)('rehearsal', ({ stories }) => {
   let printed: string;
   beforeAll(async () => {
-    printed = await rehearse('--only', MENDED.map(([, seed]) => seed).join(), '--whole');
+    printed = await rehearse('--only', stories.map(([, seed]) => seed).join(), '--whole');
   }, 300_000);
 
-  test.each(MENDED)('%s → it ends well', (_, seed) => {
+  test.each(stories)('%s → it ends well', (_, seed) => {
     expect(printed).toMatch(/^\d+ passed, \d+ failed$/m);
     expect(printed).not.toContain(`seed ${seed} fails`);
   });
