@@ -56,3 +56,11 @@ test('doctor and node list: a round trip fits the node timeout, but a connect do
   );
   await eventually(async () => expect((await seq(nodes, 'doctor')).data).toMatchObject({ nodesChecked: 1 }));
 });
+
+test('node list: a server with a password is at maxclients → the limit is named', async () => {
+  const server = await redis(['--maxclients', '1']);
+  await client(server).config('SET', 'requirepass', 'secret');
+  const args = ['node', 'list', ...flagsOf({ r1: server }), '--node-timeout', '5s', '--json'];
+  const { stdout } = await runSeq(newHome(), args, { env: { SEQ_PASSWORD: 'secret' } });
+  expect(stdout).toContain('maxclients');
+});

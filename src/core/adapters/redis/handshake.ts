@@ -16,15 +16,18 @@ export async function handshake(client: Wire, settings: Endpoint & Login): Promi
   const username = settings.username ?? settings.address.username;
   const password = settings.password ?? settings.address.password;
   const sent: Promise<unknown>[] = [];
-  if (password !== undefined)
-    sent.push(
-      client
-        .send('auth', username === undefined ? [password] : [username, password])
-        .catch((error: unknown) => refusePassword(error, password, settings.passwordFile)),
-    );
-  if (settings.address.db !== 0) sent.push(client.send('select', [settings.address.db]));
-  if (settings.sentinel !== undefined) sent.push(assertMaster(client));
-  sent.push(client.send('ping', []));
+  // A server at maxclients closes the connection, and a second write would fail before its error is read.
+  client.together(() => {
+    if (password !== undefined)
+      sent.push(
+        client
+          .send('auth', username === undefined ? [password] : [username, password])
+          .catch((error: unknown) => refusePassword(error, password, settings.passwordFile)),
+      );
+    if (settings.address.db !== 0) sent.push(client.send('select', [settings.address.db]));
+    if (settings.sentinel !== undefined) sent.push(assertMaster(client));
+    sent.push(client.send('ping', []));
+  });
   const results = await Promise.allSettled(sent);
   for (const result of results) if (result.status === 'rejected') throw result.reason;
   const pong = (results[results.length - 1] as PromiseFulfilledResult<unknown>).value;
