@@ -139,6 +139,7 @@ test.for(Object.entries(STATES))(
           const status = await read();
           return codes.every((code) => status.found.includes(code)) && status;
         });
+        if (laneOf(lab) !== '') expect(await loadStatus(lab)).toMatchObject({ verdict: 'WARN' });
         const lines = findings.map(({ reason, next }) => `${reason} → ${next[0]}`);
         console.log(
           [`${name}: named after ${Math.round(performance.now() - startedAt)} ms`, loadText(load), ...lines].join('\n'),

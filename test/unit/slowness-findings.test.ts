@@ -96,3 +96,18 @@ test('a late renewal of the lease is blamed only on the CPU of the leader', () =
   const causes = evaluate(reports(['cpu']), reports(['cpu'])).map(({ explains }) => explains);
   expect(causes).toEqual([['LEASE_CLOSING'], undefined]);
 });
+
+const BEHIND = { child: { behind: 'it has applied block 1 of 9' } } as Row;
+
+test.each<[string, Row, string[] | undefined]>([
+  ['its own child', HEALTHY, ['PRODUCER_BEHIND']],
+  ["the leader's child too", BEHIND, undefined],
+])("a standby's disk is slow, and %s is behind → what the disk explains", (_, leader, explains) => {
+  expect(evaluate(leader, { ...reports(['disk']), ...BEHIND })[0]!.explains).toEqual(explains);
+});
+
+test('the load line shows results that come long after their receipts', () => {
+  expect(loadText({ ...IDLE_LOAD, itemsPerSecond: 8, latency: { receipt: took(5), result: took(7000) } })).toMatch(
+    /results 7(\.0)?s/,
+  );
+});

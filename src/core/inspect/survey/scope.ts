@@ -13,6 +13,7 @@ import type { Fleet, Listing } from './fleet.js';
 import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/recovered.js';
 import { type OpenCluster, askingOf } from '../../nodes/found-cluster.js';
 import type { StartCommands } from '../view/cluster-view.js';
+import { declarationOf } from '../view/findings/registry.js';
 
 export interface OtherLanes extends Outside {
   /** Null: there was no time to read them. */
@@ -131,8 +132,8 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       coverage,
     );
     const { verdict, reasonCode, reason, next } = survey.whole;
-    // A lane with a warning commits.
-    const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING';
+    // A lane with a warning commits. Harm to callers counts all the same, because a fleet's callers use these lanes.
+    const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING' && declarationOf(reasonCode)?.kind !== 'service';
     const state = own === 'OK' ? 'is healthy' : 'commits';
     const why = `the default lane ${state}, but the other lanes are ${verdict}; ${reason}`;
     const judgement = { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] };

@@ -24,11 +24,13 @@ export function loadText(load: LoadSummary | null): string {
   if (load === null) return 'unknown';
   const { itemsPerSecond, latency, waitingItems, oldestWaitingMs, refused, unknown } = load;
   const { receipt } = latency;
+  const resultMs = latency.result?.p99Ms ?? 0;
   // Items that have waited no longer than usual are not worth the space.
   const isOverdue =
     waitingItems > 0 && oldestWaitingMs >= (receipt?.p50Ms ?? 0) && (!receipt || oldestWaitingMs > 1000);
   const problems = [
     ...(isOverdue ? [`${waitingItems} waiting (oldest ${latencyText(oldestWaitingMs)})`] : []),
+    ...(resultMs > 1000 ? [`results ${latencyText(resultMs)} later`] : []),
     ...(refused > 0 ? [`${refused} refused`] : []),
     ...(unknown > 0 ? [`${unknown} unknown`] : []),
   ];

@@ -155,9 +155,17 @@ function slownessFindings(facts: Facts): Observation[] {
     // A leader renews its lease with each block, so a leader that rarely runs renews it late.
     ...ofLeader.map((one): Observation => (one.code === 'CPU_STARVED' ? { ...one, explains: ['LEASE_CLOSING'] } : one)),
     ...backlog(leader),
-    ...standbys.flatMap((one) => [...hostFindings(one, `the standby ${one.id}`, []), ...forwarding(one, leader)]),
+    ...standbys.flatMap((one) => [...standbyFindings(one, running), ...forwarding(one, leader)]),
     ...running.flatMap(failingSubmissions),
   ];
+}
+
+/** A child gets only synced blocks, so a slow disk makes a healthy child look slow. */
+function standbyFindings(standby: SequencerRow, running: readonly SequencerRow[]): Observation[] {
+  const isOnlyOneBehind = running.every((one) => (one.child?.behind !== undefined) === (one === standby));
+  return hostFindings(standby, `the standby ${standby.id}`, []).map((found) =>
+    found.code === 'DISK_SLOW' && isOnlyOneBehind ? { ...found, explains: ['PRODUCER_BEHIND'] } : found,
+  );
 }
 
 function hasProblem({ load, diskLow, lostLeaders }: SequencerRow): boolean {
@@ -224,7 +232,7 @@ function slowNodes({ id, load }: SequencerRow, facts: Facts): Observation[] {
     (commitMs === undefined
       ? 'commits are slow whenever their quorum needs a slow node'
       : `a commit on the nodes takes up to ${latencyText(commitMs)}`);
-  const step = advice(`check the load of ${names}, and the network links from ${id}`);
+  const step = advice(`check the load and the disks of ${names}, and the network links from ${id}`);
   return [observed('NODES_SLOW', reason, slow, [step, seq('doctor')])];
 }
 
