@@ -143,7 +143,8 @@ async function compareThroughput(on: Measuring, child: string, mode: string): Pr
   await withBuild({ name: '0.4.0', bin: releasedBin(FIFTH), flags }, (old) =>
     withBuild({ flags }, async (now) => {
       for (let left = isCpuBound ? on.pick(12, 4) : 1; left > 0; left--) {
-        const [before, after] = [await round(old), await round(now)];
+        const before = await round(old);
+        const after = await round(now);
         on.say(`0.4.0: ${Math.round(before)} items/s, this build: ${Math.round(after)}`);
         ratios.push(after / before);
       }

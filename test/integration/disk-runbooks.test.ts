@@ -97,7 +97,8 @@ test('runbook: run a drill; its store and its own backup then meet production â†
     const server = () => redis(['--requirepass', password]);
     return { r1: await server(), r2: await server(), r3: await server() };
   };
-  const [nodes, spare] = [await guarded('prod-secret'), await guarded('drill-secret')];
+  const nodes = await guarded('prod-secret');
+  const spare = await guarded('drill-secret');
   await runSeq(home, ['context', 'set', 'live', ...flagsOf(nodes), '--password-file', at('prod-secret')]);
   const live = ['-c', 'live', '--node-timeout', '1s'];
   expect(await runSeq(home, ['cluster', 'init', '--auto-recover', ...live])).toMatchObject({ code: 0 });

@@ -15,7 +15,7 @@ export interface BlockStep {
 }
 
 /** A string is a command of the test's own, which prepares the next block or checks the effect of the last one. */
-export type Step = string | BlockStep;
+type Step = string | BlockStep;
 
 export interface Session {
   name: string;

@@ -30,7 +30,8 @@ test.each([
   ['a copy beside a drill that was recovered meanwhile', true, 'admitted', 'c.2', 'new', false, 'http://leader'],
 ])('address scope: %s', async (_, isConfined, admission, cluster, member, usesOld, leaderUrl) => {
   const { open } = scopeBeside(isConfined, admission, cluster, member);
-  const [listed, old] = [open('listed'), open('old')];
+  const listed = open('listed');
+  const old = open('old');
   expect(await inspect(listed)).toMatchObject({ value: { sequencers: [{ url: leaderUrl }] } });
   expect((await inspect(old)).outcome).toBe(usesOld ? 'accepted' : 'unknown');
   listed.moveTo!('old');

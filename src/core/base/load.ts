@@ -12,7 +12,7 @@ export const RECEIPT_STAGES = ['queue', 'child', 'nodes', 'disk'] as const;
 export const LATENCY_NAMES = ['receipt', ...RECEIPT_STAGES, 'sync', 'forward', 'result'] as const;
 export type LatencyName = (typeof LATENCY_NAMES)[number];
 
-export interface Percentiles {
+interface Percentiles {
   p50Ms: number;
   p99Ms: number;
 }

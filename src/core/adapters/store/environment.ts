@@ -39,6 +39,8 @@ export interface Opening {
 }
 
 const BINARY = { encoding: 'binary', keyEncoding: 'binary' } as const;
+/** lmdb reads this option, but its types do not declare it. */
+const PERMISSIONS = { permissionsMode: STORE_FILE_MODE };
 /** Ends the name of the lane in a key. No lane's name contains it. */
 const END = 0;
 /** Keys that one transaction removes when a table is cleared. */
@@ -81,8 +83,7 @@ function openTables(dir: string, path: string): Tables {
       overlappingSync: false,
       maxDbs: 8,
       mapSize: room.bytes,
-      // lmdb reads this option, but its types do not declare it.
-      ...{ permissionsMode: STORE_FILE_MODE },
+      ...PERMISSIONS,
       ...BINARY,
     });
     try {

@@ -9,7 +9,10 @@ import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { PowerCut } from './power-cut.js';
 
-/** findings/registry.ts adds the codes that the topics declare. */
+/**
+ * findings/registry.ts adds the codes that the topics declare, which needs this export.
+ * @public
+ */
 export interface ReasonCodes {
   healthy: 'OK';
 }

@@ -8,7 +8,7 @@ import type { AbsentSequencer } from '../presence.js';
 import type { Facts } from './facts.js';
 
 /** The text of `seq explain CODE` and of docs/CODES.md. */
-export interface Explanation {
+interface Explanation {
   meaning: string;
   causes: string[];
   todo: string[];
