@@ -28,9 +28,10 @@ export async function handshake(client: Wire, settings: Endpoint & Login): Promi
     if (settings.sentinel !== undefined) sent.push(assertMaster(client));
     sent.push(client.send('ping', []));
   });
-  const results = await Promise.allSettled(sent);
-  for (const result of results) if (result.status === 'rejected') throw result.reason;
-  const pong = (results[results.length - 1] as PromiseFulfilledResult<unknown>).value;
+  // The first error counts immediately, because such a server never answers the later commands.
+  void Promise.allSettled(sent);
+  let pong: unknown;
+  for (const reply of sent) pong = await reply;
   if (!Buffer.isBuffer(pong) && typeof pong !== 'string') throw new Error('unexpected reply to PING');
   if (pong.toString() !== 'PONG') throw new Error('unexpected reply to PING');
 }
