@@ -105,9 +105,11 @@ describe('in the default lab', { timeout: ROUNDS * 300_000 }, () => {
     expect(term).toMatchObject({ leader: 'scenario', blocks: 3, recorded: true });
     for (const line of staged.next) await follow(line);
     await expectHealthy();
+    // A term without a recorded end lasts until its successor begins.
+    const endedAt = expect.toSatisfy((at: number) => at > term.lastAt);
     await expect
       .poll(async () => (await data(['history', ...LAB])).terms.slice(0, 2), { timeout: 20_000 })
-      .toMatchObject([{ current: true }, { ...term, ended: 'crashed or lost contact', endCause: 'lost' }]);
+      .toMatchObject([{ current: true }, { ...term, endedAt, ended: 'crashed or lost contact', endCause: 'lost' }]);
   });
 
   it('each scenario is staged on top of the previous one, and the items survive', async () => {
