@@ -145,7 +145,7 @@ const FINDINGS = {
 /** The other findings need a quorum, so `clusterFindings` calls their rule. */
 export const LEADER: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts, options }) => standbyFindings(withoutRetired(facts, options), options),
+  rule: ({ facts, options }) => standbyFindings(facts, options),
 };
 
 export function leaderFindings(facts: Facts, options: SummarizeOptions): Observation[] {
@@ -412,7 +412,7 @@ function othersAlive({ sequencers }: Facts, id: string): boolean {
 function standbyFindings(all: Facts, options: SummarizeOptions): Observation[] {
   const unserved = unservedLane(all, options);
   if (unserved !== undefined) return [unserved];
-  const facts = withoutHolders(all);
+  const facts = withoutHolders(withoutRetired(all, options));
   const { leader, sequencers, absent } = facts;
   if (leader === null || sequencers.length === 0) return [];
   const others = sequencers.filter((one) => one.id !== leader.id);

@@ -1,7 +1,7 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
-import { advice, blank, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, isSeq, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
@@ -239,7 +239,7 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
     });
 }
 
-/** Adds what to do when a host will not come back. */
+/** Adds what to do when a host will not come back, and keeps a forgotten store from being started again. */
 export function withLostHosts(finding: Observation, facts: Facts, options: SummarizeOptions): Observation {
   const { roster: seen, startCommand } = options;
   const roster = seen !== undefined && isOn(seen.roster) ? seen : undefined;
@@ -257,7 +257,18 @@ export function withLostHosts(finding: Observation, facts: Facts, options: Summa
     const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
     return { ...finding, next: [...finding.next, advice(text, replace), ...forget] };
   }
-  return finding.code === 'NO_STANDBY' ? { ...finding, next: [...finding.next, ...forget] } : finding;
+  if (finding.code !== 'NO_STANDBY' || roster === undefined) return finding;
+  const names = [...roster.roster.stores.values()].map(({ name }) => name);
+  const next = finding.next.map((step) => {
+    const id = isSeq(step, 'run') && step.flags['store'] !== undefined ? step.flags['id'] : undefined;
+    if (typeof id !== 'string' || names.includes(id) || roster.roster.gone.size === 0) return step;
+    return manual(
+      { type: 'start-sequencers', ids: [id] },
+      `the store of ${id} is not registered for automatic recovery; if it was removed with seq store ` +
+        `forget, start ${id} with an empty store`,
+    );
+  });
+  return { ...finding, next: [...next, ...forget] };
 }
 
 function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep[] {
