@@ -31,9 +31,12 @@ export function inOwnNetwork(file: string, title: string, timeoutMs: number, def
     const inner = spawn('unshare', ['-mnpf', '--kill-child', '--mount-proc', ...vitest], {
       cwd: root,
       env: { ...env, SEQ_TEST_OWN_NETWORK: '1' },
-      stdio: ['ignore', 'inherit', 'inherit'],
+      stdio: ['ignore', 'inherit', 'pipe'],
     });
-    expect(await once(inner, 'exit')).toEqual([0, null]);
+    // The test runner shows only the message of a failure, so that must contain the inner one.
+    let errors = '';
+    inner.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+    expect(await once(inner, 'close'), errors.replace(/\n+/g, '\n')).toEqual([0, null]);
   });
 }
 

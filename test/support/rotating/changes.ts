@@ -115,9 +115,10 @@ export const CHANGES: Record<string, (site: Site) => Promise<void>> = {
   async 'the first name server is silent'(site) {
     site.dns.silent = 1;
     await site.cutConnections();
+    // Until the leader has reconnected too, the check rightly warns that no node can fail.
+    await site.expectWorking();
     const { code, stdout } = await site.seq('check', 'quorum', '--timeout', '1m');
     expect(code, stdout).toBe(0);
-    await site.expectWorking();
     site.dns.silent = 0;
   },
 
