@@ -128,7 +128,7 @@ export const broken = [
         to: 'const quiet = true;',
       },
     ],
-    args: ['--members', '--seed', '77', '--seeds', '26'],
+    args: ['--members', '--seed', '129', '--seeds', '100'],
     by: 'one-block-per-height',
   },
   {
