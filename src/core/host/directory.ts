@@ -12,7 +12,34 @@ export interface HostStatus {
   loopAgeMs: number;
 }
 
+/** Who asks for a change, as the audit record shows it. */
+export interface LaneActor {
+  by: string;
+  host: string;
+  command: string;
+}
+
+export interface LaneRemoval {
+  /** False if the lane was already removed, and already purged if a purge was requested. */
+  changed: boolean;
+  /** After a purge, the ids of the sequencers whose stores have not reported the deletion yet. */
+  pendingStores?: string[];
+  warnings: string[];
+}
+
+/** Adds and removes lanes for applications. Both calls are idempotent, and any process can repeat them. */
+export interface LaneAdmin {
+  /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_REMOVED, LANE_LIMIT, or an error of `seq lane add`. */
+  add(lane: string, actor: LaneActor): Promise<{ created: boolean; warnings: string[] }>;
+  /** Throws BAD_LANE, LANE_NOT_SERVED, LANE_NOT_FOUND, FORMAT_TOO_LOW, or an error of `seq lane rm`. */
+  remove(lane: string, actor: LaneActor, options: { purge: boolean }): Promise<LaneRemoval>;
+}
+
 export interface LaneDirectory {
+  /** Absent in a process without --lanes. */
+  readonly admin?: LaneAdmin | undefined;
+  /** Starts a lane that was added a moment ago. The wait is bounded, and never rejects. Call it when `get` fails. */
+  awaitLane?(lane: string): Promise<void>;
   status(): HostStatus;
   /** The lane of a process without --lanes. Paths without a lane, health and metrics answer for it. */
   readonly only?: SequencerApi | undefined;
