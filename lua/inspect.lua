@@ -28,6 +28,7 @@ local INFO_FIELDS = {
   replication = { 'role', 'connected_slaves' },
   cluster = { 'cluster_enabled' },
 }
+local OWN_COMMANDS = { evalsha = true, exec = true, info = true, xadd = true, xrange = true, xrevrange = true, xread = true, xtrim = true }
 
 -- A retired server refuses every call, whoever asks.
 local function why_retired(named, moved_to)
@@ -117,6 +118,22 @@ for section, fields in pairs(brief == '1' and {} or INFO_FIELDS) do
       info[#info + 1] = field
       info[#info + 1] = value
       save_failed = save_failed or value == 'err'
+    end
+  end
+end
+
+-- What the server spends its time on. It is optional, because a proxy may lack these sections. The commands that seq
+-- spends its own time in, and those that have taken less than 0.1 s in all, are left out.
+if brief ~= '1' then
+  local cpu, stats = redis.pcall('INFO', 'cpu'), redis.pcall('INFO', 'commandstats')
+  for field, seconds in string.gmatch(type(cpu) == 'string' and cpu or '', '(used_cpu_%l+):([%d.]+)') do
+    info[#info + 1] = field
+    info[#info + 1] = seconds
+  end
+  for command, usec in string.gmatch(type(stats) == 'string' and stats or '', 'cmdstat_([^:]+):calls=%d+,usec=(%d+)') do
+    if #usec > 5 and not OWN_COMMANDS[command] then
+      info[#info + 1] = 'usec_' .. command
+      info[#info + 1] = usec
     end
   end
 end

@@ -18,6 +18,8 @@ class Lane {
   now = 1_000_000;
   waiting = { items: 0, oldestAt: Infinity, oldestQueuedAt: Infinity };
   syncingSince = Infinity;
+  isLeader = true;
+  childWorkMs = 0;
   readonly meter: LoadMeter;
   private height = 0;
   private timer = { at: Infinity, run: (): void => {} };
@@ -36,6 +38,8 @@ class Lane {
       hasChild: true,
       inbox: { waiting: () => this.waiting },
       eventLoop: new EventLoopMonitor(clock),
+      isLeader: () => this.isLeader,
+      childWorkMs: () => this.childWorkMs,
       pendingSyncMs: () => Math.max(0, this.now - this.syncingSince),
       changed: () => {},
     });

@@ -41,9 +41,16 @@ export interface LoadSummary {
   /** Accepted items that have no receipt yet, in any stage. */
   waitingItems: number;
   oldestWaitingMs: number;
+  /** Items that this sequencer got as a follower and has not answered yet, and the age of the oldest. */
+  forwardingItems: number;
+  oldestForwardingMs: number;
+  /** The share of the window that the child process has spent on this lane's blocks. */
+  childPercent: number;
   /** Items that this sequencer refused for any reason, and those among them that got BUSY. */
   refused: number;
   busy: number;
+  /** The code of the latest refusal in the window. */
+  refusedWith: string | null;
   /** Items that got OUTCOME_UNKNOWN. */
   unknown: number;
   /** The longest recent delay of the process's event loop. Null when it was not measured. */
@@ -61,7 +68,11 @@ export const IDLE_LOAD: LoadSummary = {
   latency: {},
   waitingItems: 0,
   oldestWaitingMs: 0,
+  forwardingItems: 0,
+  oldestForwardingMs: 0,
+  childPercent: 0,
   refused: 0,
+  refusedWith: null,
   busy: 0,
   unknown: 0,
   eventLoopDelayMs: null,
@@ -74,6 +85,8 @@ export const IDLE_LOAD: LoadSummary = {
 export interface LoadApi {
   summary(): LoadSummary;
   recordFailure(code: ErrorCode, items: number): void;
+  /** Returns the function that ends the submission. Undefined on a leader, whose inbox counts the items. */
+  beginSubmission(items: number): (() => void) | undefined;
   recordWait(name: 'forward' | 'result', tookMs: number): void;
 }
 

@@ -12,7 +12,18 @@ export interface PublishedLoad {
 }
 
 const IDLE_TEXT = '{}';
-const COUNTS = ['windowMs', 'itemsPerSecond', 'waitingItems', 'oldestWaitingMs', 'refused', 'busy', 'unknown'] as const;
+const COUNTS = [
+  'windowMs',
+  'itemsPerSecond',
+  'waitingItems',
+  'oldestWaitingMs',
+  'forwardingItems',
+  'oldestForwardingMs',
+  'childPercent',
+  'refused',
+  'busy',
+  'unknown',
+] as const;
 
 export function writeLoad({ summary, idleAtMs }: PublishedLoad): string {
   if (summary === IDLE_LOAD) return IDLE_TEXT;
@@ -26,10 +37,11 @@ export function readLoad(text: string): PublishedLoad | undefined {
   const fields = parseObject(text);
   const counts = fields && readNumbers({ ...IDLE_LOAD, ...fields }, COUNTS);
   if (fields === undefined || counts === undefined) return undefined;
-  const { latency, sustained, slowNodes, eventLoopDelayMs, bottleneck, idleAtMs } = fields;
+  const { latency, sustained, slowNodes, eventLoopDelayMs, bottleneck, refusedWith, idleAtMs } = fields;
   return {
     summary: {
       ...counts,
+      refusedWith: typeof refusedWith === 'string' && /^[A-Z_]{1,40}$/.test(refusedWith) ? refusedWith : null,
       latency: readTable(latency, LATENCY_NAMES, ['p50Ms', 'p99Ms']),
       eventLoopDelayMs: isAmount(eventLoopDelayMs) ? eventLoopDelayMs : null,
       sustained: readTable(sustained, SYMPTOMS, ['forMs', 'delayMs']),

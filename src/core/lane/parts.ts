@@ -104,7 +104,7 @@ export class Parts {
     this.window = new AgreedWindow(store, chosen);
     this.commits = new Commits(options, this);
     this.disk = makeDiskWatch(options, this);
-    this.load = makeLoadMeter(options, this.disk, this.presences);
+    this.load = makeLoadMeter(options, this.disk, this.presences, this.role);
     this.storeRepairs = makeStoreRepairs(options, this.membership, this.role);
     this.child = new LaneChild(options, this);
 
@@ -202,7 +202,7 @@ function makeDiskWatch(options: SequencerOptions, parts: Parts): DiskWatch {
   });
 }
 
-function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Presences): LoadMeter {
+function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Presences, role: Role): LoadMeter {
   const { clock, timing, eager, inbox, eventLoop, producer, schedule } = options;
   const meter = new LoadMeter({
     clock,
@@ -212,6 +212,8 @@ function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Pr
     eventLoop,
     hasChild: producer.machine !== undefined,
     isInFleet: schedule.times.rewriteMs > 0,
+    isLeader: () => role.current === 'leader',
+    childWorkMs: () => 0,
     pendingSyncMs: () => disk.stillMs(),
     changed: () => presences.checkSoon(),
   });

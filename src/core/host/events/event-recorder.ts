@@ -1,7 +1,9 @@
 // Evaluates one lane by the rules of `seq status`, and writes the changes to the lane's event log. The leader records
 // new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
+import type { EventLoopDelays } from '../../base/load.js';
 import type { Clock, SequencerStatus } from '../../base/ports.js';
 import { concernsAllLanes, readEventRecords, writeEventRecord } from '../../format/event-record.js';
+import type { NodeLink } from '../../format/host-reports.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { withServiceFindings } from '../../inspect/view/service.js';
@@ -10,6 +12,7 @@ import { medianClock, readingOf } from '../../nodes/node-clocks.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { backoffMs } from '../../protocol/backoff.js';
 import { FindingTracker, type Change, type SampledFinding } from './finding-tracker.js';
+import { LinkWatch } from './link-watch.js';
 
 const EXCHANGE_RETRY = { firstMs: 1000, mostMs: 60_000 };
 
@@ -19,6 +22,9 @@ export interface EventRecorderOptions extends ReplicatedLogOptions {
   status(): Pick<SequencerStatus, 'role' | 'leader'>;
   /** A named lane of a fleet leaves the servers' faults to the default lane. */
   isFleetLane: boolean;
+  /** Gets this process's view of the nodes, for its heartbeat. */
+  hostFacts?: { links?: readonly NodeLink[] | undefined } | undefined;
+  eventLoop?: EventLoopDelays | undefined;
 }
 
 export class EventRecorder {
@@ -28,6 +34,7 @@ export class EventRecorder {
   private readonly incarnations = new Map<string, string>();
   /** The nodes' time minus the monotonic clock. It dates the events while no quorum responds. */
   private clockOffsetMs: number;
+  private links: LinkWatch | undefined;
   private wasResponsible = false;
   private exchangeAt = 0;
   private failedExchanges = 0;
@@ -78,6 +85,7 @@ export class EventRecorder {
     // The connections of a stopped lane are closed, which says nothing about the nodes.
     if (status().role === 'stopping') return;
     this.setClock(probes, view.quorum);
+    if (!isFleetLane) this.publishLinks(probes);
     const at = Math.round(startedAt + this.clockOffsetMs);
     const findings = findingsOf(withServiceFindings(view), id).filter(
       (one) => !isFleetLane || !concernsAllLanes({ phase: 'began', ...one }),
@@ -93,6 +101,18 @@ export class EventRecorder {
       this.log.add(writeEventRecord({ cluster, by: id, ...change }));
       this.exchangeAt = 0;
     }
+  }
+
+  private publishLinks(probes: readonly NodeProbe[]): void {
+    const { nodes, clock, hostFacts, eventLoop } = this.options;
+    if (hostFacts === undefined) return;
+    const now = clock.now();
+    this.links ??= new LinkWatch();
+    for (const probe of probes) {
+      const generation = nodes().find(({ id }) => id === probe.id)?.connectionGeneration ?? 0;
+      this.links.record(probe, now, generation, eventLoop?.blockedMs(now - (probe.askedAt ?? now)) ?? 0);
+    }
+    hostFacts.links = this.links.report(probes.map(({ id }) => id));
   }
 
   private setClock(probes: readonly NodeProbe[], quorum: number): void {

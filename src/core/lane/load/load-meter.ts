@@ -26,6 +26,9 @@ export interface LoadMeterOptions {
   isInFleet: boolean;
   inbox: Pick<Inbox, 'waiting'>;
   eventLoop?: EventLoopDelays | undefined;
+  isLeader(): boolean;
+  /** The total time that the child has spent on this lane's blocks. */
+  childWorkMs(): number;
   /** How long the sync in progress has taken; 0 without one. */
   pendingSyncMs(): number;
   /** There is news for the heartbeat that no block will bring. */
@@ -47,6 +50,8 @@ interface Measurements {
   slowNodes: Symptoms<string>;
   thresholdsMs: Record<Delay, number>;
   blocks: Map<Height, BlockInFlight>;
+  /** The child's total when it was last added to the window. */
+  childWorkMs: number;
 }
 
 export class LoadMeter implements LoadApi {
@@ -59,6 +64,9 @@ export class LoadMeter implements LoadApi {
   /** When the last proposed block chose its items. An older item that is still queued did not fit. */
   private offeredAt = -Infinity;
   private applyingSince = Infinity;
+  private refusedWith: ErrorCode | null = null;
+  /** The submissions that wait for another sequencer, the oldest first. */
+  private forwarding: Set<{ items: number; at: number }> | undefined;
 
   constructor(private readonly options: LoadMeterOptions) {
     this.periodMs = Math.max(MIN_PERIOD_MS, options.eager ? 0 : 2 * options.timing.blockTimeMs);
@@ -148,12 +156,22 @@ export class LoadMeter implements LoadApi {
     const now = (this.failedAt = this.options.clock.now());
     const { window, symptoms } = this.measure(now, true)!;
     const symptom = code === 'OUTCOME_UNKNOWN' ? 'unknown' : code === 'BUSY' ? 'busy' : undefined;
-    if (symptom !== 'unknown') window.add('refused', items);
+    if (symptom !== 'unknown') {
+      window.add('refused', items);
+      this.refusedWith = code;
+    }
     if (symptom !== undefined) {
       window.add(symptom, items);
       symptoms.observe(symptom, now, 0, FAILURE_AFFECTS_MS);
     }
     this.options.changed();
+  }
+
+  beginSubmission(items: number): (() => void) | undefined {
+    if (this.options.isLeader()) return undefined;
+    const submission = { items, at: this.options.clock.now() };
+    const forwarding = (this.forwarding ??= new Set()).add(submission);
+    return () => void forwarding.delete(submission);
   }
 
   recordWait(name: 'forward' | 'result', tookMs: number): void {
@@ -167,19 +185,27 @@ export class LoadMeter implements LoadApi {
     const { clock, inbox, eventLoop } = this.options;
     const now = clock.now();
     const waiting = inbox.waiting();
-    const measured = this.measure(now, waiting.items > 0);
+    const forwarding = [...(this.forwarding ?? [])];
+    const measured = this.measure(now, waiting.items + forwarding.length > 0);
     if (measured === undefined) return IDLE_LOAD;
     this.examineUnfinished(measured, now, waiting.oldestQueuedAt);
     const { window, symptoms } = measured;
     const windowMs = Math.max(1, Math.round(Math.min(window.lengthMs(now), now - this.startedAt)));
     const sustained = symptoms.sustained(now);
+    const childWorkMs = this.options.childWorkMs();
+    window.add('childWork', childWorkMs - measured.childWorkMs);
+    measured.childWorkMs = childWorkMs;
     return {
       windowMs,
       itemsPerSecond: Math.round((100_000 * window.total('items')) / windowMs) / 100,
       latency: window.latencies(),
       waitingItems: waiting.items,
       oldestWaitingMs: Math.max(0, Math.round(now - waiting.oldestAt)),
+      forwardingItems: forwarding.reduce((sum, { items }) => sum + items, 0),
+      oldestForwardingMs: Math.round(now - (forwarding[0]?.at ?? now)),
+      childPercent: Math.min(100, Math.round((100 * window.total('childWork')) / windowMs)),
       refused: window.total('refused'),
+      refusedWith: window.total('refused') > 0 ? this.refusedWith : null,
       busy: window.total('busy'),
       unknown: window.total('unknown'),
       eventLoopDelayMs: eventLoop === undefined ? null : Math.round(eventLoop.maxDelayMs(windowMs)),
@@ -201,10 +227,11 @@ export class LoadMeter implements LoadApi {
     const { clock, inbox } = this.options;
     const now = clock.now();
     const { items, oldestAt } = inbox.waiting();
-    const measured = this.measure(now, items > 0);
+    const [forwarded] = this.forwarding ?? [];
+    const measured = this.measure(now, items > 0 || forwarded !== undefined);
     if (measured === undefined) return 0;
     const hasProblem =
-      now - oldestAt > measured.thresholdsMs.queue ||
+      now - Math.min(oldestAt, forwarded?.at ?? now) > measured.thresholdsMs.queue ||
       now - this.failedAt < this.periodMs ||
       Object.keys(measured.symptoms.sustained(now)).length > 0;
     return hasProblem ? Math.ceil(now / REFRESH_MS) : 0;
@@ -222,6 +249,7 @@ export class LoadMeter implements LoadApi {
       slowNodes: new Symptoms(),
       thresholdsMs: slowThresholdsMs(timing, eager),
       blocks: new Map(),
+      childWorkMs: this.options.childWorkMs(),
     };
     this.measurements.window.advance(now);
     return this.measurements;

@@ -6,8 +6,12 @@ import { LATENCY_NAMES, type LatencyName, type LoadSummary } from '../../base/lo
 const BUCKETS_PER_E = 20;
 const MIN_LATENCY_MS = 0.05;
 
-/** `child`, `nodes` and `disk` are the milliseconds for which that stage was working. */
-type Counter = 'items' | 'refused' | 'busy' | 'unknown' | 'blocks' | 'fullBlocks' | 'child' | 'nodes' | 'disk';
+/**
+ * `child`, `nodes` and `disk` are the milliseconds for which that stage was working. `childWork` leaves out the wait
+ * for other lanes that share the child.
+ */
+type Counter =
+  'items' | 'refused' | 'busy' | 'unknown' | 'blocks' | 'fullBlocks' | 'childWork' | 'child' | 'nodes' | 'disk';
 
 /** Bucket → weight. */
 type Histogram = Map<number, number>;
