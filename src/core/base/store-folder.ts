@@ -3,6 +3,7 @@ import type { Provenance } from '../protocol/provenance.js';
 import type { Hash, Height } from '../protocol/types.js';
 import type { CommittedBlock, RegistryCopy } from './ports.js';
 import type { HistoryReader } from './state-history.js';
+import type { TombstoneReader } from './tombstones.js';
 
 /** A de-duplication window that was lowered at `untilMs`, or before. */
 export interface EarlierWindow {
@@ -52,8 +53,12 @@ export interface NodeListRecord {
 
 /** Every chain in a store's directory, whichever release wrote it. */
 export interface StoreFolder {
+  /** A chain that has a purge mark is left out, even before it has been deleted. */
   readonly lanes: string[];
+  /** It may lack removed lanes that are not among `lanes`. `completeRegistry` adds those. */
   readonly registry: RegistryCopy | undefined;
+  /** It can be read until the folder is closed. */
+  readonly tombstones?: TombstoneReader | undefined;
   /** Its record of the roster, in a cluster with automatic recovery. */
   readonly roster: string | undefined;
   /** That record was written into another file, so this directory is a copy of the store that the roster names. */

@@ -25,6 +25,11 @@ export const digestOfSnapshot = (id: string): string => id.slice(17);
 export const newestFirst = (ids: readonly string[]): string[] => [...ids].sort().reverse();
 export const bytesOf = ({ files }: SnapshotManifest): number => files.reduce((sum, { bytes }) => sum + bytes, 0);
 
+/** A chain's folder in SNAPSHOTS_FOLDER. A lane that is made anew has another cluster id, and so another folder. */
+export function snapshotFolderName({ cluster, lane }: { cluster: string; lane: string }): string {
+  return `${lane || '_default'}.${createHash('sha256').update(cluster).digest('hex').slice(0, 8)}`;
+}
+
 /** Those that peers and backups may have. A state that is in doubt must not spread. */
 export function givenOut(ids: readonly string[], dispute: Dispute | null): string[] {
   if (dispute === null || dispute.standing === 'trusted') return [...ids];

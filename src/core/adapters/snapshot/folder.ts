@@ -28,6 +28,7 @@ import {
   provenContent,
   quoted,
   snapshotDamaged,
+  snapshotFolderName,
 } from '../../format/snapshot.js';
 import { STATE_FORMAT, isDispute } from '../../format/state-record.js';
 import type { Dispute } from '../../protocol/divergence.js';
@@ -51,9 +52,8 @@ class Folder implements SnapshotFolder {
     store: string,
     private readonly chain: { cluster: string; lane: string },
   ) {
-    // A lane that is made anew has another cluster id. The path is absolute, because a child may change its directory.
-    const cluster = createHash('sha256').update(chain.cluster).digest('hex').slice(0, 8);
-    this.name = resolve(store, SNAPSHOTS_FOLDER, `${chain.lane || '_default'}.${cluster}`);
+    // The path is absolute, because a child may change its directory.
+    this.name = resolve(store, SNAPSHOTS_FOLDER, snapshotFolderName(chain));
   }
 
   async held(): Promise<string[]> {

@@ -31,6 +31,8 @@ export interface Table {
   /** Removes every key. */
   clearAsync(): Promise<void>;
   firstKey(): Buffer | undefined;
+  /** Up to `limit` of the lowest keys. It reads no value. */
+  firstKeys(limit: number): Buffer[];
   lastKey(): Buffer | undefined;
   /** Up to `limit` records in the order of their keys, from the start or behind a key. */
   entries(after: Buffer | undefined, limit: number): { key: Buffer; value: Buffer }[];

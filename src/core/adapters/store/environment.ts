@@ -186,6 +186,7 @@ function tableUnder(table: () => Plain, prefix: Buffer): Table {
       }
     },
     firstKey: () => firstOf(upwards),
+    firstKeys: (limit) => [...table().getKeys({ ...upwards, limit })].map((key) => key.subarray(prefix.length)),
     lastKey: () => firstOf(downwards),
     entries: (after, limit) => {
       const from = after === undefined ? {} : { start: within(after), exclusiveStart: true };

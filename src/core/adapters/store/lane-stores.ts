@@ -6,6 +6,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { FetchBlock } from '../../base/peer-port.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import type { NodeListRecord } from '../../base/store-folder.js';
+import type { Tombstone, TombstoneReader } from '../../base/tombstones.js';
 import { genesisHash } from '../../format/block.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { configurationText, parseConfiguration, type AgreedSettings } from '../../protocol/configuration.js';
@@ -15,6 +16,7 @@ import { Commits } from './commits.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
 import { markFleet } from './fleet-mark.js';
 import { setAsideStray, settleJournal, type JournalWatcher } from './journal/settle.js';
+import { LaneEraser, type EraseWatcher } from './lane-eraser.js';
 import { LmdbStore, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { RecentRecords } from './recent-records.js';
@@ -23,14 +25,15 @@ import { createStoreDirectory } from './permissions.js';
 import { readProof, writeProof } from './proof-record.js';
 import { repairHead } from './proven.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
+import { RegistryRecords } from './registry-records.js';
 import { readRosterRecord, writeNodeList, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
-import { closed as storeClosed, readFailed } from './store-errors.js';
+import { closed as storeClosed, lanePurged, readFailed } from './store-errors.js';
 import { settleRecords } from './stored-history.js';
 import { takeWriterLock } from './writer-lock.js';
 
-interface StoreWatcher extends MoveWatcher, JournalWatcher {
+interface StoreWatcher extends MoveWatcher, JournalWatcher, EraseWatcher {
   /** A living process has read for so long that the file grows, because its pages cannot be used again. */
   heldBack?: (pid: number) => void;
   /** The disk has no room for a journal, so every block goes straight to LMDB. */
@@ -51,9 +54,12 @@ type LaneOptions = Omit<StoreOptions, 'dir'> & {
 
 export class LaneStores {
   private readonly open = new Set<LmdbStore>();
-  private readonly opening = new Set<Promise<unknown>>();
+  /** The name of each lane that is being opened. */
+  private readonly opening = new Map<Promise<unknown>, string>();
   private readonly commits: Commits;
   private readonly recent: RecentRecords;
+  private readonly registry: RegistryRecords;
+  private readonly eraser: LaneEraser;
   private journal: Promise<boolean> | undefined;
   private isClosed = false;
 
@@ -67,6 +73,10 @@ export class LaneStores {
   ) {
     this.commits = new Commits(environment, dir);
     this.recent = new RecentRecords(dir);
+    this.registry = new RegistryRecords(environment, dir);
+    const isInUse = (lane: string): boolean => this.isInUse(lane);
+    this.eraser = new LaneEraser({ dir, environment, registry: this.registry, watcher: options, isInUse });
+    this.eraser.resume();
   }
 
   /**
@@ -79,15 +89,17 @@ export class LaneStores {
     const lock = takeWriterLock(dir);
     const { afterCrash } = lock;
     let environment: Environment | undefined;
+    let stopWatching: (() => void) | undefined;
     const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
     try {
       if (existsSync(lanesPath(dir))) await settleJournal(opened(), dir, watcher);
       else setAsideStray(dir, watcher);
       await migrate(dir, opened, { ...watcher, afterCrash });
       await settleRecords(opened(), dir);
-      const stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));
+      stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));
       return new LaneStores(dir, opened(), stopWatching, () => lock.release(), watcher);
     } catch (error) {
+      stopWatching?.();
       await environment?.root.close();
       lock.release(!afterCrash);
       throw error === watcher.signal?.reason ? error : readFailed(dir, error);
@@ -96,13 +108,21 @@ export class LaneStores {
 
   /**
    * Opens or creates the chain of one lane. Closing it calls `closed`, and leaves the other lanes open. Throws SeqError
-   * STORE_FOREIGN (76) or STORE_UNREADABLE (78).
+   * STORE_FOREIGN or LANE_REMOVED (76), or STORE_UNREADABLE (78).
    */
   async lane(options: LaneOptions, closed = async (): Promise<void> => {}): Promise<LmdbStore> {
     if (this.isClosed) throw storeClosed(this.dir);
     const opening = this.openLane(options, closed);
-    this.opening.add(opening);
-    return opening.finally(() => this.opening.delete(opening));
+    this.opening.set(opening, options.lane);
+    return opening.finally(() => {
+      this.opening.delete(opening);
+      this.eraser.wake(options.lane);
+    });
+  }
+
+  private isInUse(lane: string): boolean {
+    if (this.commits.entriesOf(lane).length > 0) return true;
+    return [...this.opening.values()].includes(lane) || [...this.open].some((store) => store.lane === lane);
   }
 
   private async openLane(options: LaneOptions, closed: () => Promise<void>): Promise<LmdbStore> {
@@ -110,10 +130,13 @@ export class LaneStores {
     if (this.commits.failure !== undefined) throw this.commits.failure;
     const file = laneFile(this.environment, options.lane);
     try {
+      if (this.registry.get(options.lane)?.purge === options.cluster || this.eraser.pending.has(options.lane))
+        throw lanePurged(this.dir, options.lane);
       await this.keepLossless(file, options);
       const { head, proof } = await this.claim(file, options);
       const forget = (): Promise<void> => {
         this.open.delete(store);
+        this.eraser.wake(options.lane);
         return closed();
       };
       const store = new LmdbStore(file, this.commits, forget, { ...options, dir: this.dir, recent: this.recent }, head);
@@ -201,12 +224,22 @@ export class LaneStores {
     return writeNodeList(laneFile(this.environment, DEFAULT_LANE), this.dir, record);
   }
 
-  /** Resolves when the copy is synced. Throws SeqError STORE_WRITE_FAILED. */
-  keepRegistry(copy: RegistryCopy): Promise<void> {
-    return written(
-      this.dir,
-      laneFile(this.environment, DEFAULT_LANE).meta.put(META.registry, Buffer.from(JSON.stringify(copy))),
-    );
+  /**
+   * Replaces the copy, and adds the tombstones. Resolves when both are synced. A chain that a tombstone marks is then
+   * deleted in the background, once it is closed. Throws SeqError STORE_WRITE_FAILED or STORE_CLOSED.
+   */
+  async keepRegistry(copy: RegistryCopy, tombstones: readonly Tombstone[] = []): Promise<void> {
+    if (this.isClosed) throw storeClosed(this.dir);
+    await this.registry.write(copy, tombstones, (synced) => this.eraser.check(synced.map(({ name }) => name)));
+  }
+
+  get tombstones(): TombstoneReader {
+    return this.registry;
+  }
+
+  /** The purged lanes whose data has not been deleted yet. */
+  erasing(): string[] {
+    return [...this.eraser.pending];
   }
 
   markFleet(isFleet: boolean): Promise<void> {
@@ -259,8 +292,9 @@ export class LaneStores {
     this.stopWatching();
     const closeLanes = (): Promise<unknown> => Promise.all([...this.open].map((store) => store.close()));
     // A lane that is being opened is about to say that the store has a journal. Closing it ends a rebuild of its keys.
-    await Promise.all([closeLanes(), Promise.allSettled(this.opening)]);
+    await Promise.all([closeLanes(), Promise.allSettled(this.opening.keys()), this.eraser.stop()]);
     await closeLanes();
+    await this.registry.settle();
     await this.commits.close();
     this.recent.close(this.commits.failure === undefined);
     await this.environment.root.close();

@@ -3,7 +3,6 @@
 import { existsSync } from 'node:fs';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { StoreFolder, StoreReader } from '../../base/store-folder.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
@@ -32,6 +31,7 @@ import { JournalReader, entriesAbove, type JournalTail } from './journal/reader.
 import { ownerOf } from './owner-record.js';
 import { readProof } from './proof-record.js';
 import { readRecentRecords } from './recent-records.js';
+import { RegistryRecords } from './registry-records.js';
 import { readNodeList, readRosterRecord } from './roster-record.js';
 import { damagedBlock, noSuchLane, readFailed, twoChains, unreadable } from './store-errors.js';
 import { readMark, readRecord, type BlockAt } from './stored-history.js';
@@ -49,6 +49,7 @@ interface Chain {
 export function openStoreFolder(dir: string): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
+  let tombstones: RegistryRecords | undefined;
   let record: ReturnType<typeof readRosterRecord>;
   let nodeList: StoreFolder['nodeList'];
   let owner: string | undefined;
@@ -67,18 +68,20 @@ export function openStoreFolder(dir: string): StoreFolder {
       closers.push(() => environment.root.close());
       const journal = new JournalReader(environment, dir);
       closers.push(async () => journal.close());
-      registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
+      tombstones = new RegistryRecords(environment, dir);
       record = readRosterRecord(laneFile(environment, DEFAULT_LANE));
       nodeList = readNodeList(laneFile(environment, DEFAULT_LANE));
       owner = ownerOf(environment);
       restoredAtMs = Number(laneFile(environment, DEFAULT_LANE).meta.get(META.restored)?.toString()) || undefined;
       for (const lane of lanesIn(environment)) {
+        if (tombstones.isPurged(lane)) continue;
         const file = laneFile(environment, lane);
         const other = chains.get(lane);
         const about = other && isMarker(file) ? undefined : readAbout(file, dir);
         const chain = about && { file, about, environment, journal };
         if (chain) chains.set(lane, other ? longerOf(other, chain, dir) : chain);
       }
+      registry = tombstones.read([...chains.keys()]);
     } else if (chains.size === 0) throw noStore(dir);
   } catch (error) {
     void close();
@@ -89,7 +92,8 @@ export function openStoreFolder(dir: string): StoreFolder {
     return chain && reader(chain, dir);
   };
   const { text: roster, isCopy } = record ?? {};
-  return { lanes: [...chains.keys()], registry, roster, isCopy, nodeList, owner, restoredAtMs, chainOf, close };
+  const lanes = [...chains.keys()];
+  return { lanes, registry, tombstones, roster, isCopy, nodeList, owner, restoredAtMs, chainOf, close };
 }
 
 /** The same for the writer, whose file is open already. */
@@ -98,21 +102,16 @@ export function folderIn(
   dir: string,
   journal?: JournalTail,
 ): Omit<StoreFolder, 'close' | 'roster'> {
+  const tombstones = new RegistryRecords(environment, dir);
+  const aboutOf = (lane: string): About | undefined =>
+    tombstones.isPurged(lane) ? undefined : readAbout(laneFile(environment, lane), dir);
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const file = laneFile(environment, lane);
-    const about = readAbout(file, dir);
+    const about = aboutOf(lane);
     return about && reader({ file, about, environment, journal }, dir);
   };
-  const lanes = lanesIn(environment).filter((lane) => readAbout(laneFile(environment, lane), dir));
-  const registry = readRegistryCopy(laneFile(environment, DEFAULT_LANE));
-  return { lanes, registry, owner: ownerOf(environment), chainOf };
-}
-
-/** A damaged copy counts as none: the chains do not depend on it. */
-function readRegistryCopy({ meta }: ChainFile): RegistryCopy | undefined {
-  const { cluster, entries } = (parseObject(meta.get(META.registry) ?? Buffer.alloc(0)) ?? {}) as Partial<RegistryCopy>;
-  if (typeof cluster !== 'string' || !Array.isArray(entries)) return undefined;
-  return { cluster, entries: entries.filter((one) => typeof one?.name === 'string' && typeof one.text === 'string') };
+  const lanes = lanesIn(environment).filter(aboutOf);
+  return { lanes, registry: tombstones.read(lanes), tombstones, owner: ownerOf(environment), chainOf };
 }
 
 /** Release 0.1.0 may have left a lane in both files: once it ran alone, and once with `--lanes`. */

@@ -221,6 +221,16 @@ export function noSuchLane(dir: string, lane: string, held: readonly string[]): 
   });
 }
 
+export function lanePurged(dir: string, lane: string): SeqError {
+  return new SeqError({
+    code: 'LANE_REMOVED',
+    message: `${named(lane)} was purged`,
+    why: `the store in ${dir} has a purge mark for the lane's chain, and never stores that chain again`,
+    changed: 'nothing',
+    next: [advice('use a lane with another name')],
+  });
+}
+
 export function twoChains(dir: string, lane: string): SeqError {
   const here = resolve(dir);
   const aside = `${resolve(dir)}.first`;

@@ -1,0 +1,134 @@
+// Deletes the records and snapshots of purged lanes in the background (docs/PURGE.md). It keeps no state on disk. A start
+// compares what the store holds with the purge marks, so a deletion can be interrupted at any point.
+import { existsSync, readdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { SNAPSHOTS_FOLDER, snapshotFolderName } from '../../format/snapshot.js';
+import { written, type ChainFile } from './chain-file.js';
+import { laneFile, lanesIn, type Environment } from './environment.js';
+import { decodeHeader } from './records.js';
+import type { RegistryRecords } from './registry-records.js';
+
+/** The limits of one transaction. A commit of a live lane may have to wait for it. */
+const MAX_BATCH = { records: 2000, bytes: 32 * 1024 * 1024 };
+const RETRY_MS = 10_000;
+
+export interface EraseWatcher {
+  /** The store has deleted everything that it held of a purged lane. */
+  erased?: (lane: string) => void;
+  /** The deletion will be retried. */
+  eraseFailed?: (lane: string, error: Error) => void;
+}
+
+interface EraserOptions {
+  dir: string;
+  environment: Environment;
+  registry: RegistryRecords;
+  watcher: EraseWatcher;
+  /** The lane's chain is open or being opened, or the journal has blocks of it that a start would replay. */
+  isInUse(lane: string): boolean;
+}
+
+export class LaneEraser {
+  /** The purged lanes whose data has not been deleted yet. */
+  readonly pending: Set<string> = new Set();
+  private running: Promise<void> = Promise.resolve();
+  private retry: NodeJS.Timeout | undefined;
+  private isStopped = false;
+
+  constructor(private readonly options: EraserOptions) {}
+
+  /** Continues the deletions that an earlier process did not finish. */
+  resume(): void {
+    const { dir, environment } = this.options;
+    this.check([...lanesIn(environment), ...lanesWithSnapshots(dir)]);
+  }
+
+  /** Call it when these lanes have been marked. */
+  check(lanes: readonly string[]): void {
+    if (this.isStopped) return;
+    const found = lanes.filter((lane) => this.pending.has(lane) || this.hasPurgedData(lane));
+    for (const lane of found) this.pending.add(lane);
+    if (found.length > 0) this.running = this.running.then(() => this.eraseAll(found));
+  }
+
+  /** Call it when a lane may no longer be in use. */
+  wake(lane: string): void {
+    if (this.pending.has(lane)) this.check([lane]);
+  }
+
+  /** Resolves when the current step has ended. */
+  async stop(): Promise<void> {
+    this.isStopped = true;
+    await this.running;
+    clearTimeout(this.retry);
+  }
+
+  private hasPurgedData(lane: string): boolean {
+    const { environment, registry, isInUse } = this.options;
+    if (registry.get(lane)?.purge === undefined) return false;
+    const hasRecords = isInUse(lane) || laneFile(environment, lane).meta.firstKey() !== undefined;
+    return (hasRecords && registry.isPurged(lane)) || existsSync(this.snapshotsOf(lane));
+  }
+
+  private async eraseAll(lanes: readonly string[]): Promise<void> {
+    const { watcher, isInUse } = this.options;
+    for (const lane of lanes) {
+      if (this.isStopped || !this.pending.has(lane) || isInUse(lane)) continue;
+      try {
+        await this.erase(lane);
+      } catch (error) {
+        watcher.eraseFailed?.(lane, error as Error);
+        clearTimeout(this.retry);
+        this.retry = setTimeout(() => this.check([...this.pending]), RETRY_MS).unref();
+      }
+    }
+  }
+
+  private async erase(lane: string): Promise<void> {
+    const { dir, environment, registry, watcher } = this.options;
+    const file = laneFile(environment, lane);
+    while (registry.isPurged(lane)) {
+      const removals = nextRemovals(file);
+      if (removals.length === 0) break;
+      await written(
+        dir,
+        file.root.batch(() => removals.forEach((remove) => void remove())),
+      );
+      if (this.isStopped) return;
+    }
+    const snapshots = this.snapshotsOf(lane);
+    // A child may still be writing a snapshot that it was asked for before the lane closed.
+    if (existsSync(snapshots)) await rm(snapshots, { recursive: true, force: true, maxRetries: 3 });
+    this.pending.delete(lane);
+    watcher.erased?.(lane);
+  }
+
+  private snapshotsOf(lane: string): string {
+    const { dir, registry } = this.options;
+    return join(dir, SNAPSHOTS_FOLDER, snapshotFolderName({ lane, cluster: registry.get(lane)!.purge! }));
+  }
+}
+
+/** The table `meta` comes last, because a start finds a lane by its records there. */
+function nextRemovals({ blocks, headers, keys, meta }: ChainFile): (() => Promise<boolean>)[] {
+  const removals: (() => Promise<boolean>)[] = [];
+  let bytes = 0;
+  for (const table of [blocks, headers, keys, meta])
+    for (const key of table.firstKeys(MAX_BATCH.records - removals.length)) {
+      removals.push(() => table.remove(key));
+      const header = table === blocks ? headers.get(key) : undefined;
+      bytes += (header && decodeHeader(0, header)?.size) ?? 0;
+      if (removals.length >= MAX_BATCH.records || bytes >= MAX_BATCH.bytes) return removals;
+    }
+  return removals;
+}
+
+function lanesWithSnapshots(dir: string): string[] {
+  try {
+    return readdirSync(join(dir, SNAPSHOTS_FOLDER)).map((folder) => folder.split('.')[0]!);
+  } catch {
+    // A store without a child has no such folder. The lanes report one that cannot be read.
+    return [];
+  }
+}
