@@ -74,14 +74,27 @@ export const OPERATOR = {
   LANE_REMOVED: {
     meaning:
       'This lane has been closed or removed. Its name cannot be reused, because stores may still hold its chain.',
-    causes: ['an operator ran `seq lane rm`'],
+    causes: ['an operator ran `seq lane rm`', 'an application sent `DELETE /v1/lanes/NAME`'],
     todo: ['run `seq lane ls` to see the open lanes', 'for a new lane, choose another name'],
+  },
+  LANE_LIMIT: {
+    meaning: 'A request to create a lane was refused, because the cluster already has 5,000 open lanes.',
+    causes: ['an application creates lanes, and does not remove them when it has finished with them'],
+    todo: [
+      'run `seq lane ls`, and remove the lanes that are no longer used',
+      'or create the lane with `seq lane add LANE`, to which the limit does not apply',
+    ],
+  },
+  LANE_NOT_SERVED: {
+    meaning: 'A sequencer refused to create or remove a lane, because it would not run a lane with that name.',
+    causes: ["the name does not match the sequencer's `--lanes`", 'the sequencer runs without `--lanes`'],
+    todo: ['send the request to a sequencer whose `--lanes` matches the name, or choose a name that matches'],
   },
   LANE_NOT_FOUND: {
     meaning: 'The cluster has no registered lane with this name, or the sequencer that was asked does not run it.',
     causes: [
       'the lane name or pattern is mistyped',
-      'the lane was not created with `seq lane add`, which is the only command that registers a new lane',
+      'the lane was not created with `seq lane add` or `PUT /v1/lanes/NAME`',
     ],
     todo: ['run `seq lane ls` to list the lanes', 'create the lane with `seq lane add LANE`'],
   },
