@@ -13,17 +13,18 @@ export interface TombstoneReader {
   get(name: string): Tombstone | undefined;
   /** In the order in which they were written. Positions begin at 1. A tombstone that has changed appears again. */
   after(position: number): Iterable<{ position: number; tombstone: Tombstone }>;
+  /** Up to `count` of those that were written last. */
+  newest(count: number): Tombstone[];
 }
 
-/** An entry of `copy` overrides a tombstone without a purge mark, because a point-in-time restore can undo a removal. */
+/** An entry of `copy` overrides a tombstone, because a recovery may have listed the name again. */
 export function withTombstones(copy: RegistryCopy, tombstones: Iterable<Tombstone>): RegistryCopy {
   const entries = new Map(copy.entries.map((entry) => [entry.name, entry]));
-  for (const { name, text, purge } of tombstones)
-    if (purge !== undefined || !entries.has(name)) entries.set(name, { name, text });
+  for (const { name, text } of tombstones) if (!entries.has(name)) entries.set(name, { name, text });
   return { ...copy, entries: [...entries.values()] };
 }
 
-/** A store's copy of the registry with every removed name. It reads all tombstones, so only a recovery should use it. */
+/** A store's copy of the registry with every removed name. It reads all tombstones, so it is only for recoveries. */
 export function completeRegistry(folder: {
   registry: RegistryCopy | undefined;
   tombstones?: TombstoneReader | undefined;

@@ -1,5 +1,5 @@
-// Deletes the records and snapshots of purged lanes in the background (docs/PURGE.md). It keeps no state on disk. A start
-// compares what the store holds with the purge marks, so a deletion can be interrupted at any point.
+// Deletes the records and snapshots of purged lanes in the background (docs/PURGE.md). It keeps no state on disk. A
+// start compares what the store holds with the purge marks, so a deletion can be interrupted at any point.
 import { existsSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';

@@ -233,6 +233,11 @@ export class LaneStores {
     await this.registry.write(copy, tombstones, (synced) => this.eraser.check(synced.map(({ name }) => name)));
   }
 
+  /** The copy as `keepRegistry` got it, without any tombstone. */
+  registryBlob(): RegistryCopy | undefined {
+    return this.registry.read([]);
+  }
+
   get tombstones(): TombstoneReader {
     return this.registry;
   }

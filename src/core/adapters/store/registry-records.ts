@@ -1,4 +1,4 @@
-// The store's copy of the lane registry, and its tombstones. Both are in the default lane's table `meta`. Each tombstone
+// The store's copy of the lane registry, and its tombstones. Both are in the default lane's `meta`. Each tombstone
 // has its own key, so neither a change nor a start reads the others. A log of their names lets a backup read new ones.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { parseObject } from '../../base/http-answer.js';
@@ -54,6 +54,11 @@ export class RegistryRecords implements TombstoneReader {
     }
   }
 
+  newest(count: number): Tombstone[] {
+    const logged = [...this.after(Math.max(0, this.logLength() - count))];
+    return [...new Map(logged.map(({ tombstone }) => [tombstone.name, tombstone])).values()];
+  }
+
   /** Whether a purge mark covers the store's records of this lane. It does not cover another chain of the same name. */
   isPurged(lane: string): boolean {
     const purge = lane === DEFAULT_LANE ? undefined : this.get(lane)?.purge;
@@ -68,7 +73,7 @@ export class RegistryRecords implements TombstoneReader {
     const copy = readObject(this.file.meta, META.registry) as Partial<RegistryCopy>;
     if (typeof copy.cluster !== 'string' || !Array.isArray(copy.entries)) return undefined;
     const entries = copy.entries.filter((one) => typeof one?.name === 'string' && typeof one.text === 'string');
-    const names = this.logLength() === 0 ? [] : [...new Set([...lanes, ...entries.map(({ name }) => name)])];
+    const names = this.logLength() === 0 ? [] : lanes;
     return withTombstones(
       { ...copy, cluster: copy.cluster, entries },
       names.flatMap((name) => this.get(name) ?? []),
@@ -113,7 +118,7 @@ export class RegistryRecords implements TombstoneReader {
 
   private isNew({ name, text, purge }: Tombstone): boolean {
     const stored = this.get(name);
-    if (stored?.purge !== undefined && purge !== stored.purge) return false;
+    if (stored?.purge !== undefined && purge === undefined) return false;
     return stored?.text !== text || stored.purge !== purge;
   }
 
