@@ -3,7 +3,9 @@
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
 import type { ChainStore, Clock } from '../base/ports.js';
+import type { StoreFolder } from '../base/store-folder.js';
 import { HOST_TIMES } from '../base/times.js';
+import { parseEntry } from '../fleet/entries.js';
 import type { HostFacts } from '../format/presence.js';
 import type { Height } from '../protocol/types.js';
 import { planCuts, type Bound, type Cut } from './keep-plan.js';
@@ -27,6 +29,7 @@ export interface KeeperOptions {
   hasAllLanes(): boolean;
   /** Lanes of the store that do not run here. They count for its size, and are never trimmed. */
   dormantLanes(): number;
+  folder?: (() => Pick<StoreFolder, 'lanes' | 'registry'>) | undefined;
   usedBytes(): number;
   fail(error: SeqError): void;
 }
@@ -167,16 +170,23 @@ export class Keeper {
     if (clock.now() - this.overSince < HOST_TIMES.overBoundMs) return;
     this.overSince = clock.now();
     const { by } = over.needed.lowest();
-    const hasDormant = bound.unit === 'bytes' && this.options.dormantLanes() > 0;
-    const dormant = hasDormant
-      ? '; the store also holds lanes that this process does not run, which are never trimmed'
-      : '';
+    const dormant = bound.unit === 'bytes' ? this.describeDormant() : '';
     // It has no numbers that change: every lane announces a new text.
     const text = `more than --keep ${bound.text}; old blocks cannot be deleted, because ${NEEDS[by]}${dormant}`;
     if (text === facts.overBound) return;
     facts.overBound = text;
-    const where = over.name === DEFAULT_LANE ? '' : ` (mostly in lane ${over.name})`;
+    const where = over.name === DEFAULT_LANE || dormant !== '' ? '' : ` (mostly in lane ${over.name})`;
     const fields = { event: 'keep', code: 'STORE_OVER_BOUND', lane: over.name, neededBy: by, firstHeight: over.first };
     log.line('warn', `the store holds ${text}${where}`, fields);
+  }
+
+  private describeDormant(): string {
+    if (this.options.dormantLanes() === 0) return '';
+    const { lanes = [], registry } = this.options.folder?.() ?? {};
+    const held = new Set(lanes);
+    const holdsRemoved = registry?.entries.some((one) => held.has(one.name) && parseEntry(one)?.state === 'removed');
+    return holdsRemoved
+      ? '; the store also holds removed lanes, which count towards --keep until seq lane rm --purge deletes them'
+      : '; the store also holds lanes that this process does not run, which are never trimmed';
   }
 }
