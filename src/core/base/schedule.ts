@@ -13,6 +13,12 @@ export type Cancel = () => void;
 
 export const MOST_BLOCK_ITEMS = 16_384;
 
+/** In bytes. A `maxMemory` of 0 means no limit. */
+export interface MemoryUse {
+  usedMemory: number;
+  maxMemory: number;
+}
+
 /** Where a function takes `urgent`, it means that a submission waits, so the call goes ahead of others. */
 export interface Schedule {
   times: LaneTimes;
@@ -54,6 +60,8 @@ export interface Schedule {
 
   /** The id under which the presence record of sequencer `id` is written to these nodes. */
   recordId(id: string, nodes: readonly NodePort[]): string;
+  /** What the nodes last reported to the host. Absent: the lane's own heartbeats are frequent enough to show it. */
+  nodeMemory?(): readonly MemoryUse[];
   /** Monotonic ms since the host's timers last ran. */
   loopAgeMs(): number;
 }

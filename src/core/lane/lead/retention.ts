@@ -3,6 +3,7 @@
 // takes blocks, but it cannot be filled anew. Each narrowing step frees about a fifth, and must have worked before the
 // next step. Widening needs clear room. localChain still bounds what is trimmed.
 import type { Limits } from '../../base/config.js';
+import type { MemoryUse } from '../../base/schedule.js';
 import type { Height } from '../../protocol/types.js';
 
 export interface RetentionOptions {
@@ -15,10 +16,8 @@ export interface RetentionOptions {
   changed(change: { from: number; to: number; of: number; why: string }): void;
 }
 
-export interface MemoryFact {
+export interface MemoryFact extends MemoryUse {
   node: string;
-  usedMemory: number;
-  maxMemory: number;
 }
 
 /** Shares of maxmemory: too full, the target, enough room to widen. */
@@ -52,6 +51,21 @@ export class Retention {
   /** Null while every configured block is kept. */
   get shortage(): { blocks: number; why: string } | null {
     return this.narrowed === null ? null : { blocks: this.narrowed, why: this.short.join(', ') };
+  }
+
+  /** The height at which the last reduction has freed its memory. Only an append trims the nodes. */
+  get effectiveAt(): Height {
+    return this.narrowed === null ? 0 : this.narrowedAt + 2;
+  }
+
+  /**
+   * Changes when the host's figures call for a step. A resting lane of a fleet then sends a heartbeat, whose replies
+   * reach `learn`. Otherwise its next heartbeat would be minutes away.
+   */
+  pressure(nodes: readonly MemoryUse[]): number | 'relieved' {
+    const countAbove = (share: number): number =>
+      nodes.filter(({ usedMemory, maxMemory }) => maxMemory > 0 && usedMemory > share * maxMemory).length;
+    return this.narrowed !== null && countAbove(ROOM) === 0 ? 'relieved' : countAbove(FULL);
   }
 
   /** A new term starts without the state of the term before. */
