@@ -14,6 +14,7 @@ import type { AgreedSettings } from '../../core/protocol/configuration.js';
 import { httpPeers } from '../../core/adapters/serve/http-peers.js';
 import { DEFAULT_BOUNDS, type HttpServer } from '../../core/adapters/serve/server.js';
 import type { Surroundings } from '../cluster/settings.js';
+import { watchDescriptors } from '../run/watch-descriptors.js';
 import { watchDisk } from '../support/disk-room.js';
 import { Interrupted } from '../support/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
@@ -93,7 +94,7 @@ async function runOnce(
     const closing = new AbortController();
     closers.push(() => closing.abort());
     const facts: HostFacts = { host: settings.hostname, store: store.roster.dir, producer: settings.producer };
-    closers.push(await watchDisk(store.dir, facts));
+    closers.push(await watchDisk(store.dir, facts), watchDescriptors(facts));
     const backup = settings.backup && new RunningBackup(settings.backup, { dir: store.dir, facts, log, openTarget });
     closers.push(() => backup?.stop());
     let http: HttpServer | undefined;

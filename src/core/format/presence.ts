@@ -6,6 +6,7 @@ import type { Presence } from '../protocol/types.js';
 import { FLAPPING } from '../base/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
+import { readHttpErrors, readLinks, type HttpErrorCount, type NodeLink } from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
 import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
@@ -46,6 +47,8 @@ const level: Fact<number> = {
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
 const load: Fact<PublishedLoad> = { write: writeLoad, read: readLoad };
+const links: Fact<readonly NodeLink[]> = { write: (value) => JSON.stringify(value), read: readLinks };
+const httpErrors: Fact<readonly HttpErrorCount[]> = { write: (value) => JSON.stringify(value), read: readHttpErrors };
 const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
 
 function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
@@ -78,6 +81,13 @@ const HOST = {
   storeFreeBytes: number,
   /** Present while the disk of the store is almost full. */
   diskLow: yesOrNo,
+  /** Present while the process cannot open a file or accept a connection. */
+  outOfDescriptors: yesOrNo,
+  /** What is unusual about its nodes and its callers. A fleet writes both only in the default lane. */
+  links,
+  httpErrors,
+  /** Why the latest backup run failed. */
+  backupFailure: text,
   /** What the store holds, and its growth once that is measured. */
   storeBytes: number,
   storeBytesPerDay: number,
@@ -122,6 +132,9 @@ const SEQUENCER = {
   epoch: number,
   /** The times of the lane's recent unplanned failovers, by the nodes' clocks. Present only after repeated ones. */
   failovers: failoverTimes,
+  /** How the term before the latest of them ended. The code is '' if its leader recorded no end. */
+  failoverCode: text,
+  failoverCause: text,
   /** How far its clock is ahead of the nodes' clocks. Present only when the difference matters. */
   clockOffMs: number,
   /** The heights at which its store is damaged, in words. */

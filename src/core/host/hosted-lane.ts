@@ -206,6 +206,8 @@ function eventRecorderOf(parts: SequencerOptions, sequencer: Sequencer): EventRe
     timeoutMs: schedule.times.termCallMs,
     nodes: () => parts.nodes.filter((node) => sequencer.status().nodes.some((member) => member.id === node.id)),
     status: () => sequencer.status(),
+    hostFacts: parts.hostFacts,
+    eventLoop: parts.eventLoop,
     isFleetLane: facts.lanes === 'many' && identity.lane !== DEFAULT_LANE,
   });
 }
