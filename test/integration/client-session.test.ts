@@ -151,7 +151,7 @@ describe('batches in flight together', () => {
     submitInOrder(items: Item[], order: BatchOrder): Promise<SubmitOutcome[]> {
       if (this.refuses(order) || (order.after !== undefined && !this.batches.has(order.after)))
         return Promise.resolve(items.map(() => ({ outcome: 'refused', reason: 'not-leader', why: 'not taken' })));
-      this.batches.add(order.batch);
+      this.batches.add(order.batch!);
       return new Promise((resolve) => this.waiting.push(() => resolve(this.commit(items))));
     }
 

@@ -28,6 +28,8 @@ export interface SessionTiming extends PostTiming {
 export interface SessionOptions {
   /** A call fails at the first failed attempt after this time without a receipt for any call. */
   giveUpMs: number;
+  /** The leader takes no new item behind one that is set aside. Only for a session with one call at a time. */
+  stopsAtSetAside?: boolean;
   timing?: Partial<SessionTiming> | undefined;
 }
 
@@ -245,7 +247,8 @@ export class Session {
     const id = `${this.#name}.${(this.#batches += 1)}`;
     const before = this.#flights.at(-1)?.options.id;
     const wait = batch.parts.some(({ call }) => call.caller.wantsResults) ? `${link.query ? '&' : '?'}wait=result` : '';
-    const query = link.overlaps ? `${link.query}${wait}&batch=${id}` : `${link.query}${wait}`;
+    const stop = this.options.stopsAtSetAside ? '&stop=set-aside' : '';
+    const query = link.overlaps ? `${link.query}${wait}&batch=${id}${stop}` : `${link.query}${wait}`;
     const path = before === undefined ? `/v1/submit${query}` : `/v1/submit/after${query}&after=${before}`;
     const isConditional = before !== undefined;
     this.#flights.push(

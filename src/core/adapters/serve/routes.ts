@@ -56,6 +56,7 @@ const TO = height(
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
   '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child process's result of each item." },
+  '?stop': { type: 'string', enum: ['set-aside'], description: 'Accept no new item behind one that is set aside.' },
   '?chain': CHAIN,
 };
 const RECEIPT_HEADERS = {
