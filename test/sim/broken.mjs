@@ -29,7 +29,7 @@ export const broken = [
   },
   {
     name: 'no-deduplication',
-    file: 'lane/lead/inbox.ts',
+    file: 'lane/lead/receipts.ts',
     from: '|| (store.receiptSoon ?? store.receipt).call(store, key)',
     to: '|| undefined',
     args: ['--seed', '4'],

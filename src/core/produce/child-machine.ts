@@ -13,10 +13,11 @@ import type { Cause, ChildHost, FailureKind, Session } from './child-host.js';
 import { APPLY_LAG_BLOCKS, ChildLag } from './child-lag.js';
 import { appliedOf, type Ack, type Feature, type LaneMessage, type SeqMessage } from './child-messages.js';
 import { BUSY, isLoading, whyNotUp, type Phase } from './child-phase.js';
+import { ChildReads } from './child-reads.js';
 import { ChildReplica } from './child-replica.js';
 import { ChildRestarts, type RestartTimes } from './child-restarts.js';
 import { ChildResults } from './child-results.js';
-import { describeFailure, workOf, type Work } from './child-work.js';
+import { attributeFailure, workOf, type Work } from './child-work.js';
 import { LanePace } from './lane-pace.js';
 import type { DigestLane } from './late-digests.js';
 import { Queries } from './queries.js';
@@ -59,7 +60,7 @@ export class ChildMachine implements StateMachine {
   /** The last block that the present child has applied. Skipped blocks count as applied. */
   private acked: Height = 0;
   private readonly waiters: BlockWaiters;
-  private readonly kept: ChildResults;
+  private readonly reads: ChildReads;
   private cancelDelayCheck = (): void => {};
   private readonly restarts: ChildRestarts;
   private readonly queries: Queries;
@@ -73,7 +74,6 @@ export class ChildMachine implements StateMachine {
   private failure: ChildFailure | undefined;
   /** What the child is busy with, from when a request is overdue until the child's next message about this lane. */
   private delay: string | undefined;
-  private distrusted = '';
   private readonly failureListeners: ((why: string) => void)[] = [];
 
   /** `maker` null: the child only applies items. Call `start` next. */
@@ -104,7 +104,6 @@ export class ChildMachine implements StateMachine {
       unackedItems: () => this.feed.unackedItems,
     });
     this.waiters = new BlockWaiters(clock);
-    this.kept = new ChildResults(host.resultMemory, options.warn);
     this.restarts = new ChildRestarts(options);
     this.queries = new Queries({
       clock,
@@ -117,6 +116,7 @@ export class ChildMachine implements StateMachine {
       send: (id, json) => this.send({ type: 'query', id, json }),
       isBehindOthers: (id) => host.isBehindOthers(this.session, id),
     });
+    this.reads = new ChildReads(this, new ChildResults(host.resultMemory, options.warn), this.queries, this.waiters);
     const head = (): Height => options.chain.head().height;
     this.lag = new ChildLag({
       clock,
@@ -131,14 +131,14 @@ export class ChildMachine implements StateMachine {
       isAtHead: () => this.acked >= head(),
       behind: () => (this.lag.isBehind ? `the child process has applied block ${this.acked} of ${head()}` : undefined),
       isBusy: () => this.lag.isBusy,
-      isLoading: () => isLoading(this.state) && !this.delay && this.failure?.isOver !== false && !this.distrusted,
+      isLoading: () => isLoading(this.state) && !this.delay && this.failure?.isOver !== false && !this.reads.distrusted,
       failure: () => this.failure,
       unavailable: () => (this.isEnded ? undefined : host.whyUnavailable(this.session)),
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
       fail: (why) => this.fail(why),
       reopen: (why) => this.reopen(why),
-      distrust: (why) => this.distrust(why),
+      distrust: (why) => this.reads.distrust(why),
     });
     options.chain.borrowFrom?.((from) => this.replica.lend(from));
     this.session = {
@@ -165,6 +165,11 @@ export class ChildMachine implements StateMachine {
     return this.state.phase === 'up' || this.state.phase === 'catching-up';
   }
 
+  /** A request is overdue, but has not timed out. */
+  get isDelayed(): boolean {
+    return this.delay !== undefined;
+  }
+
   get doubted(): string {
     return this.replica.doubted;
   }
@@ -174,7 +179,7 @@ export class ChildMachine implements StateMachine {
   }
 
   ready(): ReturnType<Producer['ready']> {
-    if (this.distrusted !== '') return { ready: false, why: this.distrusted };
+    if (this.reads.distrusted !== '') return { ready: false, why: this.reads.distrusted };
     const { unavailable } = this.replica;
     if (unavailable !== undefined) return { ready: false, why: describeUnavailable(unavailable) };
     if (this.state.phase === 'up') return { ready: true };
@@ -201,40 +206,16 @@ export class ChildMachine implements StateMachine {
     return this.waiters.forThisChild(height);
   }
 
-  async results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]> {
-    const last = places.reduce((most, { height }) => Math.max(most, height), 0);
-    if (!this.kept.has(last)) await this.reach(last, limitMs);
-    const doubt = this.doubted || this.distrusted;
-    if (doubt !== '') return places.map(() => ({ unknown: doubt, code: 'RESULT_IN_DOUBT' }));
-    return places.map(({ height, index }) => this.kept.at(height, index, (at) => this.whyWithout(at)));
+  results(places: readonly { height: Height; index: number }[], timeoutMs: number): Promise<ItemResult[]> {
+    return this.reads.results(places, timeoutMs);
   }
 
-  async includes(height: Height, limitMs: number): Promise<string> {
-    await this.reach(height, limitMs);
-    return this.doubted || (this.whyWithout(height) ?? '');
+  includes(height: Height, timeoutMs: number): Promise<string> {
+    return this.reads.includes(height, timeoutMs);
   }
 
-  query(json: string, atLeast: Height, limitMs: number): Promise<QueryOutcome> {
-    const eligibility = this.ready();
-    if (this.distrusted !== '') return Promise.resolve({ outcome: 'diverged', why: this.distrusted });
-    if (!eligibility.ready && (!this.isOpen || this.delay))
-      return Promise.resolve({ outcome: 'down', why: eligibility.why });
-    if (!this.has('query'))
-      return Promise.resolve({
-        outcome: 'unsupported',
-        why: 'its child process did not declare the feature "query" in its hello message',
-      });
-    return this.queries.ask(json, atLeast, limitMs);
-  }
-
-  /** While there is a reason, this state gives no results and no answers, and is not ready. '' ends that. */
-  distrust(why: string): void {
-    const before = this.distrusted;
-    this.distrusted = why;
-    if (why === '' || before !== '') return;
-    this.kept.drop(this.acked);
-    this.queries.refuseAll(why);
-    this.waiters.releaseAll();
+  query(json: string, atLeast: Height, timeoutMs: number): Promise<QueryOutcome> {
+    return this.reads.query(json, atLeast, timeoutMs);
   }
 
   onFailure(listener: (why: string) => void): void {
@@ -247,9 +228,7 @@ export class ChildMachine implements StateMachine {
     this.state = { phase: 'closed' };
     this.restarts.cancel();
     this.endSession('the child process has been shut down');
-    this.queries.close('it is stopping');
-    this.waiters.releaseAll();
-    this.kept.drop(0);
+    this.reads.close();
     await this.options.host.close(this.session);
   }
 
@@ -290,7 +269,7 @@ export class ChildMachine implements StateMachine {
     if (this.isEnded) return;
     const { cause, stderrTail } = this.options.host.diagnose(this.session);
     // The failure of the previous session is the cause, and says more than a timeout of this `open`.
-    if (cause !== 'previous session' || this.failure === undefined) this.failure = this.explain(why, cause, stderrTail);
+    if (cause !== 'previous session' || this.failure === undefined) this.failure = this.blame(why, cause, stderrTail);
     // Snapshots have a pace of their own, and the child works between them. A cool-down would only stall the lane.
     // Nor does a lane cool down for the failures of another one.
     if (this.work().at === 'snapshot' || typeof cause === 'object') this.restarts.forgive();
@@ -325,19 +304,20 @@ export class ChildMachine implements StateMachine {
     return this.state.phase === 'down' || this.state.phase === 'closed';
   }
 
-  /** The failure that is happening now, with what the child was doing. It may count against the offered snapshot. */
-  private explain(why: string, cause: Cause, lastWords: string | undefined): ChildFailure {
-    const { replay } = this.options;
-    const { offered } = this.replica;
-    const otherLane = typeof cause === 'object' ? cause.otherLane : undefined;
-    const ownWork: Work = cause === 'own' ? this.work() : { at: 'nothing' };
-    const work: Work = otherLane === undefined ? ownWork : { at: 'other lane', lane: otherLane };
-    const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
-    const plan = canReplay ? { ...replay, fromSnapshot: offered !== undefined } : undefined;
-    const gotNowhere = work.at === 'open' || (this.isOpen && cause === 'own' && !offered && this.acked === 0);
-    if (work.at === 'load' || gotNowhere) this.replica.unusable('died');
-    const isPoison = (work.at === 'apply' && !this.replica.wasApplied(work.height)) || undefined;
-    return { why: describeFailure(why, work), lastWords, isOver: false, replay: plan, otherLane, isPoison };
+  /** Describes the failure that is happening now. It may count against the offered snapshot. */
+  private blame(why: string, cause: Cause, stderrTail: string | undefined): ChildFailure {
+    const { replica } = this;
+    const { failure, isStartUnusable } = attributeFailure(why, {
+      cause,
+      stderrTail,
+      ownWork: this.work(),
+      replay: this.options.replay,
+      fromSnapshot: replica.offered !== undefined,
+      hasAppliedNothing: this.isOpen && this.acked === 0,
+      wasApplied: (height) => replica.wasApplied(height),
+    });
+    if (isStartUnusable) replica.unusable('died');
+    return failure;
   }
 
   private work(): Work {
@@ -408,10 +388,8 @@ export class ChildMachine implements StateMachine {
           `at ${this.feed.target}: its state belongs to another chain, or this store was lost`,
       );
     this.feed.told = height;
-    this.kept.opened(height);
+    this.reads.onOpened(height);
     this.state = { phase: 'catching-up' };
-    // The child may have been fixed, and the results of its predecessor are the ones in doubt.
-    if (this.doubted !== '' || this.distrusted !== '') this.kept.drop(0);
     this.replica.wished(wakeAt, false);
     this.replica.opened(height, state);
     this.feed.tell();
@@ -430,9 +408,7 @@ export class ChildMachine implements StateMachine {
     const rewritten = this.replica.judge(height, applied, lacksDigest ? 'awaited' : undefined);
     // The verdict may be that the child begins again from another snapshot.
     if (this.isEnded) return;
-    if (rewritten === undefined) this.kept.given(height, items, results);
-    else if (this.distrusted === '') this.kept.rewritten(height, rewritten);
-    else this.kept.drop(height);
+    this.reads.keepResults(height, items, results, rewritten);
     this.replica.wished(wakeAt, items > 0);
     this.watchDelay();
     this.advance(applied.digest === undefined ? undefined : { height, state: applied.digest });
@@ -449,13 +425,6 @@ export class ChildMachine implements StateMachine {
     this.undigested = undefined;
     this.replica.judge(height, { ...applied, digest: state }, 'late');
     if (state !== undefined) this.advance({ height, state });
-  }
-
-  /** Undefined when the state includes this block and may be used. */
-  private whyWithout(height: Height): string | undefined {
-    if (this.isOpen && this.distrusted === '' && height <= this.acked) return undefined;
-    const eligibility = this.ready();
-    return eligibility.ready ? `the child process has not applied block ${height} in time` : eligibility.why;
   }
 
   private advance(digest?: { height: Height; state: string }): void {
@@ -477,12 +446,6 @@ export class ChildMachine implements StateMachine {
     if (this.acked === before) return;
     this.waiters.applied(this.acked);
     this.queries.applied(before);
-  }
-
-  /** Resolves when the block is applied, when that cannot happen any more, or after `limitMs`. */
-  private reach(height: Height, limitMs: number): Promise<void> | undefined {
-    if (this.distrusted !== '' || this.state.phase === 'closed' || (this.isOpen && height <= this.acked)) return;
-    return this.waiters.forAnyChild(height, limitMs);
   }
 
   private watchDelay(): void {

@@ -1,5 +1,7 @@
 // What a child was doing when it failed, and the sentence that says so (docs/EXEC.md, "When a child fails"). Pure.
+import type { ChildFailure, ReplayPlan } from '../base/child-report.js';
 import type { Height } from '../protocol/types.js';
+import type { Cause } from './child-host.js';
 
 export type Work =
   | { at: 'load' | 'apply' | 'produce' | 'snapshot'; height: Height }
@@ -29,6 +31,42 @@ export function workOf({ open, query, block, applied, produce, snapshot, digest 
   if (block !== undefined) return { at: 'apply', height: block };
   if (produce !== undefined) return { at: 'produce', height: produce };
   return snapshot === undefined ? { at: 'nothing' } : { at: 'snapshot', height: snapshot };
+}
+
+interface FailureContext {
+  cause: Cause;
+  stderrTail: string | undefined;
+  /** What the child owed this lane. */
+  ownWork: Work;
+  replay: Omit<ReplayPlan, 'fromSnapshot'> | undefined;
+  fromSnapshot: boolean;
+  /** The lane is open at height 0. */
+  hasAppliedNothing: boolean;
+  /** A replica is known to have applied this block. */
+  wasApplied(height: Height): boolean;
+}
+
+/** `isStartUnusable`: the child has got nowhere with its snapshot, or with the chain from its first block. */
+export function attributeFailure(
+  why: string,
+  { cause, stderrTail, ownWork, replay, fromSnapshot, hasAppliedNothing, wasApplied }: FailureContext,
+): { failure: ChildFailure; isStartUnusable: boolean } {
+  const otherLane = typeof cause === 'object' ? cause.otherLane : undefined;
+  const otherWork: Work = otherLane === undefined ? { at: 'nothing' } : { at: 'other lane', lane: otherLane };
+  const work = cause === 'own' ? ownWork : otherWork;
+  const canReplay = replay !== undefined && (work.at === 'apply' || work.at === 'load');
+  return {
+    failure: {
+      why: describeFailure(why, work),
+      lastWords: stderrTail,
+      isOver: false,
+      replay: canReplay ? { ...replay, fromSnapshot } : undefined,
+      otherLane,
+      isPoison: (work.at === 'apply' && !wasApplied(work.height)) || undefined,
+    },
+    isStartUnusable:
+      work.at === 'load' || work.at === 'open' || (cause === 'own' && hasAppliedNothing && !fromSnapshot),
+  };
 }
 
 export function describeFailure(why: string, work: Work): string {

@@ -1,17 +1,17 @@
-// Holds submitted items on their way into a block: bounded, de-duplicated, each answered exactly once. It decides which
-// answer a submitter gets, and when (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced
-// (I10). `refused`: the item can be in no block. `unknown`: everything else. Every wait has a bound.
-import { encodedItemSize, itemDigest, keyProblem } from '../../format/items.js';
+// Admits submitted items and queues them for a block: bounded, de-duplicated, each answered exactly once
+// (docs/PROTOCOL.md sections 3 and 6). `committed`: the block is committed and synced (I10). `refused`: the item can be
+// in no block. `unknown`: everything else. proposals.ts takes over once an item is in a block.
+import { encodedItemSize, keyProblem } from '../../format/items.js';
 import { invariant } from '../../base/errors.js';
-import type { BatchOrder, ChainStore, Clock, CommittedBlock, Item, Receipt, SubmitOutcome } from '../../base/ports.js';
+import type { BatchOrder, CommittedBlock, Item, SubmitOutcome } from '../../base/ports.js';
 import { MOST_BLOCK_ITEMS } from '../../base/schedule.js';
 import type { Epoch, Hash, Height } from '../../protocol/types.js';
+import { byProducer, conflict, notLeader, type Answer, type Entry } from './inbox-entry.js';
+import { Proposals } from './proposals.js';
 import type { QueueTime } from './queue-time.js';
-import { Refusals } from './refusals.js';
+import { Receipts, type Closed, type InboxTerm, type ReceiptOptions } from './receipts.js';
 
-export interface InboxOptions {
-  store: Pick<ChainStore, 'head' | 'header' | 'receipt' | 'receiptSoon'>;
-  clock: Clock;
+export interface InboxOptions extends ReceiptOptions {
   /** Most items that wait for an answer, proposed ones included. */
   maxItems: number;
   maxBytes: number;
@@ -23,8 +23,6 @@ export interface InboxOptions {
   queueTime?: QueueTime;
   /** A refusal for lack of room suggests this delay. */
   retryAfterMs: number;
-  /** After the end of a term, its proposed items wait this long for their outcome. */
-  unknownAfterMs: number;
 }
 
 /** What a proposed block took from the queue. Times are on the monotonic clock. */
@@ -40,37 +38,6 @@ export interface ProposedItems {
   isFull: boolean;
 }
 
-type Answer = (outcome: SubmitOutcome) => void;
-
-interface Entry {
-  item: Item;
-  size: number;
-  arrivedAt: number;
-  /** The store's head at the time when the item's key was found to be new. */
-  newAt: Height;
-  /** The number of the submission that brought it. Submissions that queue nothing have none. */
-  submission: number;
-  /** The epoch of the term that took it. */
-  epoch: Epoch;
-  answer: Answer;
-  /** Submissions of the same key and bytes that came while this one waited. They get the same answer. */
-  joined: Answer[] | undefined;
-  answered: boolean;
-}
-
-interface Proposal {
-  height: Height;
-  hash: Hash;
-  /** The epoch of the term that made the block. */
-  epoch: Epoch;
-  entries: Entry[];
-  /** Items that the producer has left out of the block. Its reasons hold only if the block is committed. */
-  refused: { entry: Entry; why: string }[];
-  cancelTimer: () => void;
-}
-
-type Closed = { reason: 'not-leader' | 'stopping'; why: string };
-
 /**
  * The number of callers whose last batch is remembered. A caller that is forgotten waits for its answers before it
  * sends more.
@@ -80,26 +47,20 @@ const SAMPLED_ARRIVALS = 9;
 
 export class Inbox {
   private queue: Entry[] = [];
-  private proposals: Proposal[] = [];
+  private readonly proposals: Proposals;
   private readonly byKey = new Map<string, Entry>();
-  /** Receipts that wait for the sync of a committed block, by its height. */
-  private readonly unsynced = new Map<Height, ((instead?: SubmitOutcome) => void)[]>();
-  private settledHeight: Height;
-  /** The highest settled block that the leading term did not make of this inbox's items. */
-  private foreignHeight: Height = 0;
+  private readonly receipts: Receipts;
   /** The names of batches whose items this term has all taken, and that no other batch has followed yet. */
   private readonly batches = new Set<string>();
-  /** Made at the first refusal: most lanes never have one. */
-  private refusals: Refusals | undefined;
   private submissions = 0;
   private count = 0;
   private bytes = 0;
   private queueBytes = 0;
-  /** The epoch of the term that leads here. 0: none does. */
-  private epoch: Epoch = 0;
-  /** The fence of the last term that led here. A receipt that is given after that term's end still has it. */
-  private fence: string | undefined;
-  private closed: Closed | null = { reason: 'not-leader', why: 'this sequencer is not the leader' };
+  private readonly term: InboxTerm = {
+    epoch: 0,
+    fence: undefined,
+    closed: { reason: 'not-leader', why: 'this sequencer is not the leader' },
+  };
   /**
    * How many items at the front of the queue may be in the block that is being built. 0 once the term that asked is
    * gone.
@@ -110,14 +71,15 @@ export class Inbox {
   private readonly listeners: (() => void)[] = [];
 
   constructor(private readonly options: InboxOptions) {
-    this.settledHeight = options.store.head().height;
+    this.receipts = new Receipts(options, this.term);
+    this.proposals = new Proposals(options, this.receipts, (entry, outcome) => this.finish(entry, outcome));
   }
 
   /** A term begins to lead. The inbox accepts items from now on. */
   open(epoch: Epoch, fence?: string): void {
-    this.fence = fence;
-    this.epoch = epoch;
-    this.closed = null;
+    this.term.fence = fence;
+    this.term.epoch = epoch;
+    this.term.closed = null;
   }
 
   /** Items that no block holds yet. */
@@ -143,8 +105,7 @@ export class Inbox {
   /** The items without an answer, and when the oldest of them and the oldest queued one arrived (or Infinity). */
   waiting(): { items: number; oldestAt: number; oldestQueuedAt: number } {
     const oldestQueuedAt = this.queue[0]?.arrivedAt ?? Infinity;
-    const proposedAt = this.proposals.map(({ entries }) => entries.find((one) => !one.answered)?.arrivedAt ?? Infinity);
-    return { items: this.count, oldestAt: Math.min(oldestQueuedAt, ...proposedAt), oldestQueuedAt };
+    return { items: this.count, oldestAt: Math.min(oldestQueuedAt, this.proposals.oldestAt), oldestQueuedAt };
   }
 
   onProposal(listener: (proposed: ProposedItems) => void): void {
@@ -183,7 +144,7 @@ export class Inbox {
       let full = false;
       // Decided once for the request, so that either all or none of its new items are refused.
       const overload = this.options.queueTime?.check(before, this.queueBytes);
-      let isWhole = this.closed === null;
+      let isWhole = this.term.closed === null;
       items.forEach((item, at) => {
         const answer: Answer = (outcome) => {
           outcomes[at] = outcome;
@@ -237,7 +198,7 @@ export class Inbox {
    * If the term was abandoned since, this marks nothing and returns false: the caller must not write that block.
    */
   propose(block: { height: Height; hash: Hash }, taken: number, refused?: ReadonlyMap<number, string>): boolean {
-    if (this.closed !== null) return false;
+    if (this.term.closed !== null) return false;
     invariant(taken <= this.peeked, `I2: block ${block.height} takes ${taken} items of ${this.peeked} offered`);
     const { offeredAt, isFull } = this.lastPeek;
     this.proposalListener?.({
@@ -255,14 +216,7 @@ export class Inbox {
       const entries = this.queue.slice(0, taken);
       this.queue = this.queue.slice(taken);
       for (const { size } of entries) this.queueBytes -= size;
-      this.proposals.push({
-        height: block.height,
-        hash: block.hash,
-        epoch: this.epoch,
-        entries: refused ? entries.filter((_, at) => !refused.has(at)) : entries,
-        refused: Array.from(refused ?? [], ([at, why]) => ({ entry: entries[at]!, why })),
-        cancelTimer: () => {},
-      });
+      this.proposals.add(block, this.term.epoch, entries, refused);
     }
     const { queueTime } = this.options;
     if (isAtCapacity) queueTime?.recordFullBlock({ items: taken, bytes: bytesBefore - this.queueBytes }, offeredAt);
@@ -272,38 +226,8 @@ export class Inbox {
 
   /** Call this for every block in order, whichever sequencer made it, once it is committed and synced. */
   settle(block: CommittedBlock): void {
-    this.settledHeight = Math.max(this.settledHeight, block.height);
-    const decided = this.proposals.filter((proposal) => proposal.height <= block.height);
-    if (!decided.some(({ hash, epoch }) => hash === block.hash && epoch === this.epoch))
-      this.foreignHeight = block.height;
-    if (decided.length > 0) this.proposals = this.proposals.filter((proposal) => proposal.height > block.height);
-    for (const proposal of decided) {
-      proposal.cancelTimer();
-      const there = proposal.height === block.height ? block : this.options.store.header(proposal.height);
-      const fate = (entry: Entry, index: number): SubmitOutcome => {
-        if (there === undefined)
-          return { outcome: 'unknown', why: `the store has no block at height ${proposal.height}` };
-        if (there.hash === proposal.hash)
-          return this.committed(
-            entry,
-            this.answered({ height: there.height, index, epoch: Math.max(there.epoch, proposal.epoch) }),
-          );
-        return this.elsewhere(entry) ?? notLeader(`another block was committed at height ${proposal.height}`);
-      };
-      proposal.entries.forEach((entry, index) => this.finish(entry, fate(entry, index)));
-      for (const { entry, why } of proposal.refused) {
-        const holds = there?.hash === proposal.hash;
-        if (holds) (this.refusals ??= new Refusals(this.options.clock)).keep(entry.item, why);
-        const outcome = holds ? byProducer(why) : notLeader(`another block was committed at height ${proposal.height}`);
-        this.finish(entry, this.elsewhere(entry) ?? outcome);
-      }
-    }
-    this.refusals?.trim();
-    for (const [height, waiting] of this.unsynced) {
-      if (height > block.height) continue;
-      this.unsynced.delete(height);
-      for (const tell of waiting) tell();
-    }
+    this.proposals.settle(block, this.term.epoch);
+    this.receipts.releaseSynced(block.height);
   }
 
   /**
@@ -321,18 +245,8 @@ export class Inbox {
    */
   abandonUnsynced(why: string): void {
     this.shut({ reason: 'not-leader', why });
-    for (const proposal of this.proposals) {
-      const keyed = waitingFor(proposal).filter(({ item }) => item.key !== undefined);
-      for (const entry of keyed)
-        this.finish(entry, {
-          outcome: 'unknown',
-          why: `the item was proposed at height ${proposal.height}, and ${why}`,
-        });
-    }
-    for (const [height, waiting] of this.unsynced) {
-      this.unsynced.delete(height);
-      for (const tell of waiting) tell({ outcome: 'unknown', why: `the item is in block ${height}, but ${why}` });
-    }
+    this.proposals.abandonKeyed(why);
+    this.receipts.abandonUnsynced(why);
   }
 
   /** As `abandon`, when the process ends. */
@@ -342,27 +256,16 @@ export class Inbox {
 
   private shut(closed: Closed): void {
     // Stopping is final. A term that ends later does not change the reason.
-    if (this.closed?.reason !== 'stopping') this.closed = closed;
+    if (this.term.closed?.reason !== 'stopping') this.term.closed = closed;
     this.peeked = 0;
-    this.epoch = 0;
+    this.term.epoch = 0;
     this.batches.clear();
     this.options.queueTime?.reset();
     const queue = this.queue;
     this.queue = [];
     this.queueBytes = 0;
-    for (const entry of queue) this.finish(entry, { outcome: 'refused', ...this.closed! });
-    for (const proposal of this.proposals) {
-      proposal.cancelTimer();
-      proposal.cancelTimer = this.options.clock.after(this.options.unknownAfterMs, () => this.giveUp(proposal));
-    }
-  }
-
-  private giveUp(proposal: Proposal): void {
-    this.proposals = this.proposals.filter((one) => one !== proposal);
-    const why =
-      `the item was proposed at height ${proposal.height}, and the term ended before it was known ` +
-      'whether that block was committed';
-    for (const entry of waitingFor(proposal)) this.finish(entry, { outcome: 'unknown', why });
+    for (const entry of queue) this.finish(entry, { outcome: 'refused', ...this.term.closed! });
+    this.proposals.startTimeouts();
   }
 
   private remember(batch: string): void {
@@ -383,21 +286,17 @@ export class Inbox {
       if (waiting !== undefined) {
         if (Buffer.compare(waiting.item.data, item.data) !== 0) return conflict(item.key, 'is already queued');
         (waiting.joined ??= []).push(answer);
-        return waiting.epoch === this.epoch ? 'waits' : 'waits-for-earlier-term';
+        return waiting.epoch === this.term.epoch ? 'waits' : 'waits-for-earlier-term';
       }
-      const { store } = this.options;
-      const { key, formerKey } = item;
-      const found = (formerKey && store.receipt(formerKey)) || (store.receiptSoon ?? store.receipt).call(store, key);
-      if (found !== undefined) {
-        const outcome =
-          found instanceof Promise ? found.then((later) => this.repeated(item, later)) : this.repeated(item, found);
+      const outcome = this.receipts.lookUp(item, item.key);
+      if (outcome !== undefined) {
         if (!(outcome instanceof Promise)) return outcome;
         void outcome.then(answer);
         return 'waits';
       }
     }
-    if (this.closed !== null) return { outcome: 'refused', ...this.closed };
-    const reason = this.refusals?.reasonFor(item);
+    if (this.term.closed !== null) return { outcome: 'refused', ...this.term.closed };
+    const reason = this.proposals.findRefusal(item);
     if (reason !== undefined) return byProducer(reason);
     const aside = this.options.refusal?.(item) ?? null;
     if (aside !== null) return { outcome: 'refused', reason: 'set-aside', why: aside };
@@ -417,7 +316,7 @@ export class Inbox {
       arrivedAt: now,
       newAt: head,
       submission: this.submissions,
-      epoch: this.epoch,
+      epoch: this.term.epoch,
       answer,
       joined: undefined,
       answered: false,
@@ -428,75 +327,6 @@ export class Inbox {
     this.queueBytes += size;
     if (item.key !== undefined) this.byKey.set(item.key, entry);
     return 'waits';
-  }
-
-  /** The outcome of an item of whose key the store had a record. */
-  private repeated(item: Item, receipt: ReturnType<ChainStore['receipt']>): SubmitOutcome | Promise<SubmitOutcome> {
-    if (receipt === undefined)
-      return {
-        outcome: 'unknown',
-        why: 'the idempotency key expired from the de-duplication window during the lookup',
-      };
-    if (receipt === 'unproven')
-      return { outcome: 'unknown', why: "this store's record of the key is damaged and is being repaired" };
-    if (receipt.digest !== itemDigest(item.data)) return conflict(item.key!, `is in block ${receipt.height}`);
-    const outcome: SubmitOutcome = { outcome: 'committed', receipt: this.answered(receipt), duplicate: true };
-    // A leader always knows its epoch. A receipt without one is no fencing token.
-    if (outcome.receipt.epoch === 0 && this.closed !== null) return { outcome: 'refused', ...this.closed };
-    return receipt.height <= this.settledHeight ? outcome : this.onceSynced(receipt.height, outcome);
-  }
-
-  /**
-   * A receipt from a block that the store holds but has not synced. It is given after the sync. Without a sync in time,
-   * the answer is `unknown`.
-   */
-  private onceSynced(height: Height, outcome: SubmitOutcome): Promise<SubmitOutcome> {
-    return new Promise((resolve) => {
-      const waiting = this.unsynced.get(height) ?? [];
-      const cancel = this.options.clock.after(this.options.unknownAfterMs, () =>
-        resolve({
-          outcome: 'unknown',
-          why: `block ${height} is committed, but not yet synced to this sequencer's disk`,
-        }),
-      );
-      waiting.push((instead = outcome) => {
-        cancel();
-        resolve(instead);
-      });
-      this.unsynced.set(height, waiting);
-    });
-  }
-
-  private committed(entry: Entry, here: { height: Height; index: number; epoch: number }): SubmitOutcome {
-    // A term's own blocks hold no key twice. Only another block since the item came can have its key, too.
-    const first = entry.newAt < this.foreignHeight ? this.elsewhere(entry) : null;
-    if (first === null) return { outcome: 'committed', receipt: here, duplicate: false };
-    return first.receipt.height === here.height && first.receipt.index === here.index
-      ? { outcome: 'committed', receipt: here, duplicate: false }
-      : first;
-  }
-
-  /** The first receipt that the chain has for this very item, if any. */
-  private elsewhere(entry: Entry): Extract<SubmitOutcome, { outcome: 'committed' }> | null {
-    const found = entry.item.key === undefined ? undefined : this.options.store.receipt(entry.item.key);
-    if (
-      found === undefined ||
-      found === 'unproven' ||
-      found.digest !== itemDigest(entry.item.data) ||
-      found.height > this.settledHeight
-    )
-      return null;
-    return { outcome: 'committed', receipt: this.answered(found), duplicate: true };
-  }
-
-  /**
-   * A receipt names the term that answers, also for an old key. The fence never comes from the store: a stored epoch
-   * may be of a generation that a recovery has replaced, and above the epoch of the term that leads now.
-   */
-  private answered({ height, index, epoch }: { height: Height; index: number; epoch: Epoch }): Receipt {
-    const { fence } = this;
-    const newest = Math.max(epoch, this.epoch);
-    return fence === undefined ? { height, index, epoch: newest } : { height, index, epoch: newest, fence };
   }
 
   private finish(entry: Entry, outcome: SubmitOutcome): void {
@@ -528,24 +358,4 @@ function sampleArrivals(queue: readonly Entry[], taken: number): number[] {
   const arrivals: number[] = [];
   for (let i = 0; i < samples; i++) arrivals.push(queue[Math.round(i * step)]!.arrivedAt);
   return arrivals;
-}
-
-function waitingFor({ entries, refused }: Proposal): Entry[] {
-  return [...entries, ...refused.map(({ entry }) => entry)];
-}
-
-function notLeader(why: string): SubmitOutcome {
-  return { outcome: 'refused', reason: 'not-leader', why };
-}
-
-function byProducer(why: string): SubmitOutcome {
-  return { outcome: 'refused', reason: 'by-producer', why };
-}
-
-function conflict(key: string, where: string): SubmitOutcome {
-  return {
-    outcome: 'refused',
-    reason: 'key-conflict',
-    why: `another item with the key ${JSON.stringify(key)} ${where}`,
-  };
 }
