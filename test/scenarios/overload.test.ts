@@ -146,6 +146,50 @@ describe.each(KINDS)('%s', (kind) => {
   });
 });
 
+test.each([
+  { kind: 'apply', pauseMs: 0, items: 3000, itemMs: 5, eager: true },
+  { kind: 'apply', pauseMs: 0, items: 3000, itemMs: 5, eager: false },
+  { kind: 'apply', pauseMs: 500, items: 700, itemMs: 30, eager: true },
+  { kind: 'exec', pauseMs: 500, items: 2000, itemMs: 5, eager: true },
+] as const)('cheap items turn expensive %j → applied in one term', async ({ pauseMs, items, itemMs, ...setup }) => {
+  const { clock, child, submit, termEnds } = await start({ ...setup, itemMs: 0.001 });
+  const cheap = submit(itemsOf(7000));
+  while (cheap.appliedMs === Infinity) await clock.advance(10);
+  await clock.advance(pauseMs);
+  child.behaviour.itemMs = itemMs;
+  const burst = submit(itemsOf(items));
+  await clock.advance(30_000);
+  expect(termEnds()).toEqual([]);
+  expect(burst.appliedMs).toBeLessThan(items * itemMs + 1500);
+});
+
+test.each([
+  { ids: 'a', terms: 2 },
+  { ids: 'ab', terms: 3 },
+])('a producer needs five leases for one item %j → set aside', async ({ ids, terms }) => {
+  const { clock, submit, termEnds } = await start({ kind: 'exec', ids, itemMs: 0, slowMs: 5 * ttlMs });
+  let request = submit(keyed('slow'));
+  for (let tick = 0; tick < 300; tick++) {
+    await clock.advance(100);
+    if (request.outcomes.map(nameOf).includes('not-leader')) request = submit(keyed('slow'));
+  }
+  const failures = termEnds().filter((code) => code !== 'REQUESTED');
+  expect([request.outcomes.map(nameOf), failures.length]).toEqual([['set-aside'], terms]);
+});
+
+test('a block hangs both children at every attempt → another lane waits only for its stepdown', async () => {
+  const site = await start({ kind: 'apply', ids: 'ab', lanes: ['busy', 'quiet'], itemMs: 0, slowMs: Infinity });
+  site.submit(keyed('slow'));
+  const requests = [];
+  for (let second = 0; second < 400; second++) {
+    requests.push(site.submit(itemsOf(1), 'quiet'));
+    await site.clock.advance(1000);
+  }
+  const outages = requests.map(({ appliedMs }) => (appliedMs < 1000 ? ' ' : 'x')).join('');
+  expect([...site.children.values()].map(({ starts }) => starts)).toEqual([4, 4]);
+  expect(Math.max(...outages.split(' ').map(({ length }) => length))).toBeLessThanOrEqual(12);
+});
+
 describe('--max-queue-time', () => {
   test('beyond it → new items are refused, known keys are not, and no batch may follow', async () => {
     const { clock, submit, sequencerOf } = await start({ kind: 'apply', itemMs: 5, maxQueueMs: 2000 });
@@ -197,6 +241,24 @@ describe('a failing signer', () => {
       if (outage === 'unavailable') expect([...children.values()].map(({ starts }) => starts)).toEqual([1, 1]);
     },
   );
+
+  test('a request that stops at a set-aside item → its retry keeps the order', async () => {
+    const { clock, child, sequencerOf } = await start({ kind: 'exec', itemMs: 0, poison: 'p' });
+    const send = async () => {
+      const outcomes = sequencerOf('busy').submitInOrder(keyed('a', 'p', 'b'), { stopsAtSetAside: true });
+      await clock.advance(2000);
+      return outcomes;
+    };
+    for (let attempt = 0; attempt < 5; attempt++) await send();
+    expect((await send()).map(nameOf)).toEqual(['committed', 'set-aside', 'not-leader']);
+    const warnings = () => sequencerOf('busy').machine!.replica!.report().warnings ?? [];
+    expect(warnings()).toEqual([expect.stringContaining('ITEM_SET_ASIDE')]);
+    child.behaviour.poison = undefined;
+    await clock.advance(30_000);
+    expect(warnings()).toEqual([]);
+    const [a, p, b] = (await send()).map((one) => (one.outcome === 'committed' ? one.receipt.height : NaN));
+    expect([a! < p!, p! < b!]).toEqual([true, true]);
+  });
 
   test('five items are set aside → one failed trial in 30 s, and all are committed once the child is cured', async () => {
     const { clock, child, submit, termEnds } = await start({ kind: 'exec', itemMs: 0, poison: 'p' });

@@ -9,6 +9,8 @@ export interface Behaviour {
   itemMs: number;
   /** For each such message with items. */
   fixedMs?: number;
+  /** In addition, for a message that has the item with the key `slow`. */
+  slowMs?: number;
   /** Each lane has its own thread. */
   isParallel?: boolean;
   /** As a producer, it takes at most this many items. */
@@ -45,7 +47,8 @@ export class TimedChild {
       const { type, lane, height, items = [] } = JSON.parse(line);
       const { itemMs, fixedMs = 0, maxTaken = Infinity, outage, poison } = behaviour;
       const taken = Math.min(items.length, maxTaken);
-      const ms = taken === 0 ? 0 : fixedMs + taken * itemMs;
+      const slowMs = items.some(({ key }: { key: string }) => key === 'slow') ? (behaviour.slowMs ?? 0) : 0;
+      const ms = taken === 0 ? 0 : fixedMs + taken * itemMs + slowMs;
       if (type === 'open') reply(lane, 0, { type: 'opened', height: 0 });
       if (type === 'committed') reply(lane, ms, { type: 'ack' });
       if (type !== 'produce') return true;

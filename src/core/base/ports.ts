@@ -335,7 +335,9 @@ export interface Producer {
 
 /** A batch's place among those of one caller, by names that the caller has chosen. */
 export interface BatchOrder {
-  batch: string;
+  batch?: string | undefined;
+  /** The new items behind one that is set aside are refused, so that a later retry keeps their order. */
+  stopsAtSetAside?: boolean;
   /** The items are refused unless this term has taken all items of that batch. */
   after?: string | undefined;
 }

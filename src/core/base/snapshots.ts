@@ -122,6 +122,8 @@ export interface ChildWatcher {
   unusable(how: 'declined' | 'died'): void;
   /** Asked at each acknowledgement, before `applied`. Returns why the block's results must not be given. */
   judge(height: Height, applied: Applied, stage?: DigestStage): string | undefined;
+  /** This replica's place among the running replicas of its lane, from 0. */
+  rank(): number;
   /** A replica is known to have applied this block. */
   wasApplied(height: Height): boolean;
   /** There is a digest of this block with which the child's should be compared. */

@@ -7,7 +7,7 @@ export const FIRST_BLOCK_ITEMS = 16;
 const UNFITTED_MS = 100;
 /** A few cheap items say little about the next thousand, so a block is at most this many times the measured one. */
 const MAX_GROWTH = 16;
-const MIN_GROWTH_ITEMS = 128;
+export const MIN_GROWTH_ITEMS = 128;
 /** A sample within these bounds of its estimate confirms the fit. */
 const TOLERANCE = { share: 0.25, ms: 2 };
 /** The time of a smaller block is mostly its fixed time and noise. */

@@ -49,6 +49,7 @@ export interface BlockMaker {
   failed(why: string, kind?: FailureKind): void;
   /** The block that the child was asked for, and has not made yet. */
   asked(): ProduceRequest | undefined;
+  warning(): string | undefined;
 }
 
 export class ChildMachine implements StateMachine {
@@ -133,6 +134,7 @@ export class ChildMachine implements StateMachine {
       isBusy: () => this.lag.isBusy,
       isLoading: () => isLoading(this.state) && !this.delay && this.failure?.isOver !== false && !this.reads.distrusted,
       failure: () => this.failure,
+      warning: () => maker?.warning(),
       unavailable: () => (this.isEnded ? undefined : host.whyUnavailable(this.session)),
       told: () => (this.isOpen ? this.feed.told : null),
       send: (message) => this.send(message),
@@ -475,7 +477,7 @@ export class ChildMachine implements StateMachine {
   }
 
   private startUnlessQuarantined(): void {
-    const leftMs = this.options.host.quarantine.remainingMs(this.session.lane);
+    const leftMs = this.options.host.quarantine.remainingMs(this.session.lane, this.replica.rank);
     if (leftMs === 0) return this.start();
     const seconds = Math.ceil(leftMs / 1000);
     const pause =

@@ -20,6 +20,8 @@ export interface ReplicaOptions {
   isBusy(): boolean;
   isLoading(): boolean;
   failure(): ChildFailure | undefined;
+  /** A warning that concerns only this lane. */
+  warning(): string | undefined;
   /** The lane makes no empty blocks by itself. */
   rests: boolean;
   send(message: SeqMessage): void;
@@ -58,6 +60,10 @@ export class ChildReplica implements ChildState {
     return this.options.host.version;
   }
 
+  get rank(): number {
+    return this.watcher?.rank() ?? 0;
+  }
+
   get behind(): string | undefined {
     return this.options.behind();
   }
@@ -81,7 +87,9 @@ export class ChildReplica implements ChildState {
     const busy = isBusy() || undefined;
     const loading = isLoading() || undefined;
     const { version, behind, unavailable } = this;
-    return { version, failure: failure(), behind, unavailable, busy, loading, warnings: host.warnings.all };
+    const own = this.options.warning();
+    const warnings = own === undefined ? host.warnings.all : [...(host.warnings.all ?? []), own];
+    return { version, failure: failure(), behind, unavailable, busy, loading, warnings };
   }
 
   watch(watcher: ChildWatcher): void {

@@ -69,7 +69,7 @@ export function attributeFailure(
   };
 }
 
-export function describeFailure(why: string, work: Work): string {
+function describeFailure(why: string, work: Work): string {
   const doing = doingOf(work);
   return doing === undefined ? why : `${why}; it was ${doing}`;
 }

@@ -18,6 +18,8 @@ interface BuildRequest {
   request: ProduceRequest;
   offered: Item[];
   sent: boolean;
+  /** Its failure has been counted against its items. */
+  isBlamed?: true;
   resolve: (made: Produced) => void;
   reject: (error: SeqError) => void;
   cancelDeadline: () => void;
@@ -44,6 +46,7 @@ class ExecProducer implements Producer {
       made: (message, workMs) => this.answer(message, workMs),
       applied: () => this.ask(),
       failed: (why, kind) => this.childFailed(why, kind),
+      warning: () => this.suspects.warning,
       asked: () => this.asked?.request,
     });
     this.machine.start();
@@ -74,9 +77,13 @@ class ExecProducer implements Producer {
       this.build = build;
       this.ask();
       // The child's own time is for the host to enforce. A request that has to wait may use up the lease before that.
-      if (wasIdle && build.sent) return;
+      const isWaiting = !wasIdle || !build.sent;
+      if (!isWaiting && !this.suspects.isTrial(build.offered)) return;
       const why = `block ${request.height} was not built by the child process within ${Math.floor(deadlineMs)} ms`;
-      build.cancelDeadline = clock.after(deadlineMs, () => this.machine.delayed(why));
+      // A trial is decided before the term ends. Otherwise its item would be passed on, and stall the next leader too.
+      build.cancelDeadline = clock.after(deadlineMs, () =>
+        isWaiting ? this.machine.delayed(why) : this.blame(build, why, true),
+      );
     });
   }
 
@@ -178,15 +185,19 @@ class ExecProducer implements Producer {
 
   private childFailed(why: string, kind: FailureKind | undefined): void {
     const { asked } = this;
-    const { host } = this.options;
-    const { session, pace } = this.machine;
-    if (asked !== null) {
-      const mayBeCause = !host.isBehindOthers(session) && host.whyUnavailable(session) === undefined;
-      this.suspects.failed(asked.offered, why, mayBeCause);
-      if (kind === 'timeout') pace.overran(asked.offered.length);
-    }
+    if (asked !== null) this.blame(asked, why, kind === 'timeout');
     this.leads = null;
     this.dropBuilds(`the producer failed: ${why}`);
+  }
+
+  private blame(build: BuildRequest, why: string, isTimeout: boolean): void {
+    if (build.isBlamed) return;
+    build.isBlamed = true;
+    const { host } = this.options;
+    const { session, pace } = this.machine;
+    const mayBeCause = !host.isBehindOthers(session) && host.whyUnavailable(session) === undefined;
+    this.suspects.failed(build.offered, why, mayBeCause, isTimeout);
+    if (isTimeout) pace.overran(build.offered.length);
   }
 
   private dropBuilds(why: string): void {

@@ -3,7 +3,8 @@
 import type { ChildPace, TurnRequest } from '../base/child-pace.js';
 import type { Clock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
-import { BlockCost, FIRST_BLOCK_ITEMS } from './block-cost.js';
+import { BlockCeiling } from './block-ceiling.js';
+import { BlockCost, FIRST_BLOCK_ITEMS, MIN_GROWTH_ITEMS } from './block-cost.js';
 import { BUSY_LANE_MS, WINDOW_MS, type ChildTurns, type TurnTaker } from './child-turns.js';
 
 /** The work in a block of a lane that has the child to itself. */
@@ -26,11 +27,13 @@ interface Turn {
   /** Infinity until the block is proposed. */
   height: Height;
   items: number;
+  proposedAt: number;
 }
 
 export class LanePace implements ChildPace, TurnTaker {
   finishedAt = -Infinity;
   private cost = new BlockCost();
+  private readonly ceiling = new BlockCeiling();
   private firstItems = FIRST_BLOCK_ITEMS;
   /** A producer that takes nothing may be waiting for a larger batch. */
   private minItems = 1;
@@ -86,7 +89,7 @@ export class LanePace implements ChildPace, TurnTaker {
 
   proposed(height: Height, items: number): void {
     this.dropUnusedTurn();
-    if (items > 0) this.granted.push({ height, items });
+    if (items > 0) this.granted.push({ height, items, proposedAt: this.options.clock.now() });
     this.reschedule();
   }
 
@@ -130,7 +133,10 @@ export class LanePace implements ChildPace, TurnTaker {
 
   /** The child was sent a block or has applied one. Its state includes the blocks up to `height`. */
   advanced(height: Height): void {
-    while ((this.granted[0]?.height ?? Infinity) <= height) this.granted.shift();
+    while ((this.granted[0]?.height ?? Infinity) <= height) {
+      const { items, proposedAt } = this.granted.shift()!;
+      this.ceiling.record(items, proposedAt, this.options.clock.now());
+    }
     this.reschedule();
   }
 
@@ -165,7 +171,7 @@ export class LanePace implements ChildPace, TurnTaker {
     const items = Math.min(maxItems, waiting?.request.queued() ?? 0);
     this.waiting = undefined;
     this.options.turns.remove(this);
-    if (items > 0) this.granted.push({ height: Infinity, items });
+    if (items > 0) this.granted.push({ height: Infinity, items, proposedAt: Infinity });
     this.publishLoad();
     waiting?.resolve(maxItems);
     return items;
@@ -179,7 +185,19 @@ export class LanePace implements ChildPace, TurnTaker {
   private countMaxItems(request: TurnRequest): number {
     const budgetMs = Math.max(1, this.computeBudgetMs(request));
     const unmeasured = Math.min(this.firstItems, this.options.turns.cost.countItemsWithin(budgetMs) ?? Infinity);
-    return Math.max(this.minItems, this.cost.countItemsWithin(budgetMs) ?? unmeasured);
+    const predicted = this.cost.countItemsWithin(budgetMs) ?? unmeasured;
+    return Math.max(this.minItems, Math.min(predicted, this.countSafeItems(request)));
+  }
+
+  private countSafeItems({ blockTimeMs }: TurnRequest): number {
+    const { clock, produces } = this.options;
+    const { fixedMs } = this.cost;
+    const isBusy = this.granted.some(({ items }) => items > MIN_GROWTH_ITEMS);
+    return Math.min(
+      isBusy ? Infinity : this.ceiling.countAfterPause(clock.now(), blockTimeMs, fixedMs),
+      // A producer's block that takes too long is never committed, and its blocks do not overlap.
+      produces ? Infinity : this.ceiling.countEfficient(fixedMs),
+    );
   }
 
   /** The time for the items of one block. */

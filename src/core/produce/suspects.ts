@@ -9,6 +9,8 @@ import { backoffMs } from '../protocol/backoff.js';
 
 /** Failures with an item that make it a suspect. */
 const SUSPECT = 2;
+/** Each timeout stops the lane for a lease, so one is enough to make suspects of so few items. */
+const FEW_ITEMS = 16;
 const MOST_SUSPECTS = 50_000;
 const MOST_SET_ASIDE = 1000;
 const TRIAL_PAUSE = { firstMs: 30_000, mostMs: 3_600_000 };
@@ -34,6 +36,11 @@ export class Suspects {
     return this.child === 'working' ? 1 : 0;
   }
 
+  /** A failure at this offer sets its only item aside. */
+  isTrial(offered: readonly Item[]): boolean {
+    return offered.length === 1 && !this.isEmpty && this.isSuspect(nameOf(offered[0]!));
+  }
+
   /** The child answered for these items. */
   passed(offered: readonly Item[], taken: number): void {
     this.child = 'working';
@@ -45,7 +52,7 @@ export class Suspects {
   }
 
   /** The child failed while it was asked for a block of these items. `mayBeCause`: nothing else explains it. */
-  failed(offered: readonly Item[], why: string, mayBeCause: boolean): void {
+  failed(offered: readonly Item[], why: string, mayBeCause: boolean, isTimeout = false): void {
     const now = this.clock.now();
     const alone = offered.length === 1 ? nameOf(offered[0]!) : '';
     if (this.aside.has(alone)) this.nextTrialAt = now + TRIAL_PAUSE.firstMs;
@@ -58,14 +65,25 @@ export class Suspects {
       this.failures.delete(alone);
       return keep(this.aside, alone, { why, trials, until: now + backoffMs(TRIAL_PAUSE, trials) }, MOST_SET_ASIDE);
     }
+    const weight = isTimeout && offered.length <= FEW_ITEMS ? SUSPECT : 1;
     for (const name of offered.map(nameOf))
-      keep(this.failures, name, (this.failures.get(name) ?? 0) + 1, MOST_SUSPECTS);
+      keep(this.failures, name, (this.failures.get(name) ?? 0) + weight, MOST_SUSPECTS);
   }
 
   /** Why this item is refused now; null when it is not. */
   refusal(item: Item): string | null {
     const found = this.aside.size === 0 ? undefined : this.aside.get(nameOf(item));
     return found !== undefined && this.clock.now() < Math.max(found.until, this.nextTrialAt) ? found.why : null;
+  }
+
+  /** For `status`, while items are refused. */
+  get warning(): string | undefined {
+    if (this.aside.size === 0) return undefined;
+    const now = this.clock.now();
+    const refused = [...this.aside.values()].filter(({ until }) => now < Math.max(until, this.nextTrialAt));
+    if (refused.length === 0) return undefined;
+    const items = refused.length === 1 ? '1 item is' : `${refused.length} items are`;
+    return `${items} refused with ITEM_SET_ASIDE after a failure of the child process (${refused.at(-1)!.why})`;
   }
 
   private get isEmpty(): boolean {

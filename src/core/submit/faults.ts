@@ -133,11 +133,11 @@ export function itemSetAsideFault(name: string, why: string): Fault {
   return {
     code: 'ITEM_SET_ASIDE',
     exit: EXIT.data,
-    message: `${name} was set aside, and later items may already be in the chain`,
+    message: `${name} was set aside, because the block producer fails on it`,
     why,
     next: [
-      advice('change the item, or fix the child process and wait 30 s or more; then submit that item separately'),
-      advice('to see which of the other items are in the chain, run seq stream tail --items'),
+      advice(`change ${name}, or fix the child process and wait 30 s or more`),
+      advice('then run the same command with --resume'),
     ],
   };
 }

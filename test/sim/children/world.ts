@@ -119,6 +119,7 @@ class Lane {
       },
       opened: () => void (this.loadFailures = 0),
       judge: () => undefined,
+      rank: () => 0,
       wasApplied: () => false,
       needsDigest: () => false,
       changed() {},

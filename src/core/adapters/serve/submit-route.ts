@@ -61,6 +61,8 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
 
 type Refusal = Exclude<SubmitOutcome, { outcome: 'committed' }>;
 
+/** On a forwarded submission, in place of `?stop=`. */
+const STOP_HEADER = 'seq-stop';
 const SMALL_BODY_BYTES = 64 * 1024;
 /**
  * What an inbox holds. Beyond that, each item would be parsed only to get an error of its own. Bytes alone are no
@@ -134,7 +136,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       try {
         const startedAt = performance.now();
         const routed = await routeSubmission(
-          { items, body, keysInHeader, order, headers: passedHeaders(request, results), hopped, caller },
+          { items, body, keysInHeader, order, headers: passedHeaders(request, results, order), hopped, caller },
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
@@ -147,7 +149,12 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           routed.by === 'self'
             ? answer(reply, items, routed.outcomes, batch, { metrics, load: api.load })
             : handBack(reply, routed, api.status().id);
-        return results ? escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace)) : answered;
+        const refusedAt = routed.by === 'self' ? startedAt : performance.now();
+        const text = results
+          ? escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace))
+          : answered;
+        if (reply.statusCode === 207) shortenRetryAfter(reply, performance.now() - refusedAt);
+        return text;
       } catch (error) {
         recent.failed(record, error);
         throw error;
@@ -181,11 +188,13 @@ function* parseBody(
 }
 
 function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
-  const { batch, after } = request.query as Record<string, unknown>;
-  if (batch === undefined && after === undefined && !isConditional) return undefined;
+  const { batch, after, stop = request.headers[STOP_HEADER] } = request.query as Record<string, unknown>;
+  const stopsAtSetAside = stop === 'set-aside';
+  if (batch === undefined && after === undefined && !isConditional)
+    return stopsAtSetAside ? { stopsAtSetAside } : undefined;
   const isName = (name: unknown): name is string => typeof name === 'string' && /^[\w.-]{1,64}$/.test(name);
-  if (isName(batch) && !isConditional && after === undefined) return { batch };
-  if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after };
+  if (isName(batch) && !isConditional && after === undefined) return { batch, stopsAtSetAside };
+  if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after, stopsAtSetAside };
   throw malformed('invalid batch name', 'a batch name is 1 to 64 letters, digits, dots, dashes or underscores', [
     'POST /v1/submit?batch=NAME',
     'POST /v1/submit/after?batch=NAME&after=NAME',
@@ -247,6 +256,12 @@ function answer(
   return batch ? text : text.slice(0, -1);
 }
 
+/** Items are refused on arrival, but the response has also waited for the receipts and results of the others. */
+function shortenRetryAfter(reply: FastifyReply, waitedMs: number): void {
+  const seconds = Number(reply.getHeader('retry-after'));
+  if (seconds > 1) reply.header('retry-after', retryAfter({ status: 503, retryAfterMs: 1000 * seconds - waitedMs }));
+}
+
 function isSameRefusal(one: Refusal, other: Refusal): boolean {
   if (one.outcome !== 'refused' || other.outcome !== 'refused') return false;
   return one.reason === other.reason && one.why === other.why && one.retryAfterMs === other.retryAfterMs;
@@ -258,8 +273,13 @@ function isLarge(request: FastifyRequest): boolean {
   return !(length <= SMALL_BODY_BYTES);
 }
 
-function passedHeaders(request: FastifyRequest, results: boolean): Record<string, string> {
+function passedHeaders(
+  request: FastifyRequest,
+  results: boolean,
+  order: BatchOrder | undefined,
+): Record<string, string> {
   const headers: Record<string, string> = results ? { [WAIT_HEADER]: 'result' } : {};
+  if (order?.stopsAtSetAside) headers[STOP_HEADER] = 'set-aside';
   for (const name of ['content-type', 'idempotency-key']) {
     const value = request.headers[name];
     if (typeof value === 'string') headers[name] = value;

@@ -143,20 +143,24 @@ export class Inbox {
       // Once one item found no room, no later item is accepted, so that a submitter's order survives its retry.
       let full = false;
       // Decided once for the request, so that either all or none of its new items are refused.
-      const overload = this.options.queueTime?.check(before, this.queueBytes);
+      let refusalOfNew = this.options.queueTime?.check(before, this.queueBytes);
       let isWhole = this.term.closed === null;
       items.forEach((item, at) => {
         const answer: Answer = (outcome) => {
           outcomes[at] = outcome;
           if ((open -= 1) === 0) resolve(outcomes);
         };
-        const taken = full ? 'full' : this.take(item, head, now, answer, overload);
+        const taken = full ? 'full' : this.take(item, head, now, answer, refusalOfNew);
         if (taken === 'waits') return;
         full = taken === 'full';
-        if (typeof taken === 'string' || taken === overload || taken.outcome === 'unknown') isWhole = false;
+        if (typeof taken === 'string' || taken === refusalOfNew || taken.outcome === 'unknown') isWhole = false;
+        if (order?.stopsAtSetAside && typeof taken !== 'string' && isSetAside(taken)) {
+          refusalOfNew = notLeader('an earlier item of this request is set aside, and the request has stop=set-aside');
+          isWhole = false;
+        }
         if (taken !== 'waits-for-earlier-term') answer(taken === 'full' ? this.busy() : taken);
       });
-      if (order && isWhole) this.remember(order.batch);
+      if (order?.batch !== undefined && isWhole) this.remember(order.batch);
       if (items.length === 0) resolve(outcomes);
       if (this.queue.length === before) return;
       this.submissions += 1;
@@ -264,6 +268,11 @@ export class Inbox {
     const queue = this.queue;
     this.queue = [];
     this.queueBytes = 0;
+    // An item that has just been set aside would end the next term too. A request with further items is passed on
+    // whole, so that they get their receipts.
+    const [first, second] = queue;
+    const aside = first && first.submission !== second?.submission ? this.checkSetAside(first.item) : undefined;
+    if (aside !== undefined) this.finish(first!, aside);
     for (const entry of queue) this.finish(entry, { outcome: 'refused', ...this.term.closed! });
     this.proposals.startTimeouts();
   }
@@ -279,7 +288,7 @@ export class Inbox {
     head: Height,
     now: number,
     answer: Answer,
-    overload: SubmitOutcome | undefined,
+    refusalOfNew: SubmitOutcome | undefined,
   ): SubmitOutcome | 'waits' | 'waits-for-earlier-term' | 'full' {
     if (item.key !== undefined) {
       const waiting = this.byKey.get(item.key);
@@ -298,8 +307,8 @@ export class Inbox {
     if (this.term.closed !== null) return { outcome: 'refused', ...this.term.closed };
     const reason = this.proposals.findRefusal(item);
     if (reason !== undefined) return byProducer(reason);
-    const aside = this.options.refusal?.(item) ?? null;
-    if (aside !== null) return { outcome: 'refused', reason: 'set-aside', why: aside };
+    const aside = this.checkSetAside(item);
+    if (aside !== undefined) return aside;
     const size = encodedItemSize(item);
     if (size > this.options.maxItemBytes) {
       return {
@@ -308,7 +317,7 @@ export class Inbox {
         why: `the item needs ${size} bytes, but the maximum for one block is ${this.options.maxItemBytes}`,
       };
     }
-    if (overload !== undefined) return overload;
+    if (refusalOfNew !== undefined) return refusalOfNew;
     if (this.count >= this.options.maxItems || this.bytes + size > this.options.maxBytes) return 'full';
     const entry: Entry = {
       item,
@@ -327,6 +336,11 @@ export class Inbox {
     this.queueBytes += size;
     if (item.key !== undefined) this.byKey.set(item.key, entry);
     return 'waits';
+  }
+
+  private checkSetAside(item: Item): SubmitOutcome | undefined {
+    const why = this.options.refusal?.(item) ?? null;
+    return why === null ? undefined : { outcome: 'refused', reason: 'set-aside', why };
   }
 
   private finish(entry: Entry, outcome: SubmitOutcome): void {
@@ -358,4 +372,8 @@ function sampleArrivals(queue: readonly Entry[], taken: number): number[] {
   const arrivals: number[] = [];
   for (let i = 0; i < samples; i++) arrivals.push(queue[Math.round(i * step)]!.arrivedAt);
   return arrivals;
+}
+
+function isSetAside(outcome: SubmitOutcome): boolean {
+  return outcome.outcome === 'refused' && outcome.reason === 'set-aside';
 }

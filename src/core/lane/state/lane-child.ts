@@ -53,6 +53,7 @@ export class LaneChild {
       },
       unusable: (how) => snapshots?.choice.passOver(how),
       judge: (height, applied, stage) => states.history?.judge(height, applied, stage),
+      rank: () => states.rank.index,
       wasApplied: (height) => states.history?.wasApplied(height) ?? false,
       needsDigest: (height) => states.needsDigest(height),
       changed: (what) => {
