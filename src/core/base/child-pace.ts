@@ -21,6 +21,8 @@ export interface ChildPace {
   cancelTurns(): void;
   /** The estimated time of the child's work on this lane's turns. */
   readonly grantedMs: number;
+  /** The total time that the child has spent on this lane's blocks. */
+  readonly workedMs: number;
   /** How long the child needs for the unapplied items and this many more. 0 while its speed is unknown. */
   estimateWaitMs(queued: number): number;
 }

@@ -176,6 +176,8 @@ export interface DamagedBlock {
 export interface RegistryCopy {
   cluster: string;
   entries: LaneText[];
+  /** How far the store has copied the removed entries of each node. Only the host interprets it. */
+  cursor?: string | undefined;
 }
 
 /** This sequencer's own copy of the committed chain (LMDB in production). It has one writer and many readers. */

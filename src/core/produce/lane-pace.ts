@@ -32,6 +32,7 @@ interface Turn {
 
 export class LanePace implements ChildPace, TurnTaker {
   finishedAt = -Infinity;
+  workedMs = 0;
   private cost = new BlockCost();
   private readonly ceiling = new BlockCeiling();
   private firstItems = FIRST_BLOCK_ITEMS;
@@ -110,6 +111,7 @@ export class LanePace implements ChildPace, TurnTaker {
   /** The producer has answered a `produce`. */
   built(height: Height, offered: number, taken: number, ms: number): void {
     this.minItems = taken === 0 ? Math.max(1, 2 * offered) : 1;
+    this.workedMs += ms;
     this.lastBuilt = { height, items: taken, ms };
   }
 
@@ -125,6 +127,7 @@ export class LanePace implements ChildPace, TurnTaker {
   applied(height: Height, items: number, ms: number): void {
     const { turns, produces } = this.options;
     const { lastBuilt } = this;
+    this.workedMs += ms;
     // A producer's time includes building the block, which only the leader sees.
     if (!produces) this.record(items, ms);
     else if (lastBuilt?.height === height) this.record(lastBuilt.items, lastBuilt.ms + ms);

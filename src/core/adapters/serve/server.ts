@@ -62,6 +62,8 @@ export interface HttpServerOptions {
   outgoingTls?: () => ClientTls;
   /** What /metrics shows beyond the events of this process. */
   metrics?: MetricsOptions;
+  /** Called for each request to a route that is answered with an error. `route` is its operation id. */
+  onError?: (route: string, code: ErrorCode) => void;
   /** For tests and rare needs; the defaults are below. */
   bounds?: Partial<Bounds>;
   limits?: Partial<HttpLimits>;
@@ -384,7 +386,10 @@ function createApp(
   deferContinue(app);
   limitPipelining(app);
   limitUnsentAnswers(app);
-  app.setErrorHandler((error, _request, reply) => {
+  app.setErrorHandler((error, request, reply) => {
+    const route = routeOf(request);
+    const { status, code } = failureFrom(error);
+    if (route && status >= 400 && !reply.raw.destroyed) options.onError?.(route.id, code);
     sendFailure(reply, error);
   });
   app.setNotFoundHandler((request, reply) => {

@@ -133,6 +133,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const record = recent.begin(routing.lane, items, hopped);
       submissions.shares.add(routing.lane, 1);
       submissions.items.add(routing.lane, count);
+      const endSubmission = api.load?.beginSubmission(count);
       try {
         const startedAt = performance.now();
         const routed = await routeSubmission(
@@ -140,8 +141,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
-        // With results, the leader's answer also includes the time of its child.
-        if (routed.by === 'leader' && !results) api.load?.recordWait('forward', performance.now() - startedAt);
+        if (routed.by === 'leader') api.load?.recordWait('forward', performance.now() - startedAt);
         // Many batches may be settled at one moment, and each item gets a line.
         const turn = count > LINES_AT_ONCE ? resultPace.turn() : undefined;
         if (turn !== undefined) await turn;
@@ -161,6 +161,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       } finally {
         submissions.shares.add(routing.lane, -1);
         submissions.items.add(routing.lane, -count);
+        endSubmission?.();
         if (!hopped) submissions.answeredAt = performance.now();
         reply.raw.off('close', gone);
       }

@@ -81,6 +81,8 @@ export class BlockBuilder {
   /** The term that has made a block. Each term makes one before it rests, so that everybody sees that it commits. */
   private begun: TermDriver | null = null;
   private resting = false;
+  /** The lane does not rest until it has a block at this height. */
+  private requiredHeight = 0;
   private cancelTimer: () => void = () => {};
 
   constructor(private readonly options: BlockBuilderOptions) {
@@ -109,6 +111,12 @@ export class BlockBuilder {
     if (!this.resting) return;
     this.cancelTimer();
     this.makeWithin(0);
+  }
+
+  /** Makes a resting lane write empty blocks up to this height. */
+  requireHeight(height: number): void {
+    this.requiredHeight = height;
+    this.endRest();
   }
 
   /** The child has a new `wakeAt`. */
@@ -237,7 +245,8 @@ export class BlockBuilder {
   private async make(): Promise<void> {
     const { clock, producer, inbox, nodeTimeoutMs } = this.options;
     const wanted = this.wanted;
-    if (!wanted || this.making || this.rest(wanted.driver)) return;
+    if (!wanted || this.making) return;
+    if (wanted.height > this.requiredHeight && this.rest(wanted.driver)) return;
     this.resting = false;
     this.making = true;
     try {
