@@ -78,7 +78,10 @@ const OF_THE_PROCESS = {
 
 test('tokens: the tables below have every route', () => {
   const asked = [...Object.values(OF_A_LANE).flat(), ...Object.keys(OF_THE_PROCESS), 'GET /livez'];
-  const routes = ROUTES.map(({ method, path }) => `${method} ${path.replace(/:\w+/, '1')}`);
+  // http-lane-admin.test.ts has the table for the scope `lanes`.
+  const routes = ROUTES.filter(({ needs }) => needs !== 'lanes').map(
+    ({ method, path }) => `${method} ${path.replace(/:\w+/, '1')}`,
+  );
   expect(asked.map((request) => request.split('?')[0])).toEqual(expect.arrayContaining(routes));
 });
 

@@ -21,7 +21,7 @@ export interface Answer {
 export interface Route {
   /** Its name in generated clients. */
   id: string;
-  method: 'GET' | 'POST';
+  method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** With `ofLane`, the part below `/v1` and below LANE_PREFIX. */
   path: string;
   ofLane?: true;
@@ -78,6 +78,14 @@ const SUBMISSION: Pick<Route, 'method' | 'ofLane' | 'needs' | 'body' | 'answers'
   },
   errors: [307, 408, 409, 413, 415, 421, 422, 504],
 };
+const LANE_PARAMETERS = {
+  lane: text('1 to 32 characters from a-z, 0-9 and -.'),
+  '?cluster': text('The expected cluster id. A process of another cluster responds with 421 WRONG_CLUSTER.'),
+};
+const laneErrors = (conflicts: string): Route['answers'] => ({
+  409: { description: `LANE_NOT_SERVED, ${conflicts}, or a fault that needs an operator.`, content: json('Error') },
+  504: { description: 'OUTCOME_UNKNOWN: repeat the request at any process.', content: json('Error') },
+});
 
 export const ROUTES: readonly Route[] = [
   {
@@ -291,6 +299,33 @@ export const ROUTES: readonly Route[] = [
     kind: 'costly',
     summary: 'List the named lanes that this process runs',
     answers: ok('The lanes that the token may read.', 'Lanes'),
+  },
+  {
+    id: 'addLane',
+    method: 'PUT',
+    path: LANE_PREFIX,
+    needs: 'lanes',
+    summary: 'Create a lane, unless it exists',
+    parameters: LANE_PARAMETERS,
+    answers: {
+      ...ok('The lane already exists.', 'AddedLane'),
+      201: { description: 'The lane was created, and accepts items.', content: json('AddedLane') },
+      ...laneErrors('LANE_REMOVED, LANE_LIMIT'),
+    },
+    errors: [400, 421, 503],
+  },
+  {
+    id: 'removeLane',
+    method: 'DELETE',
+    path: LANE_PREFIX,
+    needs: 'lanes',
+    summary: 'Remove a lane permanently',
+    parameters: {
+      ...LANE_PARAMETERS,
+      '?purge': { type: 'boolean', description: "Also delete the lane's data from stores and backups." },
+    },
+    answers: { ...ok('The lane is removed.', 'RemovedLane'), ...laneErrors('FORMAT_TOO_LOW') },
+    errors: [400, 404, 421, 503],
   },
   {
     id: 'getOpenApi',

@@ -26,6 +26,7 @@ export class TokenAccess {
     if (route?.needs === 'nothing') return;
     const lines = this.#linesOf(request, this.tokens());
     if (route === undefined) return;
+    if (route.needs === 'lanes') return void this.lanesLineOf(request);
     const scope = route.needs === 'token' ? undefined : route.needs;
     // Undefined: the route tells nothing of a lane, or only of those that `readable` allows.
     const lane = route.ofLane ? (laneInPath(request) ?? this.#onlyLane()) : undefined;
@@ -45,6 +46,22 @@ export class TokenAccess {
       retryable: false,
     });
   };
+
+  /** The line of the token file that lets the request add or remove its lane. Throws 401 or 403, also without tokens. */
+  lanesLineOf(request: FastifyRequest): number | undefined {
+    const lines = this.tokens ? this.#linesOf(request, this.tokens()) : [];
+    const granting = lines.find((line) => allows(line, 'lanes', laneInPath(request) ?? ''));
+    if (granting) return granting.line;
+    const cause = this.tokens ? 'this token has none that matches the lane' : 'this server runs without tokens';
+    throw new HttpError({
+      status: 403,
+      code: 'TOKEN_SCOPE',
+      message: 'this request may not add or remove the lane',
+      why: `that needs a token with the explicit scope lanes:PATTERN, and ${cause}`,
+      next: ['add a line with a new token and lanes:PATTERN to the file of --http-token-file, and send that token'],
+      retryable: false,
+    });
+  }
 
   readonly readable: ReadableLanes = (request) => {
     if (this.tokens === undefined) return undefined;

@@ -1,7 +1,7 @@
 // Bearer tokens and their scopes. A token file has a line for each token: the token, then its scopes. A token without a
-// scope is valid for every route, and `read:t-*` is a scope for the lanes that fit. The file is read again when it
-// changes, so tokens are replaced while the server runs: add the new one below on every sequencer, move it to the top,
-// remove the old one.
+// scope may submit, read and get metrics, and `read:t-*` is a scope for the lanes that fit. The file is read again when
+// it changes, so tokens are replaced while the server runs: add the new one below on every sequencer, move it to the
+// top, remove the old one.
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
@@ -13,7 +13,8 @@ import { HELD_LANE } from '../../format/process-lane.js';
 import { isPlaceholder } from './token-placeholders.js';
 
 const SCOPES = ['submit', 'read', 'metrics'] as const;
-export type Scope = (typeof SCOPES)[number];
+/** `lanes` exists only with a pattern, so no token has it by default. */
+export type Scope = (typeof SCOPES)[number] | 'lanes';
 
 export interface HttpToken {
   token: string;
@@ -130,7 +131,8 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
       throw refuse(
         `the token file ${path} does not hold a token in each line: see line ${number}`,
         'each line is a token of at least 8 printable ASCII characters, optionally followed by scopes from ' +
-          `${SCOPES.join(',')}; submit and read may name lanes, as in submit:t-*,read:t-1`,
+          `${SCOPES.join(',')}; submit and read may name lanes, as in submit:t-*,read:t-1; ` +
+          'the scope lanes must name them, as in lanes:t-*',
       );
     });
   if (first === undefined) throw refuse(`the token file ${path} is empty`, 'the file needs at least one token');
@@ -139,7 +141,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
 
 /** A template that was rendered without its variable leaves text that anybody can guess. */
 function whyNoToken(word: string): string | undefined {
-  if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!)))
+  if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!) || laneScopeOf(part)))
     return (
       "the line begins with scopes instead of a token, which happens when a template's variable for " +
       'the token is empty'
@@ -171,9 +173,10 @@ function stepsFor(path: string, cause: string | undefined): NextStep[] {
 
 /** Metrics and health tell of all lanes, so that scope has no pattern. */
 function laneScopeOf(word: string): LaneScope | undefined {
-  const [, scope, pattern] = /^(submit|read):(.+)$/.exec(word) ?? [];
-  if (scope === undefined || pattern === undefined || !isScope(scope)) return undefined;
-  if (pattern === HELD_LANE) return { scope, pattern, fits: (lane) => lane === DEFAULT_LANE };
+  const [, name, pattern] = /^(submit|read|lanes):(.+)$/.exec(word) ?? [];
+  if (pattern === undefined) return undefined;
+  const scope = name as Scope;
+  if (pattern === HELD_LANE && scope !== 'lanes') return { scope, pattern, fits: (lane) => lane === DEFAULT_LANE };
   try {
     return { scope, pattern, fits: lanePattern(pattern) };
   } catch {

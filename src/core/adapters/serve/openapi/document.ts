@@ -33,6 +33,7 @@ const NEEDS: Record<Route['needs'], string> = {
   submit: 'A token needs the scope submit.',
   read: 'A token needs the scope read.',
   metrics: 'A token needs the scope metrics.',
+  lanes: 'A token needs the explicit scope lanes:PATTERN. A server without tokens refuses the request.',
   token: 'A token needs no particular scope.',
   nothing: 'No token is required.',
 };
@@ -42,7 +43,7 @@ export function openApiText(): string {
   for (const route of ROUTES)
     for (const path of pathsOf(route)) {
       const operations = (paths[path.replace(/:(\w+)/g, '{$1}')] ??= {});
-      operations[route.method.toLowerCase()] = operationOf(route, path.startsWith(LANE_PREFIX));
+      operations[route.method.toLowerCase()] = operationOf(route, path.startsWith(`${LANE_PREFIX}/`));
     }
   const document = {
     openapi: '3.1.0',

@@ -42,6 +42,7 @@ export const SCHEMAS: Record<string, Schema> = {
       next: list(text()),
       retryable: flag('The same request may be sent again.'),
       'line?': whole('The line number in the batch, counted from 1.'),
+      'changed?': text('What a refused change of a lane has changed: nothing, some or unknown.'),
       'limit?': long('The limit that was exceeded.'),
       'head?': long('The highest block of this sequencer.'),
       'floor?': long('The height just below the oldest block that this sequencer still has.'),
@@ -188,6 +189,13 @@ export const SCHEMAS: Record<string, Schema> = {
     'version?': text('The version of the child process that wrote the snapshot.'),
     folders: list(text()),
     files: list(object({ path: text(), bytes: long(), sha256: HASH })),
+  }),
+  AddedLane: object({ lane: text(), created: flag('False if the lane already existed.'), warnings: list(text()) }),
+  RemovedLane: object({
+    lane: text(),
+    changed: flag('False if an earlier request had already done everything.'),
+    'pendingStores?': list(text('After a purge, a sequencer whose store has not reported the deletion yet.')),
+    warnings: list(text()),
   }),
   Lanes: object({
     wanted: whole('How many lanes this process should be running.'),
