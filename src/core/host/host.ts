@@ -159,8 +159,9 @@ export class Host {
       this.source.isListed() && this.lanes.running().length + this.lanes.failed >= this.lanes.size;
     const parts = { clock, facts, log, usedBytes, lanes };
     const stopMeasuring = watchGrowth({ ...parts, bound });
+    const folder = this.ports.roster?.folder;
     this.keeper =
-      bound && new Keeper({ ...parts, bound, hasAllLanes, dormantLanes, fail: (error) => this.fail(error) });
+      bound && new Keeper({ ...parts, bound, hasAllLanes, dormantLanes, folder, fail: (error) => this.fail(error) });
     this.keeper?.start();
     return () => {
       stopMeasuring();

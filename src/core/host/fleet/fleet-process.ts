@@ -7,7 +7,7 @@ import { BY_PROCESS } from '../../format/process-lane.js';
 import { RECORD_TTL_MS } from '../../nodes/announced.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodeView, Presence } from '../../protocol/types.js';
-import type { Schedule } from '../../base/schedule.js';
+import type { MemoryUse, Schedule } from '../../base/schedule.js';
 import { HOST_TIMES, sharedLaneTimes } from '../../base/times.js';
 import type { Lanes } from '../../fleet/entries.js';
 import { DuplicateIdWatch } from '../../nodes/duplicate-id.js';
@@ -82,6 +82,7 @@ export class FleetProcess {
   private joined = false;
   private heardQuorum = false;
   private rereadToken = '';
+  private memory: readonly MemoryUse[] = [];
   private readonly duplicates: DuplicateIdWatch;
 
   constructor(private readonly options: FleetProcessOptions) {
@@ -114,6 +115,7 @@ export class FleetProcess {
         this.nodes.use(nodes);
         return own + BY_PROCESS;
       },
+      nodeMemory: () => this.memory,
       loopAgeMs: () => clock.now() - this.turnedAt,
     };
   }
@@ -258,7 +260,8 @@ export class FleetProcess {
   }
 
   private async announce(): Promise<void> {
-    if (this.joined) await this.nodes.ask({ script: 'announce', presence: this.record(), ttlMs: this.recordTtlMs });
+    if (!this.joined) return;
+    this.memory = await this.nodes.ask({ script: 'announce', presence: this.record(), ttlMs: this.recordTtlMs });
   }
 
   private get recordTtlMs(): number {
