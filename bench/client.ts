@@ -1,12 +1,14 @@
 // What does a program get through the client library, beside what it would use instead? Each product is called through
 // its own client for Node, single items against single items and batches against batches, with 200 bytes an item.
+// The callers of a row share one client, except in the rows of client/separate.ts and with Redis Streams.
 // `--only NAME` runs one row, and starts only the servers that it needs.
 import { startEtcdPeer } from './client/etcd.js';
 import { floor } from './client/floor.js';
 import { startJetStream } from './client/jetstream.js';
 import { perBlock } from './client/per-block.js';
-import type { Log, Product } from './client/product.js';
+import { using, type Log } from './client/product.js';
 import { crowd, live, reading, writing, type Writing } from './client/rows.js';
+import { separateCallers } from './client/separate.js';
 import { startSeq } from './client/seq.js';
 import { startStreams } from './client/streams.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
@@ -17,24 +19,15 @@ import { findProgram } from './support/peer.js';
 const BATCH = 128;
 const SINGLES: Writing[] = [
   { name: 'one-caller', what: '1 caller', callers: 1, items: 1, goal: atLeast(0.5) },
-  { name: '64-callers', what: '64 callers', callers: 64, items: 1, goal: atLeast(1.6) },
-  { name: '1024-callers', what: '1,024 callers', callers: 1024, items: 1, goal: atLeast(3.5) },
+  { name: '64-callers', what: '64 callers, shared client', callers: 64, items: 1, goal: atLeast(1.6) },
+  { name: '1024-callers', what: '1,024 callers, shared client', callers: 1024, items: 1, goal: atLeast(3.5) },
 ];
 const BATCHES: Writing = { name: 'batches', what: `8 callers, batches of ${BATCH}`, callers: 8, items: BATCH };
 const SYNCED: Writing[] = [
   { name: 'synced-one', what: '1 caller, all synced', callers: 1, items: 1, goal: atLeast(0.8) },
-  { name: 'synced-64', what: '64 callers, all synced', callers: 64, items: 1 },
+  { name: 'synced-64', what: '64 callers, shared client, all synced', callers: 64, items: 1 },
   { name: 'synced-batch', what: `8 callers, batches of ${BATCH}, all synced`, callers: 8, items: BATCH },
 ];
-
-async function using<P extends Product, T>(starting: Promise<P>, work: (product: P) => Promise<T>): Promise<T> {
-  const product = await starting;
-  try {
-    return await work(product);
-  } finally {
-    await product.stop();
-  }
-}
 
 async function againstJetStream(on: Measuring): Promise<void> {
   const singles = SINGLES.filter(({ name }) => on.wants(name));
@@ -69,9 +62,10 @@ async function againstEtcd(on: Measuring): Promise<void> {
 
 export const bench: Bench = {
   title: 'through the client library, against JetStream, etcd and Redis Streams',
-  limitS: 400,
-  fullLimitS: 1200,
+  limitS: 700,
+  fullLimitS: 1800,
   async run(on) {
+    await separateCallers(on);
     await againstJetStream(on);
     await againstEtcd(on);
     if (on.wants('per-block')) await perBlock(on);

@@ -8,13 +8,13 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { mayHang } from '../src/lab/chaos/faults/hung-disk.js';
 import { startEtcdPeer } from './client/etcd.js';
-import type { Product } from './client/product.js';
+import { sharingSide, type Product } from './client/product.js';
 import { warmAll } from './client/rows.js';
 import { digits } from './harness/report.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
 import { startBuild, type Build } from './journal/build.js';
 import { findEtcd } from './support/etcd.js';
-import { load, type LoadSide } from './support/load.js';
+import { load } from './support/load.js';
 import { SEQ } from './support/program.js';
 
 const ADDED_US = 2000;
@@ -27,17 +27,9 @@ const CALLERS = [
   { what: '1,024 callers', callers: 1024, goal: atLeast(1) },
 ];
 
-function sideOf(product: Product, callers: number): LoadSide {
-  const clients = Array.from({ length: callers }, () => {
-    const call = product.caller(1);
-    return { send: () => call().then(() => 1), close: () => {} };
-  });
-  return { name: product.name, clients };
-}
-
 /** The rate of the second product over that of the first. */
 async function inTurns(on: Measuring, title: string, callers: number, products: [Product, Product]): Promise<number> {
-  const sides = products.map((product) => sideOf(product, callers));
+  const sides = products.map((product) => sharingSide(product, callers));
   const measured = await load(sides, { rounds: on.pick(20, 10), windowMs: on.pick(1500, 500), warm: 2, say: on.say });
   on.table({ title: `${title}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
   return measured.ratio(products[0].name, products[1].name).value;
@@ -51,7 +43,7 @@ async function countSyncs(build: Build, callers: number): Promise<{ syncs: numbe
   strace.stderr.on('data', (text: Buffer) => (traced += text.toString()));
   await once(strace.stderr, 'data');
   const from = traced.length;
-  const { rows } = await load([sideOf(build, callers)], { rounds: 1, windowMs: 2000, warm: 0 });
+  const { rows } = await load([sharingSide(build, callers)], { rounds: 1, windowMs: 2000, warm: 0 });
   strace.kill('SIGINT');
   await once(strace, 'close');
   const { n, perSecond } = rows[0]!;

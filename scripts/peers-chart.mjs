@@ -43,7 +43,7 @@ function panel({ title, rows }, x, y) {
     const figure = Number(value.toPrecision(3)).toLocaleString('en-US');
     parts.push(
       text(x, top + 12, side, `fill="${QUIET}"`),
-      `<rect x="${x + NAME_WIDTH}" y="${top}" width="${width}" height="15" fill="${side === 'seq' ? OURS : THEIRS}"/>`,
+      `<rect x="${x + NAME_WIDTH}" y="${top}" width="${width}" height="15" fill="${side.startsWith('seq') ? OURS : THEIRS}"/>`,
       text(x + NAME_WIDTH + width + 6, top + 12, isDelay ? `${figure} ms (p50)` : `${figure} items/s`),
     );
   }

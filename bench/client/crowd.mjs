@@ -1,8 +1,10 @@
-// node crowd.mjs CALLS URL…: makes that many calls at once through the built package. It prints `under way` at a tenth
-// of the receipts, and at the end one line of JSON. It is a process of its own, so that its memory can be measured.
-const { SequencerClient } = await import(new URL('../../dist/index.js', import.meta.url).href);
+// node crowd.mjs LIBRARY CALLS URL…: makes that many calls at once through the client library in the file LIBRARY. It
+// prints `under way` at a tenth of the receipts, and at the end one line of JSON. It is a process of its own, so that its
+// memory can be measured.
+import { pathToFileURL } from 'node:url';
 
-const [count, ...urls] = process.argv.slice(2);
+const [library, count, ...urls] = process.argv.slice(2);
+const { SequencerClient } = await import(pathToFileURL(library).href);
 const calls = Number(count);
 const client = new SequencerClient({ urls });
 const { signal } = new AbortController();

@@ -1,9 +1,9 @@
-// etcd as a peer: a put for one item, a transaction of puts for a batch, through one client at the leader.
+// etcd as a peer: a put for one item, a transaction of puts for a batch, sent to the leader.
 import { Etcd3 } from 'etcd3';
 import { startEtcd } from '../support/etcd.js';
-import { DATA, nextKey, type Product } from './product.js';
+import { DATA, nextKey, type Connectable } from './product.js';
 
-export async function startEtcdPeer(program: string): Promise<Product> {
+export async function startEtcdPeer(program: string): Promise<Connectable> {
   const cluster = await startEtcd(program);
   const client = new Etcd3({ hosts: cluster.hosts });
   const put = () => client.put(nextKey()).value(DATA);
@@ -16,6 +16,16 @@ export async function startEtcdPeer(program: string): Promise<Product> {
   return {
     name: 'etcd',
     caller: (items) => async () => (items === 1 ? put() : transaction(items)),
+    connect: async (callers) =>
+      Array.from({ length: callers }, () => {
+        // By default, all gRPC clients of a process share one connection to an address.
+        const own = new Etcd3({ hosts: cluster.hosts, grpcOptions: { 'grpc.use_local_subchannel_pool': 1 } });
+        const send = async (): Promise<number> => {
+          await own.put(nextKey()).value(DATA);
+          return 1;
+        };
+        return { send, close: () => own.close() };
+      }),
     async stop() {
       client.close();
       await cluster.stop();

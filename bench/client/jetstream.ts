@@ -2,7 +2,7 @@
 // the server that leads the stream. It acknowledges what a majority has written, and syncs its files only now and then.
 import { connect, consumerOpts, headers, StorageType, type NatsConnection } from 'nats';
 import { startMembers, type Member } from '../support/peer.js';
-import { DATA, nextKey, type Log } from './product.js';
+import { DATA, nextKey, type Connectable, type Log } from './product.js';
 
 const STREAM = 'bench';
 const MESSAGE_ID = 'Nats-Msg-Id';
@@ -10,10 +10,12 @@ const ANSWER_LIMIT_MS = 60_000;
 /** While filling, only the last message of this many asks for an acknowledgement. */
 const FILL_STEP = 5000;
 
-export async function startJetStream(program: string): Promise<Log> {
+/** Only `connect` uses the streams after the first. */
+export async function startJetStream(program: string, streamCount = 1): Promise<Log & Connectable> {
+  const names = Array.from({ length: streamCount }, (_, at) => (at === 0 ? STREAM : `${STREAM}-${at}`));
   const route = ({ peerPort }: Member) => `nats://127.0.0.1:${peerPort}`;
   const open = ({ clientPort }: Member) => connect({ servers: `127.0.0.1:${clientPort}`, reconnect: false });
-  const { ready: leader, stop } = await startMembers({
+  const { ready: leaders, stop } = await startMembers({
     program,
     argsOf: (member, all) => [
       '--name',
@@ -39,15 +41,20 @@ export async function startJetStream(program: string): Promise<Log> {
       const connection = await open(all[0]!);
       try {
         const { streams } = await connection.jetstreamManager({ timeout: 2000 });
-        await streams.add({ name: STREAM, subjects: [STREAM], num_replicas: 3, storage: StorageType.File });
-        const { cluster } = await streams.info(STREAM);
-        return all.find(({ name }) => name === cluster?.leader);
+        const found = await Promise.all(
+          names.map(async (name) => {
+            await streams.add({ name, subjects: [name], num_replicas: 3, storage: StorageType.File });
+            const { cluster } = await streams.info(name);
+            return all.filter((member) => member.name === cluster?.leader);
+          }),
+        );
+        return found.every(({ length }) => length === 1) ? found.flat() : undefined;
       } finally {
         await connection.close();
       }
     },
   });
-  const connections: NatsConnection[] = [await open(leader), await open(leader)];
+  const connections: NatsConnection[] = [await open(leaders[0]!), await open(leaders[0]!)];
   const [writer, reader] = connections as [NatsConnection, NatsConnection];
   const stream = writer.jetstream({ timeout: ANSWER_LIMIT_MS });
   const submit = (msgID: string, data: Buffer) => stream.publish(STREAM, data, { msgID });
@@ -56,6 +63,15 @@ export async function startJetStream(program: string): Promise<Log> {
     name: 'JetStream',
     // Its batch is asynchronous publishing: all messages go out, then all acknowledgements are awaited.
     caller: (items) => (items === 1 ? one : () => Promise.all(Array.from({ length: items }, one))),
+    connect: (callers) =>
+      Promise.all(
+        Array.from({ length: callers }, async (_, at) => {
+          const connection = await open(leaders[at % streamCount]!);
+          const own = connection.jetstream({ timeout: ANSWER_LIMIT_MS });
+          const send = () => own.publish(names[at % streamCount]!, DATA, { msgID: nextKey() }).then(() => 1);
+          return { send, close: () => void connection.close() };
+        }),
+      ),
     submit,
     async fill(items) {
       for (let number = 1; number <= items; number += 1) {

@@ -1,5 +1,7 @@
 // What the bench asks of each product. All of it goes through the product's own client library for Node, with the same
 // bytes and a new key for every item.
+import type { Client, LoadSide } from '../support/load.js';
+
 export const DATA = Buffer.from('an item of two hundred bytes '.repeat(7).slice(0, 200));
 
 let keys = 0;
@@ -10,6 +12,36 @@ export interface Product {
   /** One caller. Each of its calls submits this many items, and resolves when all are acknowledged. */
   caller(items: number): () => Promise<unknown>;
   stop(): Promise<void>;
+}
+
+/** A product whose callers can also have a client each. */
+export interface Connectable extends Product {
+  /**
+   * Returns callers of single items. Each has its own client object and its own connection to its leader. They take
+   * the product's lanes or streams in turn.
+   */
+  connect(callers: number): Promise<Client[]>;
+}
+
+export async function using<P extends Pick<Product, 'stop'>, T>(
+  starting: Promise<P>,
+  work: (product: P) => Promise<T>,
+): Promise<T> {
+  const product = await starting;
+  try {
+    return await work(product);
+  } finally {
+    await product.stop();
+  }
+}
+
+/** Callers that share the product's client. Each call has this many items. */
+export function sharingSide(product: Product, callers: number, items = 1): LoadSide {
+  const clients = Array.from({ length: callers }, () => {
+    const call = product.caller(items);
+    return { send: () => call().then(() => items), close: () => {} };
+  });
+  return { name: product.name, clients };
 }
 
 export const WARM_CALLS = 5000;

@@ -6,7 +6,7 @@ import { interleave } from '../harness/rounds.js';
 import { ratioOfRounds, ratioOfTails, rowOf } from '../harness/statistics.js';
 import { atLeast, atMost, type Goal, type Measuring } from '../harness/words.js';
 import { load } from '../support/load.js';
-import { DATA, nextKey, warmUp, type Log, type Product } from './product.js';
+import { DATA, nextKey, sharingSide, warmUp, type Log, type Product } from './product.js';
 import type { Seq } from './seq.js';
 
 export interface Writing {
@@ -34,13 +34,7 @@ export async function warmAll(on: Measuring, products: Product[]): Promise<void>
 }
 
 export async function writing(on: Measuring, row: Writing, [seq, ...peers]: [Product, ...Product[]]): Promise<void> {
-  const sides = [seq, ...peers].map((product) => ({
-    name: product.name,
-    clients: Array.from({ length: row.callers }, () => {
-      const call = product.caller(row.items);
-      return { send: () => call().then(() => row.items), close: () => {} };
-    }),
-  }));
+  const sides = [seq, ...peers].map((product) => sharingSide(product, row.callers, row.items));
   await warmAll(on, [seq, ...peers]);
   const measured = await load(sides, { rounds: on.pick(8, 4), windowMs: on.pick(2000, 700), warm: 2, say: on.say });
   on.table({ title: `${row.what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
@@ -145,7 +139,7 @@ async function liveRound(product: Log, items: number): Promise<number[]> {
 export async function crowd(on: Measuring, { cluster, urls }: Seq): Promise<void> {
   const calls = 100_000;
   const leader = await cluster.waitForLeader();
-  const child = spawn(process.execPath, ['bench/client/crowd.mjs', String(calls), ...urls]);
+  const child = spawn(process.execPath, ['bench/client/crowd.mjs', 'dist/index.js', String(calls), ...urls]);
   process.once('exit', () => child.kill('SIGKILL'));
   let output = '';
   let errors = '';

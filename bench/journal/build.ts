@@ -1,19 +1,26 @@
-// Any build of seq as a product: three servers without persistence, two sequencers with --eager, and today's client.
+// Any build of seq as a product: three servers, two sequencers with --eager, and by default today's client.
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
-import { SequencerClient } from '../../src/index.js';
+import { placementOrder } from '../../src/core/fleet/placement.js';
+import * as currentLibrary from '../../src/index.js';
 import { freePorts } from '../../src/lab/free-port.js';
 import { waitUntil } from '../../src/lab/processes.js';
-import { DATA, nextKey, type Product } from '../client/product.js';
-import { Servers } from '../support/lane.js';
+import { DATA, nextKey, type Connectable } from '../client/product.js';
+import { Servers, type Persistence } from '../support/lane.js';
+import { submitClient, type Client } from '../support/load.js';
 import { usage } from '../support/process.js';
 
-export interface Build extends Product {
+export interface Build extends Connectable {
+  /** As `connect`, with minimal HTTP on a socket instead of the client library. */
+  connectRaw(callers: number): Client[];
   leaderPid: number;
+  /** Of the sequencers, in the order of `urls`. */
+  pids: number[];
   /** Of the sequencers, the leader first. */
   urls: string[];
   home: string;
@@ -28,15 +35,46 @@ export interface BuildOptions {
   bin: string;
   /** The program that runs the sequencers. */
   node?: string;
-  /** Above 0: a fleet of one process, whose callers take these lanes in turn. */
+  /** Above 0: a fleet, whose callers take these lanes in turn. */
   lanes?: number;
+  /** The default is one for a fleet, and otherwise two. */
+  processes?: number;
+  /** Of the Redis servers. The default is none. */
+  persist?: Persistence;
+  /** The file of the client library that the callers use. */
+  library?: string;
   /** Of `seq run`, instead of `--eager` and a long lease. */
   flags?: string[];
+  blockTime?: string;
+}
+
+/** The leader to which a caller connects. */
+interface Target {
+  url: string;
+  lane?: string;
+}
+
+/** Waits until each lane is led by the process that placement prefers, so that no lane moves during a measurement. */
+async function waitForPlacement(lanes: string[], urls: string[]): Promise<Target[]> {
+  const hosts = urls.map((_, at) => ({ id: `seq-${at}`, capacity: 1, priority: 0, draining: false, runs: () => true }));
+  const targets = lanes.map((lane) => {
+    const preferred = placementOrder(lane, hosts)[0]!;
+    return { lane, url: urls[hosts.findIndex(({ id }) => id === preferred.id)]! };
+  });
+  for (const { lane, url } of targets)
+    await waitUntil({ what: `${url} to lead ${lane}`, timeoutMs: 60_000, everyMs: 100 }, async () => {
+      const { role } = (await (await fetch(`${url}/v1/lanes/${lane}/status`)).json()) as { role?: string };
+      return role === 'leader' || undefined;
+    });
+  return targets;
 }
 
 export async function startBuild(options: BuildOptions): Promise<Build> {
   const { name, bin, node = process.execPath, lanes = 0, flags = ['--eager', '--ttl', '6s'] } = options;
-  const servers = await Servers.start(3, 'none');
+  const { processes = lanes > 0 ? 1 : 2, persist = 'none', library, blockTime = '1s' } = options;
+  const { SequencerClient } =
+    library === undefined ? currentLibrary : ((await import(pathToFileURL(library).href)) as typeof currentLibrary);
+  const servers = await Servers.start(3, persist);
   const home = mkdtempSync(join(tmpdir(), 'seq-bench-build-'));
   const nodes = servers.all.map(({ port }, at) => `r${at + 1}=redis://127.0.0.1:${port}`);
   const env = { PATH: process.env['PATH'], HOME: home, SEQ_NODE: nodes.join(' '), SEQ_NODE_TIMEOUT: '1s' };
@@ -52,15 +90,18 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const names = Array.from({ length: lanes }, (_, at) => `lane-${at}`);
   await command('cluster', 'init');
   if (lanes > 0) await command('lane', 'add', ...names);
-  const urls = (await freePorts(lanes > 0 ? 1 : 2)).map((port) => `http://127.0.0.1:${port}`);
+  const urls = (await freePorts(processes)).map((port) => `http://127.0.0.1:${port}`);
   for (const [at, url] of urls.entries()) {
     const own = ['--id', `seq-${at}`, '--store', join(home, `store-${at}`), '--http', new URL(url).host];
-    own.push('--block-time', '1s', ...(lanes > 0 ? ['--lanes', '*'] : []));
+    own.push('--block-time', blockTime, ...(lanes > 0 ? ['--lanes', '*'] : []));
     sequencers.push(spawn(node, [bin, 'run', ...own, ...flags], { env, stdio: 'ignore' }));
     // The first one leads before the second one starts.
     const isUp = async () => (await fetch(url + (at === 0 ? '/leader' : '/readyz')).catch(() => {}))?.ok || undefined;
     await waitUntil({ what: `${name} to start`, timeoutMs: 60_000, everyMs: 100 }, isUp);
   }
+  const targets: Target[] = lanes > 0 ? await waitForPlacement(names, urls) : [{ url: urls[0]! }];
+  const targetsOf = (count: number): Target[] =>
+    Array.from({ length: count }, (_, at) => targets[at % targets.length]!);
 
   const clients =
     lanes > 0 ? names.map((lane) => new SequencerClient({ urls, lane })) : [new SequencerClient({ urls })];
@@ -71,6 +112,7 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   return {
     name,
     leaderPid: sequencers[0]!.pid!,
+    pids: sequencers.map(({ pid }) => pid!),
     urls,
     home,
     command,
@@ -80,6 +122,16 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
         calls += 1;
         return client.submit({ key: nextKey(), data: DATA });
       };
+    },
+    connect: async (count) =>
+      targetsOf(count).map(({ url, ...lane }) => {
+        const client = new SequencerClient({ urls: [url], ...lane });
+        return { send: () => client.submit({ key: nextKey(), data: DATA }).then(() => 1), close: () => client.close() };
+      }),
+    connectRaw(count) {
+      const data = DATA.toString();
+      const body = (): string => `{"key":"${nextKey()}","data":"${data}"}\n`;
+      return targetsOf(count).map(({ url, lane }) => submitClient(Number(new URL(url).port), body, 1, lane));
     },
     spent: () => ({
       calls,

@@ -7,7 +7,7 @@ interface Transaction {
   then(...operations: PutBuilder[]): { commit(): Promise<{ succeeded: boolean }> };
 }
 export declare class Etcd3 {
-  constructor(options: { hosts: string | string[] });
+  constructor(options: { hosts: string | string[]; grpcOptions?: Record<string, number> });
   put(key: string): PutBuilder;
   if(key: string, column: 'Create', operator: '==', value: number): Transaction;
   close(): void;

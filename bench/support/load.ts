@@ -73,11 +73,13 @@ const ANSWER_LIMIT_MS = 20_000;
  * POST /v1/submit over one kept connection, without a client library, because only the sequencer is measured. If the
  * server has ended an idle connection, the next request opens a new one.
  */
-export function submitClient(port: number, body: string, items: number, lane = ''): Client {
-  const request = Buffer.from(
-    `POST /v1${lane && `/lanes/${lane}`}/submit HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\nContent-Type: ` +
-      `application/x-ndjson\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
-  );
+export function submitClient(port: number, body: string | (() => string), items: number, lane = ''): Client {
+  const encode = (text: string): Buffer =>
+    Buffer.from(
+      `POST /v1${lane && `/lanes/${lane}`}/submit HTTP/1.1\r\nHost: 127.0.0.1:${port}\r\nContent-Type: ` +
+        `application/x-ndjson\r\nContent-Length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
+    );
+  const request = typeof body === 'string' ? encode(body) : () => encode(body());
   let waiting: { resolve: (count: number) => void; reject: (error: Error) => void; timer: NodeJS.Timeout } | null =
     null;
   let head = '';
@@ -128,7 +130,7 @@ export function submitClient(port: number, body: string, items: number, lane = '
           timer: setTimeout(() => end(new Error(`submit: no answer within ${ANSWER_LIMIT_MS} ms`)), ANSWER_LIMIT_MS),
         };
         if (!socket.writable) socket = open();
-        socket.write(request);
+        socket.write(typeof request === 'function' ? request() : request);
       }),
     close: () => socket.destroy(),
   };
