@@ -14,6 +14,7 @@ import type { Bench, Outcome } from './words.js';
 /** What a program sees comes first, then the cheap benches. The report has the same order. */
 const ORDER = [
   'client',
+  'release',
   'journal',
   'applications',
   'overload',
