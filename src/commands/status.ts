@@ -70,7 +70,7 @@ export default class Status extends SeqCommand {
     if (view.answered === 0) await this.presentBeforeFailure(display(result)).then(() => refuseNoAnswer(view));
     const others = commits ? await scope.judgeOthers(view.verdict === 'OK' ? 'OK' : 'WARN') : null;
     if (others === null) return display(result);
-    return display((await import('../cli/present/cluster/overview.js')).besideLanes(result, others));
+    return display((await import('../cli/present/cluster/overview.js')).besideLanes(result, others, view));
   }
 
   private async performLanes(fleet: Fleet, scope: Scope): Promise<Result> {

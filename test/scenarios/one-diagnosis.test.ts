@@ -8,7 +8,7 @@ import { planResult } from '../../src/cli/present/stream/repair.js';
 import { diffResult } from '../../src/cli/present/stream/stream-diff.js';
 import { matrixResult } from '../../src/cli/present/stream/stream-matrix.js';
 import { verifyResult } from '../../src/cli/present/stream/stream-verify.js';
-import { renderText } from '../../src/cli/present/text.js';
+import { renderText } from '../support/render-text.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import { stepTexts } from '../../src/core/base/step-lines.js';
 import { given } from '../../src/core/base/steps.js';

@@ -2,7 +2,8 @@
 // end as well when the answer is longer than the screen.
 import { describe, expect, test } from 'vitest';
 import { seq } from '../../src/core/base/steps.js';
-import { renderText, type TextStyle } from '../../src/cli/present/text.js';
+import { type TextStyle } from '../../src/cli/present/text.js';
+import { renderText } from '../support/render-text.js';
 import { wrapTo } from '../../src/cli/present/wrap.js';
 import type { Result } from '../../src/cli/present/result.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';

@@ -32,8 +32,8 @@ function withHold(untilMs: number) {
 
 test.each([
   ['every store runs', seenWith({ a: {}, b: {} }), true, /all 2 registered stores/],
-  ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /^store b .* is not running$/],
-  ['a store has just stopped', seenWith({ a: {}, b: { hasStopped: true } }), false, /^store b .* is not running$/],
+  ['a store is away', seenWith({ a: {}, b: { isLive: false } }), false, /^store b .* is offline$/],
+  ['a store has just stopped', seenWith({ a: {}, b: { hasStopped: true } }), false, /^store b .* is offline$/],
   ['a store may just have been killed', seenWith({ a: {}, b: { ageMs: 2000 } }), null, /no recent heartbeat from b/],
   ['only locks', seenWith({}), false, /no sequencer is running/],
   ['only newcomers', seenWith({ a: { joined: false } }), false, /has a registered store/],

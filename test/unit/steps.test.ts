@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { envelope } from '../../src/cli/present/envelope.js';
 import { renderError } from '../../src/cli/present/error-text.js';
 import type { Meta } from '../../src/cli/present/result.js';
-import { renderText } from '../../src/cli/present/text.js';
+import { renderText } from '../support/render-text.js';
 import { usageError } from '../../src/cli/support/failure.js';
 import { SeqError } from '../../src/core/base/errors.js';
 import { stepLine } from '../../src/core/base/step-lines.js';

@@ -3,7 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { advice, shellLine } from '../../src/core/base/steps.js';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import { renderError } from '../../src/cli/present/error-text.js';
-import { prose, renderText } from '../../src/cli/present/text.js';
+import { prose } from '../../src/cli/present/text.js';
+import { renderText } from '../support/render-text.js';
 import { wrapTo } from '../../src/cli/present/wrap.js';
 
 const LONG = 'seq repair apply --confirm 1bdc04cf --on r1,r2';

@@ -1,6 +1,7 @@
 // Chooses the step that a terminal shows below the verdict. Pure.
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 import { isBlank, isSeq, type NextStep } from '../../core/base/steps.js';
+import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
 import type { Result } from './result.js';
 
 /** A fork has no best step, because only the operator can choose a chain. */
@@ -20,7 +21,9 @@ export function bestStep(steps: readonly NextStep[], aim: Aim = {}): { lines: St
   const cautions = isRestart
     ? own.filter((step) => step.kind === 'advice' && step.action?.type === 'start-sequencers')
     : [];
-  const best = [...own.slice(0, 1), ...cautions.slice(0, 1)];
+  // Silence does not show that a process has ended.
+  const condition = isRestart && own.includes(IF_IT_RUNS) ? [IF_IT_RUNS] : [];
+  const best = [...condition, ...own.slice(0, 1), ...cautions.slice(0, 1)];
   const omitted = own.length - best.length;
-  return { lines: stepLines(omitted === 0 ? steps : best, aim), omitted };
+  return { lines: stepLines(omitted + condition.length === 0 ? steps : best, aim), omitted };
 }

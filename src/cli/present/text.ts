@@ -349,11 +349,6 @@ export function renderParts(result: Result, style: TextStyle, warnings: readonly
   return { head: joined(parts.head), warnings: parts.warnings, body: joined(parts.body) };
 }
 
-export function renderText(result: Result, style: TextStyle): string {
-  const { head, body } = renderParts(result, style, []);
-  return head + body;
-}
-
 /** `2026-01-31 12:34:56.789Z`, which is UTC. '' for a time that no clock shows. */
 export function isoTime(ms: number): string {
   return Number.isFinite(ms) && ms > 0 && ms < 8.64e15 ? new Date(ms).toISOString().replace('T', ' ') : '';

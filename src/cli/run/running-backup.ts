@@ -190,6 +190,7 @@ export class RunningBackup {
     const { facts } = this.host;
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
+    facts.backupFailure = this.failure.slice(0, MOST_REASON_CHARACTERS) || undefined;
     if (this.isForeign || lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
       const mark = this.failure.length > MOST_REASON_CHARACTERS ? '…' : '';
       const why =

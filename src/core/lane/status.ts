@@ -1,4 +1,5 @@
 // What a sequencer says of itself: its status, for callers in this process, and its presence record, for the nodes.
+import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { NodeProblem } from '../format/node-problems.js';
 import type { Announcement, SequencerFacts } from '../format/presence.js';
 import type { DuplicateIdWatch } from '../nodes/duplicate-id.js';
@@ -102,11 +103,14 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       ready,
       ...hostFacts,
       ...facts,
+      ...processReports(options),
       // It does not name the holder of the lock: every follower would have to write its record at every hand-over.
       why: ready ? blocked : why,
       readmit: options.readmit,
       nodeProblems: nodeProblemsOf(parts),
-      failovers: parts.terms.failovers,
+      failovers: parts.terms.failovers?.times,
+      failoverCode: parts.terms.failovers?.code,
+      failoverCause: parts.terms.failovers?.cause,
       restMs: rests === true ? schedule.times.restMs : undefined,
       priority,
       epoch,
@@ -121,6 +125,12 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       ...parts.own.facts(role === 'leader', parts.retention.shortage, parts.eligibility.margin),
     },
   };
+}
+
+/** These change often and concern the whole process, so a fleet publishes them only in its default lane. */
+function processReports({ facts, hostFacts, identity }: SequencerOptions): SequencerFacts {
+  const own = facts.lanes === 'many' && identity.lane !== DEFAULT_LANE ? undefined : hostFacts;
+  return { links: own?.links, httpErrors: own?.httpErrors, backupFailure: own?.backupFailure };
 }
 
 function nodeProblemsOf({ role, leadership }: StatusParts): NodeProblem[] | undefined {
@@ -138,7 +148,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     eligibility.margin,
     parts.child.states?.news,
     parts.child.news,
-    parts.terms.failovers?.join(),
+    parts.terms.failovers?.times.join(),
     parts.load.news,
     // A node whose state has changed may have lost the record.
     parts.clusterState.changes,
@@ -152,6 +162,8 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
     options.hostFacts?.backupBehind,
     options.hostFacts?.overBound,
     options.hostFacts?.diskLow,
+    options.hostFacts?.outOfDescriptors,
+    ...Object.values(processReports(options)),
     options.hostFacts?.certificateExpired,
     options.hostFacts?.certificateExpiring,
     options.hostFacts?.certificateUntrusted,

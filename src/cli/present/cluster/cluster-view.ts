@@ -5,6 +5,8 @@ import { FORMAT_LEVEL } from '../../../core/format/level.js';
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
 import type { ClusterView, Finding, NodeRow } from '../../../core/inspect/view/cluster-view.js';
+import { delaysText, findDelays, type Delay } from '../../../core/inspect/view/delays.js';
+import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
 import { laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { marginText, restartSafety, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
@@ -15,8 +17,9 @@ import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 /** `only`: the nodes that are shown (`--on`); the verdict is over all of them. */
 export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Result {
   const nodes = view.nodes.filter((n) => only === undefined || only.has(n.id));
-  const { leader, committed, pending, hold, margin, format } = view;
+  const { leader, committed, pending, hold, format } = view;
   const load = laneLoad(view);
+  const bound = view.nodes.some((node) => isUsedByLeaderOnly(view, node)) ? 'at least ' : '';
   const causes = view.findings.map(({ cause }) => cause?.reason);
   return {
     data: {
@@ -50,7 +53,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
           ? view.leaderKnown
             ? 'none'
             : 'unknown'
-          : `${leader.id}, epoch ${leader.epoch}, lease on ${leader.nodes.length}/${view.configured} nodes, ` +
+          : `${leader.id}, epoch ${leader.epoch}, lease on ${bound}${leader.nodes.length}/${view.configured} nodes, ` +
             `${seconds(leader.ttlMs)} left`,
       ],
       [
@@ -59,7 +62,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
           ? 'unknown'
           : `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`,
       ],
-      ['margin', isMarginUnknown(view) ? 'unknown' : marginText(margin, view.quorum)],
+      ['margin', isMarginUnknown(view) ? 'unknown' : describeMargin(view)],
       ['restart', restartSafety(view).why],
       ['power cut', powerCutText(view.powerCut)],
       ...(format ? [['format', formatText(format.level, format.sequencers)] as [string, string]] : []),
@@ -70,7 +73,10 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
         ? []
         : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
       ['load', loadText(load)],
-      ...view.notices.map(({ reason }): [string, string] => ['notice', reason]),
+      ...delayFacts(findDelays(view)),
+      ...view.notices
+        .filter(({ reason }) => !causes.includes(reason))
+        .map(({ reason }): [string, string] => ['notice', reason]),
     ],
     terminalFacts: {
       ...recoveryFact(view.powerCut),
@@ -89,6 +95,17 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
     ],
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
+}
+
+export function delayFacts(delays: readonly Delay[]): [string, string][] {
+  return delays.length === 0 ? [] : [['delays', delaysText(delays)]];
+}
+
+/** The number counts only what this command has verified, because restarts are decided by it. */
+function describeMargin(view: ClusterView): string {
+  const unseen = view.nodes.filter((node) => isUsedByLeaderOnly(view, node)).map(({ id }) => id);
+  if (unseen.length === 0) return marginText(view.margin, view.quorum);
+  return `unknown from here (the leader reports no problem with ${unseen.join(', ')})`;
 }
 
 /** On a terminal, a line named `power cut` would read as if one had happened. */
@@ -120,10 +137,14 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   const isBelowFloor =
     view.nodes.some(({ admitted, head }) => admitted && (head ?? 0) < floor) ||
     view.sequencers.some(({ margin }) => margin !== 'inside');
+  // Such a server runs. Programs still get the released state DOWN.
+  const limited = view.nodes.filter(({ state, error }) => state === 'DOWN' && error?.atClientLimit);
   const shorten = ({ columns, rows }: Table): Table => ({
     columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
     // The state EMPTY already says why such a node is not admitted.
-    rows: rows.map((row) => (row['state'] === 'EMPTY' ? { ...row, admitted: 'no' } : row)),
+    rows: rows
+      .map((row) => (row['state'] === 'EMPTY' ? { ...row, admitted: 'no' } : row))
+      .map((row) => (limited.some(({ id }) => id === row['node']) ? { ...row, state: 'REFUSED' } : row)),
   });
   // Stopped sequencers already have a finding and a row, so their stores do not get a warning each.
   const isStopped = view.findings.some(({ code }) => code === 'NO_LEADER' || code === 'NO_STANDBY');
@@ -138,9 +159,17 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   return {
     ...result,
     warnings: result.warnings?.filter((warning) => !repeated.includes(warning)),
-    facts: result.facts?.filter(([name]) => !isQuiet[name]),
+    facts: limitNotices(result.facts?.filter(([name]) => !isQuiet[name]) ?? []),
     tables: result.tables?.map(shorten),
   };
+}
+
+const MAX_NOTICES = 2;
+
+function limitNotices(facts: NonNullable<Result['facts']>): Result['facts'] {
+  const omitted = facts.filter(([name]) => name === 'notice').slice(MAX_NOTICES);
+  if (omitted.length < 2) return facts;
+  return [...facts.filter((fact) => !omitted.includes(fact)), ['notice', `${omitted.length} more (-o wide shows all)`]];
 }
 
 function aboutChildren({ sequencers }: ClusterView): string[] {

@@ -12,12 +12,13 @@ import {
 import { countsText, whichLanes, worstFirst } from '../../../core/inspect/survey/whole.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 import type { LoadSummary } from '../../../core/base/load.js';
+import { findDelays } from '../../../core/inspect/view/delays.js';
 import { fleetLoadText } from '../../../core/inspect/view/lane-load.js';
 import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
 import { count } from '../../../core/inspect/view/words.js';
 import type { Result, Table } from '../result.js';
-import { recoveryFact } from './cluster-view.js';
+import { delayFacts, recoveryFact } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
@@ -34,11 +35,7 @@ export function listResult(survey: Overview, order: LaneOrder, leader: string | 
 }
 
 /** `brief`: for a person, who gets the worst lanes only. */
-export function fleetStatusResult(
-  survey: Overview,
-  brief: boolean,
-  home: Pick<ClusterView, 'powerCut' | 'autoRecover'>,
-): Result {
+export function fleetStatusResult(survey: Overview, brief: boolean, home: ClusterView): Result {
   const powerCut = powerCutOfAll(home.powerCut, survey.manual);
   const powerCutFact: [string, string] = ['power cut', powerCutText(powerCut)];
   const { whole, findings, margin, nodes, sequencers } = survey;
@@ -59,16 +56,18 @@ export function fleetStatusResult(
   return {
     ...result,
     data: { ...(result.data as object), findings, notices: survey.notices, powerCut },
-    warnings: [
-      ...(result.warnings ?? []),
-      ...untold.map((one) => `${one.reasonCode} in ${whichLanes(one)}: ${one.reason}`),
-    ],
+    warnings: [...(result.warnings ?? []), ...untold.map(troubleText)],
     facts: [
       ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
-      ['margin', margin === null ? null : marginText(margin)],
+      ['margin', margin === null ? null : margin < 0 && whole.verdict === 'UNKNOWN' ? 'unknown' : marginText(margin)],
       ['load', fleetLoadText(openLanes(survey))],
+      ...delayFacts([...findDelays(home), ...(survey.delays ?? [])]),
       ...(brief && (powerCut.recovers === true || !home.autoRecover) ? [] : [powerCutFact]),
       ...noticeFacts(survey),
+      // The processes report on their nodes and callers only in the default lane.
+      ...home.notices
+        .filter(({ code }) => code !== 'LEADER_FLAPPING')
+        .map(({ reason }): [string, string] => ['notice', reason]),
     ],
     terminalFacts: recoveryFact(powerCut),
     tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
@@ -79,6 +78,7 @@ export function fleetStatusResult(
 export function besideLanes(
   status: Result,
   { survey, finding }: { survey: Overview | null; finding: Judgement | null },
+  home: ClusterView,
 ): Result {
   const { verdict, reason, counts } = survey?.whole ?? {
     verdict: 'UNKNOWN',
@@ -96,15 +96,29 @@ export function besideLanes(
   };
   const { load } = status.data as { load: LoadSummary | null };
   const loadOfAll = survey === null ? 'unknown' : fleetLoadText([{ name: '', load }, ...openLanes(survey)]);
-  const facts: Result['facts'] = (status.facts ?? []).map(([name, value]) => [
-    name,
-    (name === 'restart' && unsafe && restart.why) ||
-      (name === 'power cut' && powerCutText(powerCut)) ||
-      (name === 'load' && loadOfAll) ||
-      value,
-  ]);
-  facts.push(['lanes', reason], ...(survey === null ? [] : noticeFacts(survey)));
-  const shown = { ...status, data, facts, terminalFacts: { ...status.terminalFacts, ...recoveryFact(powerCut) } };
+  const facts: Result['facts'] = (status.facts ?? [])
+    .filter(([name]) => name !== 'delays')
+    .map(([name, value]) => [
+      name,
+      (name === 'restart' && unsafe && restart.why) ||
+        (name === 'power cut' && powerCutText(powerCut)) ||
+        (name === 'load' && loadOfAll) ||
+        value,
+    ]);
+  facts.push(
+    ...delayFacts([...findDelays(home), ...(survey?.delays ?? [])]),
+    ['lanes', reason],
+    ...(survey === null ? [] : noticeFacts(survey)),
+  );
+  const namedCodes = [finding?.reasonCode, ...home.findings.map(({ code }) => code)];
+  const unnamed = (survey?.findings ?? []).filter(
+    ({ reasonCode }) => !namedCodes.includes(reasonCode) && reasonCode !== survey?.whole.reasonCode,
+  );
+  const warnings = [...(status.warnings ?? []), ...unnamed.map(troubleText)];
+  const terminalFacts = { ...status.terminalFacts, ...recoveryFact(powerCut) };
+  if (counts && finding?.reasonCode === survey?.whole.reasonCode)
+    terminalFacts['lanes'] = ['lanes', countsText(counts)];
+  const shown = { ...status, data, facts, warnings, terminalFacts };
   if (verdict === 'OK') return shown;
   if (finding !== null && !isWorse(status.verdict!, finding)) {
     const { next, ...judged } = finding;
@@ -113,6 +127,7 @@ export function besideLanes(
     return {
       ...shown,
       data: { ...data, ...finding, findings },
+      warnings: [...home.findings.slice(0, 1).map((own) => own.reason), ...warnings],
       next,
       verdict: { ...status.verdict!, ...judged },
     };
@@ -123,6 +138,10 @@ export function besideLanes(
   const but = `this verdict covers only the default lane; the other lanes are ${verdict} (${how})`;
   const next = [seq('status', { lanes: '*' })];
   return { ...shown, data: { ...data, reason: but, next }, next, verdict: { ...status.verdict!, reason: but } };
+}
+
+function troubleText(trouble: Overview['findings'][number]): string {
+  return `${trouble.reasonCode} in ${whichLanes(trouble)}: ${trouble.reason}`;
 }
 
 function noticeFacts({ notices }: Overview): [string, string][] {

@@ -10,7 +10,7 @@ import { SeqError } from '../../base/errors.js';
 import { incarnationNamed, newest } from '../../protocol/configuration.js';
 import { MAX_EPOCH_LEAP, type Epoch, type Hash, type Height, type NodeView } from '../../protocol/types.js';
 import type { ClusterView, Finding, LeaderRow } from '../../inspect/view/cluster-view.js';
-import { noQuorumText } from '../../inspect/view/findings/cluster.js';
+import { noQuorumText } from '../../inspect/view/findings/quorum.js';
 import { isHeld, saidByAll, standstill } from '../../inspect/view/standstill.js';
 import { mark, sequencerLeads, type EvidenceNode, type RepairEvidence } from './evidence.js';
 import { streamFindings } from '../../inspect/stream/stream-findings.js';

@@ -10,6 +10,7 @@ import type { NodeView } from '../../protocol/types.js';
 const MIN = { probes: 5, failures: 3, failingMs: 8000, resets: 3, restarts: 2, rttMs: 50, commandPercent: 10 };
 /** The round trip and the server's load cover only the latest probes, so that they follow a change quickly. */
 const LATEST_PROBES = 9;
+const MIN_MEASURED_MS = 4000;
 const CLEAR_AFTER_MS = 8000;
 const MAX_ERROR_LENGTH = 100;
 
@@ -79,11 +80,11 @@ function summarizeLink(node: string, all: readonly Sample[]): NodeLink | undefin
 
 function measureServer(answered: readonly Sample[]): Pick<NodeLink, 'cpuPercent' | 'command' | 'commandPercent'> {
   const load = { cpuPercent: 0, command: '', commandPercent: 0 };
-  if (answered.length < MIN.probes) return load;
-  const [first, last] = [answered[0]!, answered.at(-1)!];
+  const [first, last] = [answered[0], answered.at(-1)];
+  if (!first || !last || last.at - first.at < MIN_MEASURED_MS) return load;
   const growth = (field: string): number =>
     Math.max(0, Number(last.server!.info[field]) - Number(first.server!.info[field] ?? 0)) || 0;
-  const percentOf = (ms: number): number => Math.min(100, Math.round((100 * ms) / Math.max(1, last.at - first.at)));
+  const percentOf = (ms: number): number => Math.min(100, Math.round((100 * ms) / (last.at - first.at)));
   load.cpuPercent = percentOf(1000 * (growth('used_cpu_sys') + growth('used_cpu_user')));
   for (const field of Object.keys(last.server!.info).filter((name) => name.startsWith('usec_'))) {
     const percent = percentOf(growth(field) / 1000);

@@ -21,7 +21,7 @@ import {
 } from '../view/check-answer.js';
 import { epochsOf } from '../view/epochs.js';
 import { LOCKS_ONLY } from '../view/findings/facts.js';
-import { noQuorumText } from '../view/findings/cluster.js';
+import { noQuorumText } from '../view/findings/quorum.js';
 import { count, verb } from '../view/words.js';
 import type { Stray } from '../stream/strays.js';
 import { streamFindings } from '../stream/stream-findings.js';

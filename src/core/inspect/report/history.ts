@@ -54,7 +54,7 @@ export interface HistoryOptions extends LaneOptions {
 interface LaneHistoryOptions extends Omit<HistoryOptions, 'nodes' | 'strangers' | 'lanes'> {
   /** Reads no blocks, and so leaves out the terms that have no record. */
   recordsOnly?: boolean;
-  /** In the timeline of a fleet, the default lane contributes the servers' events, but not its own terms. */
+  /** In the timeline of a fleet, only the default lane contributes the servers' events. */
   isOneOfMany?: boolean;
 }
 
@@ -135,8 +135,7 @@ async function historyOf(lane: ReadLane, options: LaneHistoryOptions): Promise<H
   const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
   const events = await readEvents(answeringNodes(lane), view, options);
   const shared = isOneOfMany ? [] : await readServerEvents(lane, options);
-  const listed = isOneOfMany && lane.name === DEFAULT_LANE ? [] : terms;
-  const entries = timelineOf(listed, [...events, ...shared], changes).filter(({ at }) => isWithin(window, at));
+  const entries = timelineOf(terms, [...events, ...shared], changes).filter(({ at }) => isWithin(window, at));
   const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);
   const keptSince = latestOf(
     isFull(events) ? events[0]!.at : undefined,

@@ -6,6 +6,7 @@ import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState, Notice } from '../view/cluster-view.js';
 import type { LoadSummary } from '../../base/load.js';
+import { findDelays, longestDelays, type Delay } from '../view/delays.js';
 import { laneLoad } from '../view/lane-load.js';
 import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
@@ -56,6 +57,8 @@ export interface Overview {
   findings: Trouble[];
   /** One for each code: that of the first lane by name, and the number of lanes that have it. */
   notices: LaneNotice[];
+  /** The longest of all open lanes. */
+  delays?: Delay[];
   /** By name. */
   lanes: LaneRow[];
   sequencers: Share[];
@@ -177,6 +180,7 @@ class Tally {
   private readonly notices = new Map<string, LaneNotice>();
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
+  private delays: Delay[] = [];
   private margin: number | null = null;
   private restartUnsafe = '';
 
@@ -186,7 +190,9 @@ class Tally {
     if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
     // A lane counts once for a code, with the first finding that has it.
     const firsts = new Map(view.findings.toReversed().map((one) => [`${one.verdict} ${one.code}`, one]));
-    for (const finding of firsts.values()) this.findings.push(laneVerdict(name, judgementOf(finding)));
+    for (const finding of firsts.values())
+      this.findings.push({ load: laneLoad(view), ...laneVerdict(name, judgementOf(finding)) });
+    this.delays = longestDelays([...this.delays, ...findDelays(view)]);
     for (const notice of new Map(view.notices.map((one) => [one.code, one])).values()) this.addNotice(name, notice);
     if (view.leader !== null) this.share(view.leader.id).led += 1;
     for (const { id, waiting = false } of view.absent) this.share(id).alive ||= waiting;
@@ -204,13 +210,14 @@ class Tally {
     }
   }
 
-  result(): Pick<Overview, 'findings' | 'notices' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'findings' | 'notices' | 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
       findings: troublesOf(this.findings),
       notices: [...this.notices.values()],
       sequencers: [...this.sequencers.values()].sort(byId),
       nodes: [...this.nodes.values()].sort(byId),
+      delays: this.delays,
       margin: this.margin,
       restartUnsafe: this.restartUnsafe,
     };

@@ -1,15 +1,17 @@
 // Combines the verdicts of many lanes. The worst one decides, and lanes with the same problem are reported together.
 // Pure.
 import { inLane, seq } from '../../base/steps.js';
+import type { LoadSummary } from '../../base/load.js';
 import type { SeqError } from '../../base/errors.js';
 import { type Verdict, VERDICT_RANK, isWorse, ok, type Judgement } from '../../base/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 
 export interface LaneVerdict extends Judgement {
   name: string;
+  load?: Pick<LoadSummary, 'childPercent'> | null;
 }
 
-/** The lanes with one verdict and code. Name, reason and next steps are those of the first of them. */
+/** The lanes with one verdict and code. Name, reason and next steps are those of one of them. */
 export interface Trouble extends LaneVerdict {
   lanes: number;
 }
@@ -74,13 +76,18 @@ export function troublesOf<T extends LaneVerdict>(
   lanes: readonly T[],
   kindOf: (lane: T) => string = () => '',
 ): Trouble[] {
-  const troubles = new Map<string, Trouble>();
+  const troubles = new Map<string, { named: T; count: number }>();
   for (const lane of lanes.filter(({ verdict }) => verdict !== 'OK').sort(worstFirst)) {
     const key = `${lane.verdict} ${lane.reasonCode} ${kindOf(lane)}`;
-    const trouble = troubles.get(key) ?? { ...laneVerdict(lane.name, lane), lanes: 0 };
-    troubles.set(key, { ...trouble, lanes: trouble.lanes + 1 });
+    const { named = lane, count = 0 } = troubles.get(key) ?? {};
+    troubles.set(key, { named: shareOfCause(lane) > shareOfCause(named) ? lane : named, count: count + 1 });
   }
-  return [...troubles.values()];
+  return [...troubles.values()].map(({ named, count }) => ({ ...laneVerdict(named.name, named), lanes: count }));
+}
+
+/** All lanes wait for a child that they share, so the one that keeps it busy stands for them. */
+function shareOfCause({ reasonCode, load }: LaneVerdict): number {
+  return reasonCode === 'PRODUCER_SLOW' || reasonCode === 'PRODUCER_BEHIND' ? (load?.childPercent ?? 0) : 0;
 }
 
 /** `1000 lanes: 2 CRIT, 998 OK`, or `1000 lanes: all OK`. */

@@ -3,21 +3,39 @@ import { RECEIPT_STAGES, type LoadSummary } from '../../base/load.js';
 import type { ClusterView } from './cluster-view.js';
 
 /**
- * The leader's summary, with the failures of all sequencers, because a follower may refuse a submission itself. Null
+ * The leader's summary, with the submissions that any sequencer has refused or is still forwarding. Null
  * without a leader, or when the leader has published no current summary.
  */
 export function laneLoad({ leader, sequencers }: Pick<ClusterView, 'leader' | 'sequencers'>): LoadSummary | null {
   const running = sequencers.filter(({ alive }) => alive);
   const load = running.find(({ id }) => id === leader?.id)?.load;
   if (load === undefined) return null;
-  const total = (counter: 'refused' | 'busy' | 'unknown'): number =>
+  const total = (counter: 'refused' | 'busy' | 'unknown' | 'forwardingItems'): number =>
     running.reduce((sum, one) => sum + (one.load?.[counter] ?? 0), 0);
-  return { ...load, refused: total('refused'), busy: total('busy'), unknown: total('unknown') };
+  return {
+    ...load,
+    refused: total('refused'),
+    busy: total('busy'),
+    unknown: total('unknown'),
+    refusedWith: load.refusedWith ?? running.find((one) => one.load?.refusedWith)?.load?.refusedWith ?? null,
+    forwardingItems: total('forwardingItems'),
+    oldestForwardingMs: Math.max(...running.map((one) => one.load?.oldestForwardingMs ?? 0)),
+  };
 }
 
 /** The longest wait for a receipt, whether it has ended or not. */
 export function worstWaitMs({ latency, oldestWaitingMs }: LoadSummary): number {
   return Math.max(latency.receipt?.p99Ms ?? 0, oldestWaitingMs);
+}
+
+/** The same, with the wait for a result. */
+export function answerWaitMs(load: LoadSummary): number {
+  return worstWaitMs(load) + (load.latency.result?.p99Ms ?? 0);
+}
+
+/** Submissions wait on a follower for much longer than the leader's own work explains. */
+function isForwardingOverdue(load: LoadSummary): boolean {
+  return load.oldestForwardingMs > 2 * answerWaitMs(load) + 1000;
 }
 
 export function loadText(load: LoadSummary | null): string {
@@ -30,8 +48,11 @@ export function loadText(load: LoadSummary | null): string {
     waitingItems > 0 && oldestWaitingMs >= (receipt?.p50Ms ?? 0) && (!receipt || oldestWaitingMs > 1000);
   const problems = [
     ...(isOverdue ? [`${waitingItems} waiting (oldest ${latencyText(oldestWaitingMs)})`] : []),
+    ...(isForwardingOverdue(load)
+      ? [`${load.forwardingItems} waiting on standbys (oldest ${latencyText(load.oldestForwardingMs)})`]
+      : []),
     ...(resultMs > 1000 ? [`results ${latencyText(resultMs)} later`] : []),
-    ...(refused > 0 ? [`${refused} refused`] : []),
+    ...(refused > 0 ? [`${refused} refused${load.refusedWith ? ` (${load.refusedWith})` : ''}`] : []),
     ...(unknown > 0 ? [`${unknown} unknown`] : []),
   ];
   if (itemsPerSecond === 0 && problems.length === 0) return 'idle';
@@ -48,7 +69,11 @@ const MAX_LANES_NAMED = 3;
 
 /** The total rate of many lanes, and those whose callers wait longest. */
 export function fleetLoadText(lanes: readonly { name: string; load: LoadSummary | null }[]): string {
-  const known = lanes.flatMap(({ name, load }) => (load === null ? [] : { name, load, waitMs: worstWaitMs(load) }));
+  const known = lanes.flatMap(({ name, load }) =>
+    load === null
+      ? []
+      : { name, load, waitMs: isForwardingOverdue(load) ? load.oldestForwardingMs : answerWaitMs(load) },
+  );
   if (known.length === 0) return 'unknown';
   const total = (counter: 'itemsPerSecond' | 'refused' | 'unknown'): number =>
     known.reduce((sum, { load }) => sum + load[counter], 0);

@@ -1,6 +1,7 @@
 // The leader's own view of a node, from its presence record. A command may reach a node that the leader cannot. Pure.
 import type { NodeProblem } from '../../format/node-problems.js';
 import type { LeaderRow, NodeRow } from './cluster-view.js';
+import { locksUsOut } from './no-answer.js';
 import type { SequencerRow } from './presence.js';
 
 export interface Leadership {
@@ -18,6 +19,15 @@ export function activeLeader({ leader, sequencers }: Leadership): SequencerRow |
 
 export function leaderProblem(view: Leadership, node: string): NodeProblem | undefined {
   return activeLeader(view)?.nodeProblems?.find((problem) => problem.node === node);
+}
+
+/** This command is kept from a server that may well run, and the leader reports no problem with that node. */
+export function isUsedByLeaderOnly(view: Leadership, node: NodeRow): boolean {
+  const { id, state, error, hangs } = node;
+  const mayRun = error?.atClientLimit || hangs || error?.step === 'resolve' || locksUsOut(node);
+  const leader = activeLeader(view);
+  if (!mayRun || state === 'STRANGER' || leader?.nodeProblems === undefined) return false;
+  return leaderProblem(view, id) === undefined && !leader.links?.some((link) => link.node === id && link.failures > 0);
 }
 
 /** Set when the leader cannot write to a node that responds to this command. */

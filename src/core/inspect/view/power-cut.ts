@@ -50,7 +50,7 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   if (forked.length > 0) return no(`${namesText(forked)} has forked`);
   const running = seen.posts.filter(({ id, isLive }) => isLive && roster.stores.has(id));
   const absent = absentStores({ roster, posts: running.filter(({ hasStopped }) => !hasStopped) });
-  if (absent.length > 0) return no(`${namesText(absent.map(seatText))} ${verb(absent, 'is', 'are')} not running`);
+  if (absent.length > 0) return no(`${namesText(absent.map(seatText))} ${verb(absent, 'is', 'are')} offline`);
   if (running.length === 0) return no('no sequencer is running');
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
   if (!running.some((post) => isMember(post, roster))) return no('no running sequencer has a registered store');

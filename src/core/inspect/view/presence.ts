@@ -4,6 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
 import type { LoadSummary } from '../../base/load.js';
+import type { HttpErrorCount, NodeLink } from '../../format/host-reports.js';
 import { currentLoad } from '../../format/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import type { NodeProblem } from '../../format/node-problems.js';
@@ -53,12 +54,21 @@ export interface SequencerRow {
   storeFreeBytes?: number;
   /** Present while that disk is almost full. */
   diskLow?: true;
+  /** Present while its process cannot open a file or accept a connection. */
+  outOfDescriptors?: true;
+  /** What its process has seen of nodes and callers. Absent while nothing is unusual, and in a fleet's lanes. */
+  links?: readonly NodeLink[];
+  httpErrors?: readonly HttpErrorCount[];
+  /** Why its latest backup run failed. */
+  backupFailure?: string;
   /** The leaders to which it cannot forward. Absent when there are none. */
   unreached?: readonly string[];
   /** The leaders to which it could forward earlier, and no longer can. Absent when there are none. */
   lostLeaders?: readonly string[];
   /** How long ago the lane had each of its recent unplanned failovers. Present only after repeated ones. */
   failoverAgesMs?: number[];
+  /** How the term before the latest of those failovers ended. */
+  lastFailover?: { code: string; cause: string };
   /** False when it runs with --no-readmit. Absent for an older release. */
   readmit?: boolean;
   /** A leader's view of the nodes that have a problem. Absent for a follower or an older release. */
@@ -169,6 +179,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(unreached ? { unreached } : {}),
         ...(lostLeaders ? { lostLeaders } : {}),
         ...(failoverAgesMs ? { failoverAgesMs } : {}),
+        ...incidentFacts(presence),
         ...(readmit === undefined ? {} : { readmit }),
         ...(nodeProblems ? { nodeProblems } : {}),
         producer: factOf(presence, 'producer') ?? '',
@@ -181,6 +192,20 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       };
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function incidentFacts(presence: Presence): Partial<SequencerRow> {
+  const links = factOf(presence, 'links');
+  const httpErrors = factOf(presence, 'httpErrors');
+  const backupFailure = factOf(presence, 'backupFailure');
+  const cause = factOf(presence, 'failoverCause');
+  return {
+    ...(factOf(presence, 'outOfDescriptors') && { outOfDescriptors: true }),
+    ...(links && { links }),
+    ...(httpErrors && { httpErrors }),
+    ...(backupFailure && { backupFailure }),
+    ...(cause && { lastFailover: { code: factOf(presence, 'failoverCode') ?? '', cause } }),
+  };
 }
 
 /** Why a sequencer of an older release cannot lead, although it may call itself ready. '' when there is no reason. */

@@ -26,7 +26,7 @@ export function lastSeen({ id, seenMs, lastWord, lanes }: AbsentSequencer): stri
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */
 export const IF_IT_RUNS: NextStep = advice(
-  'if the sequencer is already running, its log shows whether it is paused, partitioned or denied access',
+  'if the silent sequencer still runs, do not start another; it is frozen, or cannot reach or log in to the nodes',
 );
 
 /** It says that it cannot lead because nodes do not let it in. */

@@ -4,14 +4,31 @@ import { FLAPPING } from '../../base/flapping.js';
 import { describeTermEnd, recordedTerms } from '../../format/recorded-terms.js';
 import type { TermRecord } from '../../format/term-record.js';
 
-/** The time of each successor's first block, oldest first. Undefined when there are too few to report. */
-export function recentFailovers(records: readonly TermRecord[], nowMs: number): number[] | undefined {
+export interface RecentFailovers {
+  /** The time of each successor's first block, oldest first. */
+  times: number[];
+  /** How the term before the latest failover ended. The code is '' if its leader recorded no end. */
+  code: string;
+  cause: string;
+}
+
+const MAX_CAUSE_LENGTH = 120;
+
+/** Undefined when there are too few to report. */
+export function recentFailovers(records: readonly TermRecord[], nowMs: number): RecentFailovers | undefined {
   const terms = recordedTerms(records);
-  const times = terms.flatMap(({ cluster, firstAt }, at) => {
+  const failovers = terms.flatMap(({ cluster, firstAt }, at) => {
     const previous = terms[at - 1];
     if (previous?.cluster !== cluster || nowMs - firstAt > FLAPPING.windowMs) return [];
     const { cause } = describeTermEnd(previous.end);
-    return cause === 'failure' || cause === 'lost' ? firstAt : [];
+    return cause === 'failure' || cause === 'lost' ? { firstAt, previous } : [];
   });
-  return times.length < FLAPPING.minFailovers ? undefined : times.slice(-FLAPPING.maxFailovers);
+  if (failovers.length < FLAPPING.minFailovers) return undefined;
+  const { leader, end } = failovers.at(-1)!.previous;
+  const cause = end ? `${leader}: ${end.detail || end.reason}` : `${leader} crashed, was paused or lost contact`;
+  return {
+    times: failovers.slice(-FLAPPING.maxFailovers).map(({ firstAt }) => firstAt),
+    code: end?.code ?? '',
+    cause: cause.length > MAX_CAUSE_LENGTH ? `${cause.slice(0, MAX_CAUSE_LENGTH)}...` : cause,
+  };
 }

@@ -11,7 +11,7 @@ import type { Epoch, Header, HeadFacts, Height } from '../../protocol/types.js';
 import type { SequencerOptions } from '../options.js';
 import { storedTerms } from '../stored-terms.js';
 import { leaderChanges, type KnownLeader } from './leader-changes.js';
-import { recentFailovers } from './recent-failovers.js';
+import { recentFailovers, type RecentFailovers } from './recent-failovers.js';
 import { ReplicatedLog } from './replicated-log.js';
 
 /** A follower gives the new leader this long to write its record. Failed exchanges are retried with this backoff. */
@@ -35,7 +35,7 @@ interface OwnTerm {
 
 export class TermRecorder {
   /** As of the last exchange. */
-  failovers: readonly number[] | undefined;
+  failovers: RecentFailovers | undefined;
   private readonly log: ReplicatedLog;
   private own: OwnTerm | null = null;
   /** The terms that have held the lease and are not logged yet, oldest first. */

@@ -1,4 +1,4 @@
-// Repeated unplanned failovers. They are over, so they change no verdict. Pure.
+// Repeated unplanned failovers. They change the verdict only while a child process keeps causing them. Pure.
 import { duration } from '../../../base/duration.js';
 import { FLAPPING } from '../../../base/flapping.js';
 import { seq } from '../../../base/steps.js';
@@ -24,17 +24,47 @@ const FINDINGS = {
       todo: [`seq history --since ${SINCE}`, 'raise --ttl if short pauses cannot be avoided'],
     },
   },
+  PRODUCER_FLAPPING: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'Flapping' },
+    explanation: {
+      meaning:
+        'The lane keeps losing its leader, most recently because the child process failed. Callers wait during each ' +
+        'failover. The finding clears at most 20 s after the last one.',
+      causes: ['the child process crashes or times out on some items', 'a service that it needs is unreliable'],
+      todo: [`seq history --since ${SINCE}`, "read the child's stderr in the log of the sequencer"],
+    },
+  },
 } satisfies Declarations;
 
-export const FAILOVERS: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => flappingNotices(facts) };
+export const FAILOVERS: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => repeatedFailovers(facts) };
 
-function flappingNotices({ sequencers }: Facts): Observation[] {
+const ONGOING = { failovers: 3, withinMs: 60_000, maxQuietMs: 20_000 };
+
+function repeatedFailovers({ sequencers }: Facts): Observation[] {
   // A sequencer that has just started or resumed knows fewer failovers than the others.
-  const ages = sequencers
-    .map(({ failoverAgesMs = [] }) => failoverAgesMs.filter((ageMs) => ageMs <= FLAPPING.windowMs))
-    .reduce((longest, one) => (one.length > longest.length ? one : longest), []);
-  if (ages.length < FLAPPING.minFailovers) return [];
+  const [best] = sequencers
+    .map(({ failoverAgesMs = [], lastFailover }) => ({
+      ages: failoverAgesMs.filter((ageMs) => ageMs <= FLAPPING.windowMs).sort((a, b) => a - b),
+      lastFailover,
+    }))
+    .sort((a, b) => b.ages.length - a.ages.length || (a.ages[0] ?? 0) - (b.ages[0] ?? 0));
+  if (best === undefined || best.ages.length < FLAPPING.minFailovers) return [];
+  const { ages, lastFailover } = best;
   const count = `${ages.length}${ages.length < FLAPPING.maxFailovers ? '' : ' or more'}`;
-  const reason = `${count} unplanned failovers in the last ${WINDOW}, the latest ${duration(Math.min(...ages))} ago`;
-  return [observed('LEADER_FLAPPING', reason, [], [seq('history', { since: SINCE })])];
+  const reason =
+    `${count} unplanned failovers in the last ${WINDOW}, the latest ${duration(ages[0]!)} ago` +
+    (lastFailover ? ` (${lastFailover.cause})` : '');
+  const isHarmful = lastFailover?.code.startsWith('PRODUCER_') && isOngoing(ages);
+  return [
+    observed(isHarmful ? 'PRODUCER_FLAPPING' : 'LEADER_FLAPPING', reason, [], [seq('history', { since: SINCE })]),
+  ];
+}
+
+/** The series goes on until it has paused for twice its recent interval. `ages`: the newest first. */
+function isOngoing(ages: readonly number[]): boolean {
+  const [newestMs, oldestMs] = [ages[0]!, ages[ONGOING.failovers - 1] ?? Infinity];
+  return oldestMs <= ONGOING.withinMs && newestMs <= Math.min(ONGOING.maxQuietMs, oldestMs - newestMs);
 }

@@ -360,7 +360,7 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const next =
     canFollow || options.fitting?.includes(leader.id)
       ? [seq('status', { watch: true })]
-      : known(options.startSequencers?.(), ...restartSteps(facts, leader.id));
+      : known(options.startSequencers?.(), ...restartSteps(facts, leader.id), IF_IT_RUNS);
   if (own?.alive !== true) {
     const gone = absent.find((one) => one.id === leader.id);
     const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;

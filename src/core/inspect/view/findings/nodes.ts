@@ -12,7 +12,7 @@ import { describeNodeProblem } from '../../../format/node-problems.js';
 import { activeLeader, leaderProblem } from '../leader-view.js';
 import { isInConflict } from '../node-row.js';
 import { count } from '../words.js';
-import { idsOf, isMisnamed, isOfFamily, letIn, list, members, reach, type Facts } from './facts.js';
+import { idsOf, isAtClientLimit, isMisnamed, isOfFamily, letIn, list, members, reach, type Facts } from './facts.js';
 import {
   cutOffFromLeader,
   needsManualRepair,
@@ -220,7 +220,12 @@ function nodeFinding(
     case 'OK':
       return null;
     case 'DOWN':
-      return observed('NODE_DOWN', `${id} is unreachable (${note})`, [id], [reach(n, options)]);
+      return observed(
+        'NODE_DOWN',
+        `${id} ${isAtClientLimit(n) ? 'accepts no new connections' : 'is unreachable'} (${note})`,
+        [id],
+        [reach(n, options)],
+      );
     case 'REFUSED':
       return observed('NODE_REFUSED', `${id} rejects requests (${note})`, [id], [letIn(n, options)]);
     case 'FOREIGN':

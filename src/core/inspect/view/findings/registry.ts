@@ -2,10 +2,12 @@
 import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
+import { ERRORS } from './errors.js';
 import { FOREIGN_STORES } from './foreign-stores.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
 import { LEADER } from './leader.js';
+import { LINKS } from './links.js';
 import { NODES } from './nodes.js';
 import { REACH } from './reach.js';
 import { ROSTER } from './roster.js';
@@ -29,6 +31,8 @@ export const TOPICS = [
   SLOWNESS,
   FOREIGN_STORES,
   FAILOVERS,
+  LINKS,
+  ERRORS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

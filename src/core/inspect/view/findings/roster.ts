@@ -9,7 +9,7 @@ import { quorumOf } from '../../../protocol/quorum.js';
 import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
-import { isSilent, known, list, members, runStep, type Facts } from './facts.js';
+import { isAtClientLimit, isSilent, known, list, members, runStep, type Facts } from './facts.js';
 import { verb } from '../words.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -234,7 +234,7 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
       const effect = 'automatic recovery is unavailable until that store is';
       if (isReplaced(seat, seen))
         return observed('STORE_ABSENT', `${seatText(seat)} was replaced; ${effect} forgotten`, [], [forget]);
-      const reason = `${seatText(seat)} is not running; ${effect} back`;
+      const reason = `${seatText(seat)} is offline; ${effect} back`;
       return observed('STORE_ABSENT', reason, [], [...bringBack(seat, seen, options), forget]);
     });
 }
@@ -252,7 +252,8 @@ export function withLostHosts(finding: Observation, facts: Facts, options: Summa
   // Both commands need a quorum, and `node replace` also needs a leader.
   if (facts.leader === null) return finding;
   // A node that a known command starts, as in the lab, has not lost its host.
-  if (finding.code === 'NODE_DOWN' && startCommand?.(finding.nodes[0]!) === undefined) {
+  const isRunning = facts.nodes.some((node) => node.id === finding.nodes[0] && isAtClientLimit(node));
+  if (finding.code === 'NODE_DOWN' && !isRunning && startCommand?.(finding.nodes[0]!) === undefined) {
     const replace = seq('node replace', { on: finding.nodes[0], to: blank('URL'), 'dry-run': true });
     const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
     return { ...finding, next: [...finding.next, advice(text, replace), ...forget] };

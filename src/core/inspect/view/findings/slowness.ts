@@ -3,10 +3,11 @@
 import type { Bottleneck, LoadSummary } from '../../../base/load.js';
 import { advice, seq, type NextStep } from '../../../base/steps.js';
 import { formatSize } from '../../../base/units.js';
-import { latencyText, rateText, worstWaitMs } from '../lane-load.js';
+import { answerWaitMs, latencyText, rateText } from '../lane-load.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
+import { locateSlowness } from './links.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const SLOW = { kind: 'service', severity: 'WARN', alert: { runbook: 'Submissions are slow' } } as const;
@@ -110,6 +111,18 @@ const FINDINGS = {
       todo: ["read the follower's log for the cause", 'until it is fixed, send submissions to the leader'],
     },
   },
+  OUT_OF_DESCRIPTORS: {
+    ...SLOW,
+    check: 'leader',
+    explanation: {
+      meaning: 'A sequencer is out of file descriptors. Its open connections work, but every new one is closed.',
+      causes: ['the limit of open files (ulimit -n, LimitNOFILE) is too low', 'the host has reached fs.file-max'],
+      todo: [
+        HAND_OVER,
+        'raise the limit with `prlimit --pid PID --nofile=65536`, and in the definition of the service',
+      ],
+    },
+  },
   DISK_LOW: {
     kind: 'service',
     severity: 'WARN',
@@ -146,9 +159,10 @@ function slownessFindings(facts: Facts): Observation[] {
   const leader = running.find(({ id }) => id === facts.leader?.id);
   if (leader === undefined) return running.flatMap((one) => hostFindings(one, one.id, []));
   const standbys = running.filter((one) => one !== leader);
+  const handOver = handOverSteps(leader, standbys, facts.lane);
   const ofLeader = [
-    ...hostFindings(leader, `the leader ${leader.id}`, handOverSteps(leader, standbys, facts.lane)),
-    ...slowNodes(leader, facts),
+    ...hostFindings(leader, `the leader ${leader.id}`, handOver),
+    ...slowNodes(leader, facts, handOver),
     ...slowChild(leader),
   ];
   return [
@@ -168,8 +182,8 @@ function standbyFindings(standby: SequencerRow, running: readonly SequencerRow[]
   );
 }
 
-function hasProblem({ load, diskLow, lostLeaders }: SequencerRow): boolean {
-  if (diskLow === true || lostLeaders !== undefined) return true;
+function hasProblem({ load, diskLow, outOfDescriptors, lostLeaders }: SequencerRow): boolean {
+  if (diskLow || outOfDescriptors || lostLeaders !== undefined) return true;
   return load !== undefined && load.slowNodes.length + Object.keys(load.sustained).length > 0;
 }
 
@@ -177,8 +191,10 @@ function hasProblem({ load, diskLow, lostLeaders }: SequencerRow): boolean {
 function handOverSteps(leader: SequencerRow, standbys: readonly SequencerRow[], lane: string): NextStep[] {
   const { disk, cpu } = leader.load?.sustained ?? {};
   const successor = standbys.find(
-    ({ ready, load, diskLow }) =>
+    ({ ready, load, diskLow, outOfDescriptors, links }) =>
       ready &&
+      !outOfDescriptors &&
+      !links?.some(({ failures }) => failures > 0) &&
       !diskLow &&
       load !== undefined &&
       !(load.sustained.disk ?? load.sustained.cpu) &&
@@ -195,6 +211,11 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
   const { id, load, diskLow, storeFreeBytes = 0 } = sequencer;
   const { cpu, disk } = load?.sustained ?? {};
   const found: Observation[] = [];
+  if (sequencer.outOfDescriptors) {
+    const reason = `${name} is out of file descriptors; it cannot accept or open connections`;
+    const raise = advice(`raise the limit of open files of ${id} (prlimit --pid ${sequencer.pid} --nofile=65536)`);
+    found.push({ ...observed('OUT_OF_DESCRIPTORS', reason, [], [raise, ...handOver]), explains: ['LEADER_UNREACHED'] });
+  }
   if (cpu) {
     const reason = `${name} is short of CPU time; its event loop is blocked for up to ${latencyText(cpu.delayMs)}`;
     found.push(
@@ -222,24 +243,31 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
   return found;
 }
 
-function slowNodes({ id, load }: SequencerRow, facts: Facts): Observation[] {
+function slowNodes(leader: SequencerRow, facts: Facts, handOver: readonly NextStep[]): Observation[] {
+  const { id, load } = leader;
   const commitMs = load?.sustained.nodes?.delayMs;
-  const slow = idsOf(members(facts)).filter((node) => load?.slowNodes.includes(node));
+  const slow = members(facts).filter((node) => load?.slowNodes.includes(node.id));
   if (commitMs === undefined && slow.length === 0) return [];
-  const names = list(slow) || 'the nodes';
+  const names = list(idsOf(slow)) || 'the nodes';
+  const located = locateSlowness(facts, leader, slow);
   const reason =
     `${names} ${slow.length === 1 ? 'responds' : 'respond'} slowly to the leader ${id}; ` +
     (commitMs === undefined
       ? 'commits are slow whenever their quorum needs a slow node'
-      : `a commit on the nodes takes up to ${latencyText(commitMs)}`);
-  const step = advice(`check the load and the disks of ${names}, and the network links from ${id}`);
-  return [observed('NODES_SLOW', reason, slow, [step, seq('doctor')])];
+      : `a commit on the nodes takes up to ${latencyText(commitMs)}`) +
+    (located ? `; ${located.evidence}` : '');
+  const steps = located?.isNetwork
+    ? [...handOver, advice(`check the network between ${id} and ${names}`)]
+    : [advice(`check the load and the disks of ${names}, and the network links from ${id}`)];
+  return [observed('NODES_SLOW', reason, idsOf(slow), [...steps, seq('doctor')])];
 }
 
-function slowChild({ id, load }: SequencerRow): Observation[] {
+function slowChild({ id, load, lanes }: SequencerRow): Observation[] {
   const delayMs = load?.sustained.child?.delayMs;
   if (delayMs === undefined) return [];
-  const reason = `the child process of the leader ${id} is slow; it causes waits of up to ${latencyText(delayMs)}`;
+  const reason =
+    `the child process of the leader ${id} is slow; it causes waits of up to ${latencyText(delayMs)}` +
+    (lanes === 'many' ? `, and spends ${load!.childPercent} % of its time on this lane` : '');
   return [
     observed('PRODUCER_SLOW', reason, [], [advice(`check the child process of ${id} and the services that it calls`)]),
   ];
@@ -276,7 +304,9 @@ function failingSubmissions({ id, load }: SequencerRow): Observation[] {
   return found;
 }
 
-function forwarding({ id, load, lostLeaders }: SequencerRow, leader: SequencerRow): Observation[] {
+function forwarding({ id, load, lostLeaders, outOfDescriptors }: SequencerRow, leader: SequencerRow): Observation[] {
+  // The link is not at fault then.
+  if (outOfDescriptors || leader.outOfDescriptors) return [];
   const checkLink = `check the connection from ${id} to ${leader.url || leader.id}`;
   if (lostLeaders?.includes(leader.id)) {
     const reason = `${id} can no longer forward submissions to the leader ${leader.id}`;
@@ -289,10 +319,10 @@ function forwarding({ id, load, lostLeaders }: SequencerRow, leader: SequencerRo
   const forwardMs = load?.sustained.forward && load.latency.forward?.p50Ms;
   // Requests wait unmeasured in the sockets of a leader that does not run.
   if (forwardMs === undefined || leader.load?.latency.receipt === undefined || leader.load.sustained.cpu) return [];
-  const leaderMs = worstWaitMs(leader.load);
+  const leaderMs = answerWaitMs(leader.load);
   if (forwardMs < leaderMs + Math.max(leaderMs / 2, MIN_FORWARDING_OVERHEAD_MS)) return [];
   const reason =
-    `forwarding from ${id} to the leader ${leader.id} is slow; a receipt takes ${latencyText(forwardMs)} through ` +
-    `${id}, but ${latencyText(leader.load.latency.receipt.p50Ms)} on the leader`;
+    `forwarding from ${id} to the leader ${leader.id} is slow; an answer takes ${latencyText(forwardMs)} through ` +
+    `${id}, but at most ${latencyText(leaderMs)} on the leader`;
   return [observed('FORWARDING_DEGRADED', reason, [], [advice(checkLink)])];
 }

@@ -1,0 +1,60 @@
+// Notices about errors that a sequencer reports and that need not be a fault of the cluster. Pure.
+import { seq } from '../../../base/steps.js';
+import { REPORT_WINDOW_MS } from '../../../format/host-reports.js';
+import type { SequencerRow } from '../presence.js';
+import { list } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  REQUESTS_REJECTED: {
+    kind: 'notice',
+    explanation: {
+      meaning: 'A sequencer keeps answering one kind of HTTP request with the same error.',
+      causes: [
+        'callers use a wrong token, or send invalid requests',
+        'the limit of consumers is reached, or a consumer asks for blocks that were trimmed',
+        'the child process does not answer queries',
+      ],
+      todo: ['run `seq explain CODE` with the error code in the message'],
+    },
+  },
+  BACKUP_RUN_FAILED: {
+    kind: 'notice',
+    explanation: {
+      meaning: "A sequencer's latest backup run failed. After three intervals without a backup, BACKUP_BEHIND follows.",
+      causes: ['the target is unreachable, full or read-only', 'the credentials for the target have expired'],
+      todo: ['fix the error in the message; the sequencer retries by itself'],
+    },
+  },
+} satisfies Declarations;
+
+export const ERRORS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts }) => {
+    const reporting = facts.sequencers.filter((one) => one.alive && (one.httpErrors ?? one.backupFailure));
+    return [...rejectedRequests(reporting), ...reporting.flatMap(failedBackup)];
+  },
+};
+
+function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
+  const errors = sequencers.flatMap(({ id, httpErrors = [], load }) =>
+    httpErrors
+      // SUBMISSIONS_FAILING reports these.
+      .filter(({ code }) => !(code === 'BUSY' && load?.sustained.busy) && code !== 'OUTCOME_UNKNOWN')
+      .map((error) => ({ id, ...error })),
+  );
+  return [...new Set(errors.map(({ code }) => code))].map((code) => {
+    const same = errors.filter((error) => error.code === code);
+    const names = (field: 'id' | 'route'): string => list([...new Set(same.map((error) => error[field]))]);
+    const requests = same.reduce((sum, error) => sum + error.requests, 0);
+    const reason =
+      `${names('id')} answered ${requests} requests (${names('route')}) with ${code} ` +
+      `in the last ${REPORT_WINDOW_MS / 1000}s`;
+    return observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
+  });
+}
+
+function failedBackup({ id, backupFailure, backupBehind }: SequencerRow): Observation[] {
+  if (backupFailure === undefined || backupBehind !== undefined) return [];
+  return [observed('BACKUP_RUN_FAILED', `the latest backup run of ${id} failed (${backupFailure})`, [], [])];
+}

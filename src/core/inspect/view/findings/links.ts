@@ -1,0 +1,147 @@
+// Notices from each sequencer's own view of the nodes (format/host-reports.ts). They show what a single probe of this
+// command would miss. The harm that follows has findings of its own, so they change no verdict. Pure.
+import { advice, redisAdmin } from '../../../base/steps.js';
+import { REPORT_WINDOW_MS, type NodeLink } from '../../../format/host-reports.js';
+import type { NodeRow } from '../cluster-view.js';
+import { latencyText } from '../lane-load.js';
+import { connectionProblem } from '../leader-view.js';
+import type { SequencerRow } from '../presence.js';
+import { verb } from '../words.js';
+import { idsOf, isSilent, list, members, type Facts } from './facts.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  NODE_BUSY: {
+    kind: 'notice',
+    explanation: {
+      meaning: 'A Redis server spends much of its time on one command, and serves nothing else while that runs.',
+      causes: ['another client runs KEYS, SAVE, a long script or a bulk load on the same server'],
+      todo: ['find the client with SLOWLOG GET and CLIENT LIST', 'give seq Redis servers of its own'],
+    },
+  },
+  NODE_UNSTABLE: {
+    kind: 'notice',
+    explanation: {
+      meaning: 'A sequencer has repeatedly failed to use a node, has lost connections to it, or has seen it restart.',
+      causes: [
+        'the network loses packets, or a proxy or firewall resets connections',
+        'the server stalls for longer than --node-timeout, or keeps crashing',
+        'only this sequencer has a wrong route, password or certificate',
+      ],
+      todo: [
+        'if only one sequencer is named, run `seq doctor` on its host',
+        'otherwise read the log of the Redis server',
+      ],
+    },
+  },
+} satisfies Declarations;
+
+export const LINKS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts }) =>
+    facts.sequencers.some(({ links }) => links) ? [...busyNodes(facts), ...unstableNodes(facts)] : [],
+};
+
+const PERIOD = `in the last ${REPORT_WINDOW_MS / 1000}s`;
+/** A command that takes less of a server's time is mentioned, but is not given as the cause of its slowness. */
+const MIN_CAUSE_PERCENT = 30;
+const SATURATED_CPU_PERCENT = 80;
+
+/** Nodes of which the same sequencers report the same thing. */
+interface Group {
+  nodes: NodeRow[];
+  reporters: string;
+  worst: NodeLink;
+}
+
+type Counter = 'failures' | 'resets' | 'restarts' | 'commandPercent';
+
+function linkOf({ links }: SequencerRow, { id }: NodeRow): NodeLink | undefined {
+  return links?.find(({ node }) => node === id);
+}
+
+function groupReports({ sequencers }: Facts, nodes: readonly NodeRow[], counter: Counter): Group[] {
+  const groups = new Map<string, Group>();
+  for (const node of nodes) {
+    const reporting = sequencers.filter((one) => one.alive && (linkOf(one, node)?.[counter] ?? 0) > 0);
+    const [worst] = reporting.map((one) => linkOf(one, node)!).sort((a, b) => b[counter] - a[counter]);
+    if (worst === undefined) continue;
+    const reporters = list(reporting.map(({ id }) => id));
+    const key = counter === 'commandPercent' ? worst.command : `${reporters} ${worst.error.replace(/\d+/g, '')}`;
+    const group = groups.get(key) ?? { nodes: [], reporters, worst };
+    group.nodes.push(node);
+    if (worst[counter] > group.worst[counter]) group.worst = worst;
+    groups.set(key, group);
+  }
+  return [...groups.values()];
+}
+
+function busyNodes(facts: Facts): Observation[] {
+  const running = members(facts).filter(({ state, hangs }) => state !== 'DOWN' || hangs);
+  return groupReports(facts, running, 'commandPercent').map(({ nodes, worst: { command, commandPercent } }) => {
+    const reason =
+      `${list(idsOf(nodes))} ${verb(nodes, 'is', 'are')} busy with the Redis command ${command.toUpperCase()} ` +
+      `(up to ${commandPercent} % of the time)`;
+    const next = nodes.map(({ url }) => redisAdmin(url, 'slowlog', 'get', '5'));
+    const found = observed('NODE_BUSY', reason, idsOf(nodes), next);
+    return commandPercent < MIN_CAUSE_PERCENT ? found : { ...found, explains: ['NODES_SLOW', 'NODE_DOWN'] };
+  });
+}
+
+function unstableNodes(facts: Facts): Observation[] {
+  const notices = (nodes: NodeRow[], counter: Counter, describe: (names: string, group: Group) => string) =>
+    groupReports(facts, nodes, counter).map((group) => {
+      const names = list(idsOf(group.nodes));
+      const step = advice(`check the Redis log of ${names}, and the network from ${group.reporters}`);
+      return observed('NODE_UNSTABLE', describe(names, group), idsOf(group.nodes), [step]);
+    });
+  // The other nodes already have a finding that quotes the error.
+  const unexplained = members(facts).filter((node) => !isSilent(node) && !isCutOff(facts, node));
+  return [
+    ...notices(members(facts), 'restarts', (names) => `${names} restarted repeatedly ${PERIOD}`),
+    ...notices(
+      unexplained,
+      'failures',
+      (names, { reporters, worst: { failures, probes, error } }) =>
+        `requests from ${reporters} to ${names} failed in ${failures} of the last ${probes} checks (${error})`,
+    ),
+    ...notices(
+      members(facts),
+      'resets',
+      (names, { reporters, worst }) =>
+        `connections from ${reporters} to ${names} were lost ${worst.resets} times ${PERIOD}`,
+    ),
+  ];
+}
+
+function isCutOff(facts: Facts, node: NodeRow): boolean {
+  return node.state !== 'OK' && connectionProblem(facts, node) !== undefined;
+}
+
+/** Compares the views of slow nodes, to tell the leader's network from the servers. Undefined: they do not show it. */
+export function locateSlowness(
+  { sequencers }: Facts,
+  leader: SequencerRow,
+  slow: readonly NodeRow[],
+): { isNetwork: boolean; evidence: string } | undefined {
+  const links = slow.flatMap((node) => linkOf(leader, node) ?? []);
+  if (links.length === 0 || links.length < slow.length || links.some(({ command }) => command !== '')) return undefined;
+  if (links.every(({ cpuPercent }) => cpuPercent >= SATURATED_CPU_PERCENT))
+    return { isNetwork: false, evidence: 'Redis uses a whole CPU core there' };
+  const rttMs = Math.min(...links.map((link) => link.rttMs));
+  const others = sequencers.filter((one) => one.alive && one !== leader && one.load !== undefined);
+  const isFastFor = (one: SequencerRow, node: NodeRow): boolean => (linkOf(one, node)?.rttMs ?? 0) < rttMs / 4;
+  const isFastHere = (node: NodeRow): boolean => (node.rttMs ?? Infinity) < rttMs / 2;
+  if (others.length === 0 || rttMs === 0) return undefined;
+  if (slow.every((node) => isFastHere(node) && others.every((one) => isFastFor(one, node))))
+    return {
+      isNetwork: true,
+      evidence: `only the network from ${leader.id} is slow (${latencyText(rttMs)} round trip)`,
+    };
+  if (slow.some((node) => isFastHere(node) || others.some((one) => isFastFor(one, node)))) return undefined;
+  const suspects = slow.every(({ info }) => info['aof_enabled'] === '1') ? 'disk (appendonly is on), host' : 'host';
+  return {
+    isNetwork: false,
+    evidence: `every client waits although Redis is not busy, so suspect its ${suspects} or network`,
+  };
+}

@@ -1,0 +1,140 @@
+// Findings about a quorum that is missing, or that this command cannot see. cluster.ts declares their codes. Pure.
+import { IF_MEMBERS_CHANGED } from '../../../base/remedies.js';
+import { advice, blank, seq, type NextStep } from '../../../base/steps.js';
+import { isNearEnd } from '../../../protocol/types.js';
+import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
+import { findDistantLeader } from '../distant-leader.js';
+import { deleteConfiguration, deleteEpoch, restoreCluster } from '../epochs.js';
+import { deniedNext, locksUsOut } from '../no-answer.js';
+import { isLockedOut, whyUnable } from '../why-unable.js';
+import { verb } from '../words.js';
+import { canVote, letWrite, voterCount } from '../write-refusal.js';
+import { idsOf, isAtClientLimit, isMisnamed, isSilent, letIn, list, members, type Facts } from './facts.js';
+import { nodesUnreached } from './reach.js';
+import { observed, type Observation } from './topic.js';
+
+const IF_GONE = advice(
+  'only if these servers are permanently lost, recover onto new ones (docs/RECOVERY.md, "A quorum is gone for good")',
+);
+
+export function noQuorum(facts: Facts, options: SummarizeOptions): Observation | null {
+  const { quorum } = facts;
+  const nodes = members(facts);
+  const admitted = nodes.filter((n) => n.admitted);
+  if (admitted.length >= quorum) return tooFewWrite(facts, options);
+  const silent = nodes.filter(isSilent);
+  const denied = silent.filter(locksUsOut);
+  // They answer, and refuse us: whether they can vote is not known. The sequencers may have the right password.
+  if (admitted.length + denied.length >= quorum) return quorumDenied(denied, facts);
+  const unreached = nodesUnreached(facts, options);
+  if (unreached !== null) return unreached;
+  const out = nodes.filter((n) => !n.admitted && !isSilent(n));
+  const parts = [
+    ...(['DOWN', 'REFUSED'] as const).flatMap((state) => {
+      const some = silent.filter((n) => n.state === state);
+      const words = [...new Set(some.map((n) => n.error?.code))].join(', ');
+      const did =
+        state === 'DOWN'
+          ? `${verb(some, 'is', 'are')} unreachable`
+          : `${verb(some, 'rejects', 'reject')} requests (${words})`;
+      return some.length === 0 ? [] : [`${list(idsOf(some))} ${did}`];
+    }),
+    ...(out.length > 0 ? [`${list(idsOf(out))} ${out.length === 1 ? 'is' : 'are'} not admitted`] : []),
+  ];
+  const enoughWithSilent = admitted.length + silent.length >= quorum;
+  // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
+  const undone = out.flatMap((n) => undoByHand(facts, n));
+  const bringBack = silent.map((n) => letIn(n, options));
+  // A plan would have nothing to go on with.
+  const hasNoSource = facts.sequencers.length === 0 && admitted.length === 0 && out.every((n) => n.state === 'EMPTY');
+  const sources = [
+    ...(hasNoSource || nodes.length - silent.length < quorum ? bringBack : []),
+    ...(hasNoSource ? [seq('cluster recover', { store: blank('DIR'), 'dry-run': true })] : []),
+  ];
+  if (!enoughWithSilent && admitted.length + undone.length >= quorum)
+    return observed(
+      'NO_QUORUM',
+      `${noQuorumText(facts)}; ${parts.join('; ')}; their admission records were edited by hand, and ` +
+        'the commands below undo the edit',
+      idsOf(out),
+      undone,
+    );
+  return observed(
+    'NO_QUORUM',
+    `${noQuorumText(facts)}; ${parts.join('; ')}`,
+    idsOf([...silent, ...out]),
+    enoughWithSilent
+      ? [...bringBack, ...byLaterMembers(facts), ...lastResort(facts, silent)]
+      : [...sources, seq('cluster recover', { 'dry-run': true })],
+  );
+}
+
+/** A recovery is mentioned only if a node has shown that no leader works, and the other servers may really be gone. */
+function lastResort({ answered }: Facts, silent: readonly NodeRow[]): NextStep[] {
+  if (silent.some((node) => node.state !== 'DOWN' || isAtClientLimit(node))) return [];
+  return [
+    answered > 0
+      ? IF_GONE
+      : advice('if the sequencers cannot reach the nodes either, see docs/RUNBOOKS.md, "No quorum"'),
+  ];
+}
+
+export function noQuorumText(view: Pick<Facts, 'nodes' | 'margin' | 'configured' | 'quorum'>): string {
+  if (view.nodes.every(({ state }) => state === 'DOWN'))
+    return 'this command cannot reach any node, so it cannot tell whether the cluster works';
+  return `there is no quorum (${voterCount(view)} of ${view.configured} nodes can vote, ${view.quorum} needed)`;
+}
+
+/** The operator lists a node that the dumps do not know. */
+function byLaterMembers({ nodes }: Facts): NextStep[] {
+  if (!nodes.some((n) => n.state === 'STRANGER')) return [];
+  if (nodes.some((n) => n.admitted) || !nodes.some((n) => n.admission === 'restarted')) return [];
+  return [advice(IF_MEMBERS_CHANGED, seq('cluster recover', { store: blank('DIR'), 'dry-run': true }))];
+}
+
+/** A quorum remembers, but some of it takes no writes. Nodes that only lock us out may vote for the sequencers. */
+function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | null {
+  const { quorum } = facts;
+  const nodes = members(facts);
+  const voters = nodes.filter(canVote).length;
+  if (voters >= quorum) return null;
+  const denied = nodes.filter(locksUsOut);
+  if (voters + denied.length >= quorum) return quorumDenied(denied, facts);
+  const unreached = nodesUnreached(facts, options);
+  if (unreached !== null) return unreached;
+  const others = nodes.filter((n) => !canVote(n));
+  const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
+  return observed('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
+    ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
+    ...others.filter(isSilent).map((n) => letIn(n, options)),
+  ]);
+}
+
+/** The command that undoes what somebody wrote into the record of this node. None when nothing is seen of that. */
+function undoByHand(facts: Facts, n: NodeRow): NextStep[] {
+  if (isMisnamed(facts, n)) return [restoreCluster(n.url, facts.lane, facts.cluster)];
+  return n.state === 'OUT' && n.strayConfig ? [deleteConfiguration(n.url, facts.lane)] : [];
+}
+
+function quorumDenied(denied: readonly NodeRow[], facts: Facts): Observation {
+  const leader = findDistantLeader(facts);
+  const alive = facts.sequencers.filter((one) => one.alive);
+  // A node that lets us in shows what the sequencers say, and that settles it.
+  if (alive.length > 0 && alive.every(isLockedOut))
+    return observed(
+      'NO_QUORUM',
+      `there is no quorum, because access to ${list(idsOf(denied))} is denied to this command and ` +
+        `to every sequencer; ${alive.map(whyUnable).join('; ')}`,
+      idsOf(denied),
+      deniedNext(denied),
+    );
+  return {
+    code: 'NODE_DENIED',
+    reason:
+      `the quorum is unknown, because this command cannot log in to ${list(idsOf(denied))}; ` +
+      [...new Set(denied.map((n) => n.note))].join('; ') +
+      (leader ? `; the leader ${leader.id} reports a quorum` : ''),
+    nodes: idsOf(denied),
+    next: deniedNext(denied),
+  };
+}
