@@ -257,6 +257,14 @@ describe('alerts in virtual time', () => {
         ['seq_reading_failed{job="seq",cluster="d.1"}', '0', '0'],
       ],
     },
+    { alert: 'SeqLanesUnhealthy', series: [[`seq_lanes_unhealthy{${OWN},reason="child_failed"}`, '0', '3']] },
+    {
+      alert: 'SeqLanesSlow',
+      series: [
+        [`seq_lanes_wanted{${OWN}}`, '9', '9'],
+        [`seq_load_sustained_lanes{${OWN},symptom="disk"}`, '0', '2'],
+      ],
+    },
     { alert: 'SeqLanesLeaderless', series: [[`seq_lanes_leaderless{${OWN}}`, '0', '3']] },
     {
       alert: 'SeqLanesNotReady',

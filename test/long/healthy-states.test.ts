@@ -87,6 +87,8 @@ test.each(Object.entries(STATES))(
         while (performance.now() < end) {
           const status = await loadStatus(lab);
           expect(status.findings.filter(({ code }) => declarationOf(code)?.kind === 'service')).toEqual([]);
+          // A rolling restart is repeated so quickly here that a notice about the restarts is true.
+          if (!state.operate) expect(status).toMatchObject({ notices: [] });
           if (status.load !== null) loads.push(loadText(status.load));
           await delay(STATUS_EVERY_MS);
         }

@@ -79,6 +79,20 @@ class Lane {
 }
 
 describe('load summary', () => {
+  test("counts a follower's unanswered submissions, and the child's share of the window", () => {
+    const lane = new Lane({ isInFleet: true });
+    expect(lane.meter.beginSubmission(1)).toBeUndefined();
+    lane.isLeader = false;
+    const end = lane.meter.beginSubmission(3)!;
+    expect(lane.meter.news).toBe(0);
+    lane.pass(4000);
+    lane.childWorkMs = 1000;
+    expect(lane.meter.news).not.toBe(0);
+    expect(lane.meter.summary()).toMatchObject({ forwardingItems: 3, oldestForwardingMs: 4000, childPercent: 25 });
+    end();
+    expect(lane.meter.summary()).toMatchObject({ forwardingItems: 0, oldestForwardingMs: 0 });
+  });
+
   test('splits the receipt time into stages, weighted by items', () => {
     const lane = new Lane();
     lane.block({ queue: 400, child: 40, nodes: 20, disk: 10 }, 98);

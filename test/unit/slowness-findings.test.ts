@@ -52,6 +52,13 @@ test.each<[string, Row, Row, string[]]>([
   ['a slow node that is no member', reports([], { slowNodes: ['r9'] }), HEALTHY, []],
   ['lost answers', HEALTHY, reports(['unknown'], { unknown: 5 }), ['FORWARDING_DEGRADED', 'SUBMISSIONS_FAILING']],
   ['a lost leader', HEALTHY, { lostLeaders: ['a'] }, ['FORWARDING_DEGRADED']],
+  ['a leader without descriptors', { outOfDescriptors: true }, { lostLeaders: ['a'] }, ['OUT_OF_DESCRIPTORS']],
+  [
+    'forwarding that waits for results',
+    reports([], { latency: { receipt: took(5), result: took(1900) } }),
+    FORWARDS_IN_2S,
+    [],
+  ],
   ['a lost leader of other lanes', HEALTHY, { lostLeaders: ['c'] }, []],
 ])('findings: %s', (_, leader, standby, codes) => {
   expect(evaluate(leader, standby).map(({ code }) => code)).toEqual(codes);
@@ -76,6 +83,12 @@ test.each<[Row, Row, string]>([
   [OLDER_RELEASE, HEALTHY, 'unknown'],
   [HEALTHY, HEALTHY, 'idle'],
   [BUSY_LANE, OLDER_RELEASE, '1250 items/s, receipt p50 8.4ms (disk 5ms), p99 8.4ms'],
+  [
+    HEALTHY,
+    reports([], { forwardingItems: 59, oldestForwardingMs: 9000 }),
+    '0 items/s, 59 waiting on standbys (oldest 9s)',
+  ],
+  [HEALTHY, reports([], { refused: 2, refusedWith: 'ITEM_SET_ASIDE' }), '0 items/s, 2 refused (ITEM_SET_ASIDE)'],
   [BUSY_LANE, reports([], { refused: 4 }), '1250 items/s, p99 8.4ms, 4 refused'],
   [reports([], { waitingItems: 7, oldestWaitingMs: 12_300 }), HEALTHY, '0 items/s, 7 waiting (oldest 12s)'],
 ])('the load line %#', (leader, standby, text) => {

@@ -159,6 +159,7 @@ export class RunningBackup {
     for (const text of warnings) this.host.log.line('warn', `backup: ${text}`, { event: 'backup' }, text);
     const [failure] = data.failures ?? [];
     if (failure) this.failed(failure.code, failure.why);
+    this.saved.clear();
     for (const { lane, height } of data.lanes) this.saved.set(lane, Number(height));
     const [lost] = data.missing ?? [];
     const blocks = lost?.heightFrom ? `blocks ${lost.heightFrom} to ${lost.heightTo}` : 'all files';

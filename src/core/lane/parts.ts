@@ -213,7 +213,7 @@ function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Pr
     hasChild: producer.machine !== undefined,
     isInFleet: schedule.times.rewriteMs > 0,
     isLeader: () => role.current === 'leader',
-    childWorkMs: () => 0,
+    childWorkMs: () => producer.machine?.pace?.workedMs ?? 0,
     pendingSyncMs: () => disk.stillMs(),
     changed: () => presences.checkSoon(),
   });

@@ -156,6 +156,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
       ?.map(({ node, kind, code }) => `${node} ${kind} ${code}`)
       .join(),
     parts.retention.shortage?.blocks,
+    role.current === 'leader' && parts.retention.pressure(options.schedule.nodeMemory?.() ?? []),
     options.store.damaged?.size,
     options.hostFacts?.unreached?.join(),
     options.hostFacts?.lostLeaders?.join(),

@@ -26,7 +26,7 @@ export function lastSeen({ id, seenMs, lastWord, lanes }: AbsentSequencer): stri
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */
 export const IF_IT_RUNS: NextStep = advice(
-  'if the silent sequencer still runs, do not start another; it is frozen, or cannot reach or log in to the nodes',
+  'if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access',
 );
 
 /** It says that it cannot lead because nodes do not let it in. */

@@ -48,6 +48,9 @@ const WITHOUT_SILENT = advice(
     'recover the cluster on the nodes that respond',
 );
 
+/** A dump brings the roster along. Other addresses do not prove a copy, because they may lead to the same servers. */
+const IF_COPY = '; if these nodes are a copy, those stores belong to the original, so leave them alone';
+
 const IF_REPLACED = advice('if the listed servers replace lost ones, do not wait, and recover manually', {
   ...seq('cluster recover', { 'dry-run': true }),
   lane: DEFAULT_LANE,
@@ -92,15 +95,21 @@ export function withRecovery(finding: Observation, facts: Facts, options: Summar
       startMembers(silent),
       ...silent.map(({ url }) => redis(url, 'ping')),
     ]);
+  const ifCopy = atOtherAddresses(nodes, seen).length === nodes.length ? IF_COPY : '';
   if (absent.length > 0)
-    return observed('NO_QUORUM', `${lost}; the recovery waits for ${list(absent.map(seatText))}`, finding.nodes, [
-      ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
-      manual(
-        { type: 'pass-stores' },
-        'if a store is permanently lost, recover manually, and pass the other stores with --store DIR',
-      ),
-      byHand,
-    ]);
+    return observed(
+      'NO_QUORUM',
+      `${lost}; the recovery waits for ${list(absent.map(seatText))}${ifCopy}`,
+      finding.nodes,
+      [
+        ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
+        manual(
+          { type: 'pass-stores' },
+          'if a store is permanently lost, recover manually, and pass the other stores with --store DIR',
+        ),
+        byHand,
+      ],
+    );
   if (doubts.length > 0)
     return observed('NO_QUORUM', `${lost}; the recovery waits: ${doubts[0]}`, finding.nodes, [byHand]);
   if (!seen.posts.some(({ isLive, joined }) => isLive && joined))
