@@ -32,6 +32,7 @@ import { readIndexes } from '../../routing/read-index.js';
 import { LANE_PREFIX, pathsOf, routeAt, routeOf, ROUTES } from './routes.js';
 import { limitSlowBodies } from './slow-bodies.js';
 import { TokenAccess } from './token-access.js';
+import { laneAdminRoutes } from './lane-admin-routes.js';
 import { heldAddress, laneNeeded, laneOf, lanesRoute, laneUrl } from './lanes.js';
 import { FleetMetrics } from './metrics/fleet-metrics.js';
 import { Metrics } from './metrics/metrics.js';
@@ -241,6 +242,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     });
   }
   lanesRoute(app, directory, readable);
+  laneAdminRoutes(app, directory, access);
   let description: Buffer | undefined;
   app.get('/v1/openapi.json', async (_request, reply) =>
     reply.type('application/json').send((description ??= Buffer.from(openApiText()))),
