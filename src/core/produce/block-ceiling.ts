@@ -2,10 +2,12 @@
 // the measured ones, and a committed block cannot be split. So a block is no larger than throughput requires. Pure.
 import { MIN_GROWTH_ITEMS } from './block-cost.js';
 
-/** Blocks of this size are efficient where a block itself costs little. At 5 ms for each item, they cost no term. */
+/** Enough for a lane that is far from its capacity. At 5 ms for each item, such a block costs no term. */
 const EFFICIENT_ITEMS = 1024;
 /** Slow links, disks and signers need larger blocks, so the ceiling always allows 100,000 items a second. */
 const ITEMS_PER_OVERHEAD_MS = 100;
+/** Under sustained load, smaller blocks do cost throughput. A block may then hold this much of the lane's traffic. */
+const TRAFFIC = { blockMs: 400, averageMs: 5000 };
 const ROUND_TRIPS_KEPT = 16;
 /** After a pause of this length, and of this many times a block's overhead, a small block costs little throughput. */
 const PAUSE = { minMs: 100, overheads: 10 };
@@ -15,8 +17,12 @@ export class BlockCeiling {
   private readonly roundTripsMs: number[] = [];
   /** When the child last applied a block that was not small. A trickle of items says little about a burst. */
   private busyAt = -Infinity;
+  /** An exponentially weighted average. */
+  private rate = { itemsPerMs: 0, at: -Infinity };
 
   record(items: number, proposedAt: number, appliedAt: number): void {
+    const weight = Math.exp((this.rate.at - appliedAt) / TRAFFIC.averageMs);
+    this.rate = { itemsPerMs: weight * this.rate.itemsPerMs + items / TRAFFIC.averageMs, at: appliedAt };
     if (2 * items >= MIN_GROWTH_ITEMS) this.busyAt = appliedAt;
     if (items > MIN_GROWTH_ITEMS) return;
     if (this.roundTripsMs.push(appliedAt - proposedAt) > ROUND_TRIPS_KEPT) this.roundTripsMs.shift();
@@ -29,7 +35,8 @@ export class BlockCeiling {
   }
 
   countEfficient(fixedMs: number): number {
-    return Math.max(EFFICIENT_ITEMS, Math.floor(ITEMS_PER_OVERHEAD_MS * this.estimateOverheadMs(fixedMs)));
+    const forOverhead = ITEMS_PER_OVERHEAD_MS * this.estimateOverheadMs(fixedMs);
+    return Math.floor(Math.max(EFFICIENT_ITEMS, forOverhead, TRAFFIC.blockMs * this.rate.itemsPerMs));
   }
 
   private estimateOverheadMs(fixedMs: number): number {
