@@ -85,3 +85,10 @@ test('a link to itself is refused', async () => {
   symlinkSync(path, path);
   await expect(updateConfig(path, (config) => config)).rejects.toMatchObject({ code: 'BAD_CONFIG' });
 });
+
+test('an invalid change is refused, and no step points at the intact file', async () => {
+  const path = join(base, 'intact.yaml');
+  const change = updateConfig(path, (config) => ({ ...config, settings: { maxApplyTime: '9s' } }));
+  await expect(change).rejects.toMatchObject({ code: 'BAD_CONFIG', changed: 'nothing' });
+  expect(JSON.stringify(await change.catch((error: { steps: unknown }) => error.steps))).not.toContain(path);
+});

@@ -7,7 +7,7 @@ import { link, open, readFile, readlink, realpath, rename, rm, stat, type FileHa
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { advice } from '../../core/base/steps.js';
-import { SeqError } from '../../core/base/errors.js';
+import { amended, SeqError } from '../../core/base/errors.js';
 import { configHome, makeFolder } from '../../core/base/home.js';
 import { badConfig } from './config-errors.js';
 import type { ConfigFile } from './config-types.js';
@@ -177,7 +177,15 @@ export async function updateConfig(named: string, change: (config: ConfigFile) =
     const config = change(JSON.parse(JSON.stringify(parseConfig(before, path))) as ConfigFile);
     const text = withContent(before, config);
     // A change that makes the file invalid is refused before it is written.
-    parseConfig(text, path);
+    try {
+      parseConfig(text, path);
+    } catch (error) {
+      if (!(error instanceof SeqError)) throw error;
+      throw amended(error, {
+        why: 'this change would make the config file invalid',
+        next: [advice('correct the value, and run the command again')],
+      });
+    }
     return { config, text };
   };
   for (;;) {
