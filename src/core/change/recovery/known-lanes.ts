@@ -3,6 +3,7 @@
 // processes. A lane that is overlooked here could be added again, as a second chain of the same name.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
+import { completeRegistry } from '../../base/tombstones.js';
 import { isOrder } from '../../format/presence.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { entriesOf, hasEnded, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
@@ -90,7 +91,9 @@ export async function findKnownLanes(
   const [scanned, fleet] = await Promise.all([scanOrWarn(at), findProcesses(at, options)]);
   const { known = [] } = options;
   const folders = [...options.stores, ...known.flatMap(({ folder }) => folder ?? [])];
-  const copies = folders.flatMap(({ registry }) => registry ?? []);
+  // Only the recovery of the default lane writes the registry, and so needs every removed name.
+  const relists = options.vouched?.lanes.includes(DEFAULT_LANE) ?? true;
+  const copies = folders.flatMap((folder) => (relists ? completeRegistry(folder) : folder.registry) ?? []);
   const merged = new Map<string, Lanes>();
   const registry = (named: string): Lanes => {
     const id = clusterIdOf(named);

@@ -1,5 +1,6 @@
 // Reads the newest blocks of one store for a recovery, from its sequencer or from the disk, and verifies each. A
 // damaged block becomes a placeholder, which damaged-blocks.ts resolves.
+import type { TombstoneReader } from '../../base/tombstones.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import type { SequencerError } from '../../base/http-answer.js';
@@ -62,6 +63,8 @@ export interface FolderAtHand {
   lanes: readonly string[];
   chainOf(lane: string): StoreAtHand | undefined;
   registry: RegistryCopy | undefined;
+  /** The removed lanes. `registry` may include only those whose chain the store has. */
+  tombstones?: TombstoneReader | undefined;
   /** Its record of the roster (format/roster-text.ts). */
   roster?: string | undefined;
   /** That record was written into another file, so the original store may have more blocks. */
