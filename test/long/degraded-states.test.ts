@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
+import { kill, readProc } from '../../src/core/base/processes.js';
 import { declarationOf } from '../../src/core/inspect/view/findings/registry.js';
 import { loadText } from '../../src/core/inspect/view/lane-load.js';
 import { hangDisk, mayHang } from '../../src/lab/chaos/faults/hung-disk.js';
@@ -57,6 +58,15 @@ const oneSlowNode: Fault = ({ lab, leader }) => {
 
 const starvedLeader: Fault = ({ lab, leader }) => starve(lab.pid(leader));
 
+const crashingChildren: Fault = ({ lab }) => {
+  const timer = setInterval(() => {
+    for (const pid of lab.sequencers.map(({ name }) => lab.pid(name)))
+      for (const child of readProc(`${pid}/task/${pid}/children`).match(/\d+/g) ?? [])
+        if (readProc(`${child}/cmdline`).includes('apply-child')) kill(Number(child), 'SIGKILL');
+  }, 5000);
+  return () => clearInterval(timer);
+};
+
 /** Moves the leadership to a sequencer that advertises a proxy, and impairs that proxy. */
 function forwardingLink(impair: (proxy: TcpProxy) => void): Fault {
   return async (cluster) => {
@@ -92,6 +102,11 @@ const STATES: Record<string, DegradedState> = {
     faults: [traffic('work 600', 550)],
     codes: ['PRODUCER_SLOW'],
     mayAlso: ['BACKLOG'],
+  },
+  'child that keeps crashing': {
+    options: { runArgs: ['--producer', 'exec', ...CHILD] },
+    faults: [crashingChildren],
+    codes: ['PRODUCER_FLAPPING'],
   },
   'slow results in a fleet': {
     options: { lanes: 3, runArgs: ['--apply', ...CHILD, '{"features":["lanes"]}'] },

@@ -5,11 +5,18 @@ import type { Result } from '../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
 import { advice, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
 import { restartSteps } from '../../src/core/inspect/view/findings/facts.js';
+import { IF_IT_RUNS } from '../../src/core/inspect/view/why-unable.js';
 
 test.each<[string, NextStep[], unknown[], number]>([
   ['two commands', [seq('repair'), seq('resume')], ['seq repair'], 1],
   ['a command behind its condition', [advice('only if it is new'), seq('cluster init')], ['only if it is new'], 1],
   ['only advice', [advice('fix it')], ['fix it', 'seq explain X'], 0],
+  [
+    'a silent sequencer',
+    [...restartSteps({ producer: '' }, 'a'), IF_IT_RUNS],
+    [expect.stringContaining('frozen'), 'seq run --id a --store DIR', expect.stringContaining('flags')],
+    0,
+  ],
   [
     'two restarts',
     restartSteps({ producer: '' }, 'a', 'b'),
@@ -41,6 +48,15 @@ test.each([
     warnings,
     body,
   });
+});
+
+test.each([
+  [24, true],
+  [10, false],
+])('a summary on %i rows → whether a routine table is shown', (height, isShown) => {
+  const tables = [{ isRoutine: true, columns: [{ key: 'node' }], rows: [{ node: 'r1' }] }];
+  const { body, warnings } = renderParts(asSummary({ ...status('NO_LEADER'), tables }), { ...STYLE, height }, WARNINGS);
+  expect([body.includes('r1'), warnings]).toEqual([isShown, WARNINGS]);
 });
 
 test.each([

@@ -111,7 +111,7 @@ test.each<[string, Row, number, boolean | undefined]>([
 });
 
 test.each([
-  [0, 'round trip from a to r1 300ms; disk sync of b 180ms'],
+  [0, 'round trip from a to r1 300ms; disk sync of b up to 180ms'],
   [200, 'round trip from a to r1 300ms; event loop of b blocked up to 200ms'],
 ])('the delays below the thresholds, with an event loop delay of %i ms', (eventLoopDelayMs, text) => {
   const latency = { sync: { p50Ms: 180, p99Ms: 180 } };

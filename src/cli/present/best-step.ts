@@ -1,8 +1,11 @@
 // Chooses the step that a terminal shows below the verdict. Pure.
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
-import { isBlank, isSeq, type NextStep } from '../../core/base/steps.js';
+import { advice, isBlank, isSeq, type NextStep } from '../../core/base/steps.js';
 import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
 import type { Result } from './result.js';
+
+/** IF_IT_RUNS on one line, in front of the restart. */
+const UNLESS_RUNNING = advice('if it still runs, it is frozen or cut off from the nodes; otherwise:');
 
 /** A fork has no best step, because only the operator can choose a chain. */
 export function asSummary(result: Result): Result {
@@ -22,7 +25,7 @@ export function bestStep(steps: readonly NextStep[], aim: Aim = {}): { lines: St
     ? own.filter((step) => step.kind === 'advice' && step.action?.type === 'start-sequencers')
     : [];
   // Silence does not show that a process has ended.
-  const condition = isRestart && own.includes(IF_IT_RUNS) ? [IF_IT_RUNS] : [];
+  const condition = isRestart && own.includes(IF_IT_RUNS) ? [UNLESS_RUNNING] : [];
   const best = [...condition, ...own.slice(0, 1), ...cautions.slice(0, 1)];
   const omitted = own.length - best.length;
   return { lines: stepLines(omitted + condition.length === 0 ? steps : best, aim), omitted };

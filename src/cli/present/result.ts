@@ -22,6 +22,8 @@ export interface Column {
 }
 
 export interface Table {
+  /** No row needs attention, so a summary that is too long for the terminal leaves the table out. */
+  isRoutine?: boolean;
   title?: string;
   columns: Column[];
   rows: Record<string, Cell>[];

@@ -241,6 +241,8 @@ function people(result: Result, style: TextStyle, warnings: readonly string[]): 
   const fits = (shown: readonly string[]): boolean =>
     rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...body], style.width) < height;
   if (fits(warnings)) return { head, warnings, body };
+  if (result.isSummary && result.tables?.some(({ isRoutine }) => isRoutine))
+    return people({ ...result, tables: result.tables.filter(({ isRoutine }) => !isRoutine) }, style, warnings);
   for (let kept = warnings.length - 1; result.isSummary && kept >= MIN_WARNINGS; kept -= 1) {
     const shown = [...warnings.slice(0, kept), `${warnings.length - kept} more (-o wide shows all)`];
     if (fits(shown)) return { head, warnings: shown, body };

@@ -140,6 +140,7 @@ export function briefStatus(result: Result, view: ClusterView): Result {
   // Such a server runs. Programs still get the released state DOWN.
   const limited = view.nodes.filter(({ state, error }) => state === 'DOWN' && error?.atClientLimit);
   const shorten = ({ columns, rows }: Table): Table => ({
+    isRoutine: rows.every((row) => row['state'] === 'OK'),
     columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
     // The state EMPTY already says why such a node is not admitted.
     rows: rows

@@ -116,8 +116,8 @@ export function besideLanes(
   );
   const warnings = [...(status.warnings ?? []), ...unnamed.map(troubleText)];
   const terminalFacts = { ...status.terminalFacts, ...recoveryFact(powerCut) };
-  if (counts && finding?.reasonCode === survey?.whole.reasonCode)
-    terminalFacts['lanes'] = ['lanes', countsText(counts)];
+  if (survey && namedCodes.includes(survey.whole.reasonCode))
+    terminalFacts['lanes'] = ['lanes', countsText(survey.whole.counts)];
   const shown = { ...status, data, facts, warnings, terminalFacts };
   if (verdict === 'OK') return shown;
   if (finding !== null && !isWorse(status.verdict!, finding)) {

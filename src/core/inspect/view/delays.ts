@@ -50,7 +50,10 @@ function stages({ id, load }: SequencerRow, leader: SequencerRow | undefined): D
   const syncMs = latency.sync?.p50Ms ?? 0;
   const childMs = (latency.child?.p50Ms ?? 0) + (latency.result?.p50Ms ?? 0);
   const delays = [
-    { what: `disk sync of ${id}`, ms: sustained.disk ? 0 : syncMs },
+    {
+      what: `disk sync of ${id} up to`,
+      ms: sustained.disk || syncMs < Math.max(MIN_DELAY_MS, stallMs) ? 0 : latency.sync!.p99Ms,
+    },
     // A follower's results also wait for its links and its disk.
     { what: `child process of ${id}`, ms: sustained.child || id !== leader?.id ? 0 : childMs },
     { what: `forwarding from ${id}`, ms: forwardingOverheadMs(load, leader?.load) },
