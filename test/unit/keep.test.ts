@@ -5,7 +5,7 @@ import type { NodePort, Producer } from '../../src/core/base/ports.js';
 import type { BackedBlocks } from '../../src/core/base/trimmed.js';
 import type { HostFacts } from '../../src/core/format/presence.js';
 import { planCuts } from '../../src/core/host/keep-plan.js';
-import { Keeper } from '../../src/core/host/keeper.js';
+import { Keeper, type KeeperOptions } from '../../src/core/host/keeper.js';
 import { NeededBlocks } from '../../src/core/host/needed-blocks.js';
 import { limitOf } from '../../src/core/host/store-growth.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../src/core/base/config.js';
@@ -111,7 +111,7 @@ describe('the keeper', () => {
   const FREE: World = { floors: [95, 95, 95], keepItems: 1, retainBlocks: 5, producer: {}, savedTo: undefined };
 
   /** Keeps 10 of 100 blocks. */
-  async function keeping(world: World) {
+  async function keeping(world: World, more: Partial<KeeperOptions> = {}) {
     const clock = new ManualClock();
     const store = await storeOf(100, world);
     const nodes = members.map(({ id }, at) => ({
@@ -137,6 +137,7 @@ describe('the keeper', () => {
       dormantLanes: () => 0,
       log: { line: (level) => void lines.push(level) },
       fail: (error) => expect.fail(error.message),
+      ...more,
     }).start();
     const wait = async (): Promise<void> => {
       for (let ms = 0; ms < 12_000; ms += 250) {
@@ -166,6 +167,16 @@ describe('the keeper', () => {
       why && expect.stringMatching(why),
       why ? ['warn'] : [],
     ]);
+  });
+
+  test.each([
+    ['removed', /holds removed lanes.*--purge/],
+    ['open', /lanes that this process does not run/],
+  ])('keep: a lane that does not run here is %s, and fills the store → the warning says so', async (state, why) => {
+    const registry = { cluster: 'c1.1', entries: [{ name: 'm-1', text: `3 ${state} ab at=1 by=me` }] };
+    const full = { bound: parseBound('16MiB'), usedBytes: () => 2 ** 30, dormantLanes: () => 1 };
+    const { facts } = await keeping(FREE, { ...full, folder: () => ({ lanes: ['', 'm-1'], registry }) });
+    expect(facts.overBound).toMatch(why);
   });
 
   test('keep: the cause goes away → it trims, and says that the bound is kept again', async () => {

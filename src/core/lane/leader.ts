@@ -137,13 +137,14 @@ export class Leader {
 
   /** Only claimed nodes count for this term. Another node may be full of data that was set aside there. */
   learnMemory(facts: MemoryFact[], askedAt: Height): void {
-    const { leadership, role, retention } = this.parts;
+    const { leadership, role, retention, blockBuilder } = this.parts;
     const { driver } = leadership;
     if (role.current !== 'leader' || driver?.state.phase !== 'leading') return;
     const claimed = this.options.nodes.filter((_, i) => driver.state.nodes[i]?.standing === 'claimed');
     const counts = ({ node }: MemoryFact): boolean =>
       claimed.some(({ id }) => id === node) || retention.refusedBy(node);
     retention.learn(facts.filter(counts), askedAt);
+    if (retention.effectiveAt > this.options.store.head().height) blockBuilder.requireHeight(retention.effectiveAt);
   }
 
   async confirmHead(): ReturnType<SequencerApi['confirmHead']> {
