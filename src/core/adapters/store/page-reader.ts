@@ -195,13 +195,14 @@ export class PageReader {
     getRange(range: KeyRange): { key: Buffer; value: Buffer }[];
   } {
     const get = (key: Buffer): Buffer | undefined => this.get(name, key);
-    const getKeys = (range: KeyRange): Buffer[] => this.read((snapshot) => keysIn(snapshot.leaves(name, range), range));
+    const getLeaves = (range: KeyRange): Leaf[] =>
+      this.read((snapshot) => leavesIn(snapshot.leaves(name, range), range));
     return {
       get,
-      getKeys,
+      getKeys: (range) => getLeaves(range).map(({ key }) => key),
       getRange: (range) =>
-        getKeys(range).flatMap((key) => {
-          const value = get(key);
+        getLeaves(range).flatMap(({ key, data, isBig }) => {
+          const value = isBig ? get(key) : Buffer.from(data);
           return value === undefined ? [] : [{ key, value }];
         }),
     };
@@ -262,12 +263,13 @@ export class PageReader {
   }
 }
 
-function keysIn(leaves: Iterable<Leaf>, { start, end, exclusiveStart, reverse, limit = Infinity }: KeyRange): Buffer[] {
-  const keys: Buffer[] = [];
-  for (const { key } of leaves) {
+function leavesIn(leaves: Iterable<Leaf>, { start, end, exclusiveStart, reverse, limit = Infinity }: KeyRange): Leaf[] {
+  const found: Leaf[] = [];
+  for (const leaf of leaves) {
+    const { key } = leaf;
     if (end !== undefined && (reverse ? key.compare(end) <= 0 : key.compare(end) >= 0)) break;
     if (exclusiveStart && start?.equals(key)) continue;
-    if (keys.push(Buffer.from(key)) >= limit) break;
+    if (found.push({ ...leaf, key: Buffer.from(key) }) >= limit) break;
   }
-  return keys;
+  return found;
 }

@@ -1,5 +1,5 @@
-// The store's copy of the lane registry, and its tombstones. Both are in the default lane's `meta`. Each tombstone
-// has its own key, so neither a change nor a start reads the others. A log of their names lets a backup read new ones.
+// The store's copy of the lane registry, and its tombstones, both in the default lane's table `meta`. The tombstones
+// form a log with an index by name, so that neither a change, a start nor a backup round reads the earlier ones.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { RegistryCopy } from '../../base/ports.js';
@@ -11,16 +11,22 @@ import { heightKey, heightOfKey } from './records.js';
 const LOG_PREFIX = Buffer.from('tombstone-log ');
 const LOG_LENGTH = 'tombstone-count';
 /** Tombstones in one transaction or read. A commit may have to wait for one batch. */
-const BATCH_SIZE = 1000;
+const BATCH_SIZE = 250;
 
 type BatchListener = (changed: readonly Tombstone[]) => void;
 
-const tombstoneKey = (name: string): string => `tombstone ${name}`;
+const indexKey = (name: string): string => `tombstone ${name}`;
 const logKey = (position: number): Buffer => Buffer.concat([LOG_PREFIX, heightKey(position)]);
 
 function readObject(table: Table, key: Buffer | string): Record<string, unknown> {
   const bytes = table.get(key);
   return (bytes && parseObject(bytes)) ?? {};
+}
+
+/** Undefined for a log entry that a later one has replaced. Such an entry keeps only its name. */
+function asTombstone({ name, text, purge }: Record<string, unknown>): Tombstone | undefined {
+  if (typeof name !== 'string' || typeof text !== 'string') return undefined;
+  return typeof purge === 'string' ? { name, text, purge } : { name, text };
 }
 
 export class RegistryRecords implements TombstoneReader {
@@ -35,9 +41,10 @@ export class RegistryRecords implements TombstoneReader {
   }
 
   get(name: string): Tombstone | undefined {
-    const { text, purge } = readObject(this.file.meta, tombstoneKey(name));
-    if (typeof text !== 'string') return undefined;
-    return typeof purge === 'string' ? { name, text, purge } : { name, text };
+    const position = this.positionOf(name);
+    const tombstone = position === undefined ? undefined : asTombstone(readObject(this.file.meta, logKey(position)));
+    // A damaged index must not give one lane the purge mark of another.
+    return tombstone?.name === name ? tombstone : undefined;
   }
 
   *after(start: number): Generator<{ position: number; tombstone: Tombstone }> {
@@ -48,7 +55,8 @@ export class RegistryRecords implements TombstoneReader {
       if (batch.length === 0) return;
       for (const { key, value } of batch) {
         position = heightOfKey(key.subarray(-8));
-        const tombstone = this.get(value.toString());
+        const entry = parseObject(value) ?? {};
+        const tombstone = asTombstone(entry) ?? this.get(String(entry['name']));
         if (tombstone) yield { position, tombstone };
       }
     }
@@ -101,12 +109,15 @@ export class RegistryRecords implements TombstoneReader {
     const { root, meta } = this.file;
     for (let from = 0, isLast = false; !isLast; from += BATCH_SIZE) {
       isLast = from + BATCH_SIZE >= tombstones.length;
-      const changed = tombstones.slice(from, from + BATCH_SIZE).filter((tombstone) => this.isNew(tombstone));
+      const batch = new Map(tombstones.slice(from, from + BATCH_SIZE).map((one) => [one.name, one]));
+      const changed = [...batch.values()].filter((tombstone) => this.isNew(tombstone));
       let length = this.logLength();
       const transaction = root.batch(() => {
         for (const { name, text, purge } of changed) {
-          void meta.put(tombstoneKey(name), Buffer.from(JSON.stringify({ text, purge })));
-          void meta.put(logKey(++length), Buffer.from(name));
+          const replaced = this.get(name) && this.positionOf(name);
+          if (replaced !== undefined) void meta.put(logKey(replaced), Buffer.from(JSON.stringify({ name })));
+          void meta.put(logKey(++length), Buffer.from(JSON.stringify({ name, text, purge })));
+          void meta.put(indexKey(name), heightKey(length));
         }
         if (changed.length > 0) void meta.put(LOG_LENGTH, Buffer.from(String(length)));
         if (isLast) void meta.put(META.registry, Buffer.from(JSON.stringify(copy)));
@@ -120,6 +131,11 @@ export class RegistryRecords implements TombstoneReader {
     const stored = this.get(name);
     if (stored?.purge !== undefined && purge === undefined) return false;
     return stored?.text !== text || stored.purge !== purge;
+  }
+
+  private positionOf(name: string): number | undefined {
+    const bytes = this.file.meta.get(indexKey(name));
+    return bytes?.length === 8 ? heightOfKey(bytes) : undefined;
   }
 
   private logLength(): number {
