@@ -1,6 +1,6 @@
 -- note_lanes: store entries of the lane registry. Of two entries for one lane the higher version stays, then the
 -- greater writer. So the order in which entries arrive does not matter, and a repeated call changes nothing.
--- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 lanes
+-- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 lanes · 6 lane_index
 -- ARGV 1 cluster · 2 node · 3 version · 4 fills · 5 marks · 6 …pairs
 -- accepted: incarnation · changed
 -- refused: CONFIG_STALE (actual) · EXPECTATION (why: lanes, incarnation; actual) · WRONG_CLUSTER (why: cluster, node; actual) · NOT_ADMITTED (why: wiped, restarted, damaged, bootstrap, admitting) · BAD_ARGUMENT (why) · WRONG_TYPE (why)
@@ -9,14 +9,15 @@
 -- an incarnation without a mark, which gets what the others have. With `marks` this call is the last one, and sets the mark.
 -- `version` is that of the configuration that the caller counts by. docs/PROTOCOL.md section 2.
 local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
-local lanes_key = KEYS[5]
+local lanes_key, lane_index_key = KEYS[5], KEYS[6]
 local cluster, node_id, version, fills, marks, given = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5], ARGV
 
 -- include common/node.lua
 -- include common/numbers.lua
 -- include common/refusals.lua
+-- include common/writes.lua
+-- include common/lane_index.lua
 
-local MARK = '+memory'
 local MOST_PAIRS, MOST_BYTES = 128, 512
 local STATES = { open = true, closed = true, removed = true }
 
@@ -58,7 +59,10 @@ elseif fills ~= incarnation then
   return { 'refused', 'EXPECTATION', 'why', 'incarnation', 'actual', incarnation }
 end
 
-local changes, count = {}, 0
+local size = redis.call('HLEN', lanes_key) - (stored[1] and 1 or 0)
+local time = redis.call('TIME')
+local position = size == 0 and 0 or math.max(0, score_at(-1))
+local changes, scores, count, opens = {}, {}, 0, false
 for index, name in ipairs(names) do
   local text = given[2 * index + 5]
   local its_version, writer = rank_of(text)
@@ -67,6 +71,10 @@ for index, name in ipairs(names) do
     changes[#changes + 1] = name
     changes[#changes + 1] = text
     count = count + 1
+    if is_removed(name, text) then position = position + 1 end
+    scores[#scores + 1] = is_removed(name, text) and string.format('%d', position) or '0'
+    scores[#scores + 1] = name
+    opens = opens or find(text, '^%d+ open ') ~= nil
   end
 end
 if marks == '1' then
@@ -74,7 +82,18 @@ if marks == '1' then
   changes[#changes + 1] = incarnation
 end
 if #changes > 0 then
+  -- A full server refuses HSET only as the first write of a script. Closing and removing lanes frees memory.
+  if not opens and fills == '' then redis.pcall('HDEL', lanes_key, '') end
   local first = redis.pcall('HSET', lanes_key, unpack(changes))
   if type(first) == 'table' then return first end
+end
+if count > 0 then
+  if size == 0 then
+    must('DEL', lane_index_key)
+    must('ZADD', lane_index_key, built_score(time), BUILT)
+  end
+  if score_at(0) < 0 then must('ZADD', lane_index_key, unpack(scores)) end
+  -- A hint for the processes of a fleet. They also poll, so a user without the right to publish only makes them late.
+  if fills == '' then redis.pcall('PUBLISH', 'seq:_fleet:hints', 'request') end
 end
 return { 'accepted', incarnation, string.format('%d', count) }

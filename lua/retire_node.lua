@@ -11,6 +11,7 @@ local cluster, node_id, expect, moved_to = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 
 -- include common/node.lua
 -- include common/refusals.lua
+-- include common/writes.lua
 
 if cluster == '' then return bad('cluster') end
 if node_id == '' then return bad('node') end
@@ -24,6 +25,8 @@ if id_in(record[2]) ~= node_id then return { 'refused', 'WRONG_CLUSTER', 'why', 
 local incarnation = record[4] or record[3] or ''
 if incarnation ~= expect then return { 'refused', 'EXPECTATION', 'why', 'incarnation', 'actual', incarnation } end
 
-local first = redis.pcall('HSET', admission_key, 'cluster', 'retired:' .. cluster, 'moved_to', moved_to)
+-- A full server refuses HSET only as the first write of a script, and removing a lane frees memory.
+local first = redis.pcall('HDEL', admission_key, '')
 if type(first) == 'table' then return first end
+must('HSET', admission_key, 'cluster', 'retired:' .. cluster, 'moved_to', moved_to)
 return { 'accepted', record[3] or '' }

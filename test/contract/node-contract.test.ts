@@ -665,7 +665,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
     });
     const read = (): NodeCall => ({ script: 'read_lanes' });
     const told = (mark: string, ...entries: Pair[]): string =>
-      `accepted ${JSON.stringify({ epoch: 0, config: '', mark, entries: texts(entries) })}`;
+      `accepted ${JSON.stringify({ size: entries.length, last: '', next: '', epoch: 0, config: '', mark, entries: texts(entries) })}`;
 
     test('lanes: a node that remembers them since the bootstrap; the higher version stays, then the greater writer', async () => {
       await bootstrapNode('boot.1');

@@ -2,7 +2,7 @@
 // back, and what an older program can still do after `seq cluster upgrade`.
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { builtRelease, FIRST, SECOND } from '../../scripts/releases.mjs';
+import { builtRelease, FIFTH, FIRST, SECOND } from '../../scripts/releases.mjs';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { plainClient } from '../lua/fixture.js';
 import { view } from '../support/live-sequencers.js';
@@ -15,7 +15,7 @@ import { answerOf, onStage, PATIENT, type Receipt, type Stage } from './stage.js
 
 vi.setConfig({ testTimeout: 900_000 });
 const TODAY = root;
-const NOTICE = 'format level 3 needs seq 0.3.0 or later';
+const NOTICE = 'format level 4 needs seq 0.5.0 or later';
 const TIMING = ['--eager', '--ttl', '4s', '--block-time', '1s', '--node-timeout', '1s'];
 
 /** The sequencers of one cluster, each with its store, whichever program runs there. */
@@ -120,7 +120,7 @@ test.each([
     // A node that lost everything gets the level from the leader.
     const r3 = plainClient(stage.servers[2]!);
     await r3.flushall().finally(() => r3.disconnect());
-    await eventually(async () => expect((await hosts.views())[2]).toMatchObject({ admission: 'admitted', level: 3 }));
+    await eventually(async () => expect((await hosts.views())[2]).toMatchObject({ admission: 'admitted', level: 4 }));
     for (const lane of lanes) expect((await hosts.run(second, 'status', '--lane', lane)).stdout).toContain(NOTICE);
   }),
 );
@@ -172,7 +172,7 @@ test('from the first release: its settings, its keys and its only sequencer come
       await node.call({ script: 'raise_format', level: 2 }, STANDSTILL_MS).finally(() => node.close());
     }
     await upgrade(hosts, '--yes');
-    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=3 '));
+    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=4 '));
     expect(await receipts()).toEqual(first);
   }));
 
@@ -193,7 +193,7 @@ test('the only sequencer of a cluster goes back to the second release with all i
     await load.stopAndCheck();
   }));
 
-test.each([FIRST, SECOND])('at level 3, %s does not lead, whatever its operator tries', (commit) =>
+test.each([FIRST, SECOND])('at level 4, %s does not lead, whatever its operator tries', (commit) =>
   onStage(async (stage) => {
     const old = builtRelease(commit);
     const hosts = new Hosts(stage);
@@ -235,6 +235,27 @@ test.each([FIRST, SECOND])('at level 3, %s does not lead, whatever its operator 
     await tryAll();
 
     await hosts.start(TODAY, 'a', ['--adopt-nodes']);
-    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=3 '));
+    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=4 '));
   }),
 );
+
+test('a lane that 0.4.0 has removed is purged only after the upgrade, which locks 0.4.0 out', () =>
+  onStage(async (stage) => {
+    const old = builtRelease(FIFTH);
+    const hosts = new Hosts(stage, ['--lanes', '*']);
+    const remove = async (program: string, ...flags: string[]): Promise<void> => {
+      const plan = JSON.parse(await hosts.succeed(program, 'lane', 'rm', 'gone', ...flags, '--dry-run', '--json'));
+      await hosts.succeed(program, 'lane', 'rm', 'gone', ...flags, '--confirm', plan.data.digest);
+    };
+    await hosts.succeed(old, 'cluster', 'init');
+    await hosts.succeed(TODAY, 'lane', 'add', 'gone');
+    await hosts.succeed(old, 'lane', 'add', 'live');
+    const sequencer = await hosts.start(TODAY, 'a');
+    await answerOf(`${sequencer.address}/v1/lanes/gone/status`);
+    await remove(old);
+    expect((await hosts.run(TODAY, 'lane', 'rm', 'gone', '--purge', '--dry-run')).stderr).toContain('FORMAT_TOO_LOW');
+    expect(await upgrade(hosts, '--yes')).toEqual(['live changed', 'default changed']);
+    await remove(TODAY, '--purge');
+    await sequencer.line(/deleted the purged lane gone/);
+    expect((await hosts.run(old, 'lane', 'add', 'gone')).stderr).toContain('FORMAT_NEWER');
+  }));

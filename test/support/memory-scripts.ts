@@ -138,6 +138,8 @@ function run(
       return announce(s, call, now);
     case 'term_log':
       return termLog(s, call);
+    case 'report_purges':
+      return reportPurges(s, call);
     case 'audit':
       return audit(s, call);
     default:
@@ -170,7 +172,7 @@ function run(
     case 'note_lanes':
       return noteLanes(s, record, call);
     case 'read_lanes':
-      return readLanes(s, record);
+      return readLanes(s, record, call);
     case 'read_locks':
     case 'hold_lock':
     case 'vouch_locks':
@@ -771,7 +773,7 @@ function raiseFormat(s: MemoryNodeState, { level }: Call<'raise_format'>): Reply
 
 /** The level of a record that takes this configuration. It never falls. */
 function levelAfter(record: MemoryRecord | null, config: string): { level?: number } {
-  const level = Math.max(record?.level ?? 1, Number(/ format=([23]) /.exec(config)?.[1] ?? 1));
+  const level = Math.max(record?.level ?? 1, Number(/ format=([234]) /.exec(config)?.[1] ?? 1));
   return level > 1 ? { level } : {};
 }
 
@@ -919,8 +921,8 @@ function audit(s: MemoryNodeState, call: Call<'audit'>): Reply<'audit'> {
 function forgetLane(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string): Reply<'forget_lane'> {
   const foreign = wrongCluster(s, { ...identity, cluster: `retired:${identity.cluster}` }, nodeId);
   if (foreign !== null) return foreign;
-  const { record, lanes, lanesMark, aside, runId, lives } = s;
-  Object.assign(s, emptyNodeState(runId, lives), { lanes, lanesMark, aside });
+  const { record, lanes, lanesMark, removals, purgeReports, aside, runId, lives } = s;
+  Object.assign(s, emptyNodeState(runId, lives), { lanes, lanesMark, removals, purgeReports, aside });
   if (record === null) return accepted(s, {});
   const { cluster, node, run, incarnation, pending, challenge, movedTo = '' } = record;
   s.record = { ...freshRecord(cluster, node, run, ''), incarnation, pending, challenge, movedTo };
@@ -936,9 +938,34 @@ function laneRank(text: string | undefined): { version: number; writer: string }
   return whole(version) && whole(at!) ? { version: Number(version), writer: writer! } : null;
 }
 
-function readLanes(s: MemoryNodeState, { config }: MemoryRecord): Reply<'read_lanes'> {
-  const entries = [...s.lanes].map(([name, text]) => ({ name, text }));
-  return accepted(s, { epoch: s.epoch as Epoch, config, mark: s.lanesMark, entries });
+function isRemovedLane(name: string, text: string): boolean {
+  return name !== '-list-was-lost-' && /^\d+ removed /.test(text);
+}
+
+function readLanes(
+  s: MemoryNodeState,
+  { config, incarnation }: MemoryRecord,
+  { part, selector = '' }: Call<'read_lanes'>,
+): Reply<'read_lanes'> {
+  const index = `${incarnation}/1`;
+  const cursorAt = (position: number): string => (part && s.lanes.size > 0 ? `${index} ${position}` : '');
+  const words = selector.split(' ');
+  const after = words[0] === index ? Number(words[1]) : 0;
+  const page = part === 'removed' ? [...s.removals].filter(([, position]) => position > after).slice(0, 256) : [];
+  const names = part === 'named' ? new Set(words) : part === 'removed' ? page.map(([name]) => name) : s.lanes.keys();
+  const entries = [...names].flatMap((name) => {
+    const text = s.lanes.get(name);
+    return text === undefined || (part === 'active' && s.removals.has(name)) ? [] : { name, text };
+  });
+  const last = cursorAt(Math.max(0, ...s.removals.values()));
+  const next = page.length > 0 ? cursorAt(page.at(-1)![1]) : last;
+  return accepted(s, { epoch: s.epoch as Epoch, config, mark: s.lanesMark, entries, size: s.lanes.size, last, next });
+}
+
+function reportPurges(s: MemoryNodeState, call: Call<'report_purges'>): Reply<'report_purges'> {
+  if (call.id === '') return accepted(s, { reports: [...s.purgeReports].map(([id, text]) => ({ id, text })) });
+  s.purgeReports = new Map(s.purgeReports).set(call.id, call.text);
+  return accepted(s, { reports: [] });
 }
 
 function postRoster(s: MemoryNodeState, call: Call<'post_roster'>, now: number): Reply<'post_roster'> {
@@ -974,6 +1001,8 @@ function noteLanes(
   } else if (s.lanesMark !== incarnation && !incarnation.includes('.'))
     return refused('EXPECTATION', { why: 'lanes', actual: s.lanesMark });
   const lanes = new Map(s.lanes);
+  const removals = new Map(s.removals);
+  let position = Math.max(0, ...removals.values());
   let changed = 0;
   for (const { name, text } of entries) {
     const rank = laneRank(text)!;
@@ -984,9 +1013,11 @@ function noteLanes(
     )
       continue;
     lanes.set(name, text);
+    removals.delete(name);
+    if (isRemovedLane(name, text)) removals.set(name, (position += 1));
     changed += 1;
   }
-  if (changed > 0) s.lanes = lanes;
+  if (changed > 0) Object.assign(s, { lanes, removals });
   if (fills?.marks === true) s.lanesMark = incarnation;
   return accepted(s, { changed });
 }

@@ -88,6 +88,9 @@ export interface MemoryNodeState {
   lanes: ReadonlyMap<string, string>;
   /** The incarnation that the lane registry belongs to. */
   lanesMark: string;
+  /** The position of each removed lane in the registry's index. */
+  removals: ReadonlyMap<string, number>;
+  purgeReports: ReadonlyMap<string, string>;
   /** `seq:roster`. */
   posts: ReadonlyMap<string, { readonly digest: string; readonly text: string; readonly atMs: number }>;
   founding: { readonly cluster: string; readonly runId: string } | null;
@@ -118,6 +121,8 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     audit: [],
     lanes: new Map(),
     lanesMark: '',
+    removals: new Map(),
+    purgeReports: new Map(),
     posts: new Map(),
     founding: null,
     locks: null,
@@ -209,6 +214,8 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     audit: s.audit,
     lanes: s.lanes,
     lanesMark: s.lanesMark,
+    removals: s.removals,
+    purgeReports: s.purgeReports,
     posts: s.posts,
     founding: s.founding,
     locks: s.locks,

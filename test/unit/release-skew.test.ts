@@ -16,7 +16,7 @@ const follower = (id: string, version: string, extra: Record<string, string> = {
   extra: {
     ready: 'yes',
     ...(version === '0.2.0' && { format: '2' }),
-    ...(version === '0.3.0' && { format: '3' }),
+    ...(version === '0.5.0' && { format: '4' }),
     ...extra,
   },
 });
@@ -34,16 +34,16 @@ test.each([
 });
 
 test.each([
-  [3, ['0.3.0', '0.3.0'], 'level 3 (the data on the nodes requires seq 0.3.0 or later)'],
+  [4, ['0.5.0', '0.5.0'], 'level 4 (the data on the nodes requires seq 0.5.0 or later)'],
   [
     2,
-    ['0.3.0', '0.3.0'],
-    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises the level to 3',
+    ['0.5.0', '0.5.0'],
+    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises the level to 4',
   ],
   [
     1,
-    ['0.3.0', '0.3.0'],
-    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises the level to 3',
+    ['0.5.0', '0.5.0'],
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises the level to 4',
   ],
   [
     1,

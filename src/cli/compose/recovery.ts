@@ -97,12 +97,12 @@ export function atHand(
   folder: Omit<StoreFolder, 'close' | 'roster'> & Partial<Pick<StoreFolder, 'roster'>>,
   { id, dir }: { id: string; dir: string },
 ): FolderAtHand {
-  const { lanes, registry, roster, isCopy, owner, restoredAtMs } = folder;
+  const { lanes, registry, tombstones, roster, isCopy, owner, restoredAtMs } = folder;
   const chainOf: FolderAtHand['chainOf'] = (name) => {
     const chain = folder.chainOf(name);
     return chain && { ...chain, id, owner, url: dir, cluster: `${chain.cluster}.${chain.generation}` };
   };
-  return { lanes, registry, roster, isCopy, owner, restoredAtMs, chainOf };
+  return { lanes, registry, tombstones, roster, isCopy, owner, restoredAtMs, chainOf };
 }
 
 /** The nodes with `appendfsync always`. One that does not show its settings may not have it. */

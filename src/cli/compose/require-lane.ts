@@ -6,10 +6,12 @@ import type { Surroundings } from '../cluster/settings.js';
 import { openCluster, type Cluster } from './open-cluster.js';
 
 export function requireLane(cluster: Cluster, ofDefaultLane: () => Promise<Surroundings>): Promise<void> {
-  return requireServedLane(cluster, async () => registryOf(await ofDefaultLane()).catch(() => null));
+  return requireServedLane(cluster, async () =>
+    registryOf(await ofDefaultLane(), cluster.identity.lane).catch(() => null),
+  );
 }
 
-async function registryOf(around: Surroundings): Promise<Registry> {
+async function registryOf(around: Surroundings, lane: string): Promise<Registry> {
   const { nodes, clock, nodeTimeoutMs, close } = await openCluster(around);
-  return readRegistry({ nodes, clock, limitMs: nodeTimeoutMs }).finally(close);
+  return readRegistry({ nodes, clock, limitMs: nodeTimeoutMs }, { part: 'named', names: [lane] }).finally(close);
 }

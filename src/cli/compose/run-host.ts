@@ -116,6 +116,7 @@ async function runOnce(
       dormantLanes: store.dormantLanes,
       ...(backup && { backedBlocks: (identity) => backup.blocksOf(identity) }),
       keepRegistry: store.keepRegistry,
+      removals: store.removals,
       children: store.children,
       roster: store.roster,
       makeProducer: await producersOf(settings, agreed, log, store.dir),

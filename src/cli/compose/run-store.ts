@@ -1,7 +1,7 @@
 // The one store of `seq run`: where it lies, and how its lanes are opened.
 import { resolve } from 'node:path';
 import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
-import type { HostPorts, RosterStore } from '../../core/host/ports.js';
+import type { HostPorts, RemovalStore, RosterStore } from '../../core/host/ports.js';
 import { FLEET_STORE } from '../../core/host/start/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
@@ -20,6 +20,7 @@ export interface RunStore {
   dir: string;
   openStore: HostPorts['openStore'];
   keepRegistry: LaneStores['keepRegistry'];
+  removals: RemovalStore;
   keepNodeList: LaneStores['keepNodeList'];
   children: NonNullable<HostPorts['children']>;
   roster: RosterStore;
@@ -48,6 +49,14 @@ export async function openRunStore(
         'exits';
       log.line('warn', text, { event: 'store', reader: pid });
     },
+    erased: (lane) => log.line('info', `deleted the purged lane ${lane} from the store`, { event: 'store', lane }),
+    eraseFailed: (lane, error) =>
+      log.line(
+        'warn',
+        `cannot delete the purged lane ${lane} yet: ${error.message}`,
+        { event: 'store', lane },
+        'purge',
+      ),
     lossAccepted: () => log.line('warn', lossAcceptedWarning(dir), { event: 'store' }),
     setAside: (path) => log.line('warn', setAsideWarning(dir, path), { event: 'store' }),
     noJournal: () =>
@@ -92,7 +101,8 @@ export async function openRunStore(
   return {
     dir,
     openStore,
-    keepRegistry: (copy) => stores.keepRegistry(copy),
+    keepRegistry: (copy, tombstones) => stores.keepRegistry(copy, tombstones),
+    removals: stores,
     keepNodeList: (record) => stores.keepNodeList(record),
     children: { hasOwn: hasOwnChild, note: (lane, hasChild) => stores.noteChild(lane, hasChild) },
     roster: {

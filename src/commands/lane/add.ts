@@ -6,11 +6,7 @@ import { acceptedViews } from '../../core/nodes/found-cluster.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
-import { addLanes } from '../../core/change/members/add-lanes.js';
-import { readRoster } from '../../core/change/edit-roster.js';
-import { levelOf } from '../../core/format/level.js';
-import { withSettings } from '../../core/protocol/configuration.js';
-import { settingsFrom } from '../../core/protocol/open-settings.js';
+import { addLanes, newLaneDefaults } from '../../core/change/members/add-lanes.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export default class LaneAdd extends ChangeCommand {
@@ -62,14 +58,10 @@ export default class LaneAdd extends ChangeCommand {
     const { ...fleet } = await fleetOf(cluster);
     const { random, reason, operator, dryRun, changing, step } = this.changeOptions(flags, cluster);
     const command = this.asGiven;
-    // Each lane has a producer of its own: its first leader decides it.
-    const level = levelOf(acceptedViews(cluster));
-    const settings = withSettings(cluster.configuration?.settings ?? settingsFrom({}), { producer: '', level });
     const done = await addLanes({
       ...fleet,
       names,
-      settings,
-      roster: settings.autoRecover ? (await readRoster(fleet)).roster : undefined,
+      ...(await newLaneDefaults(fleet, cluster.configuration, acceptedViews(cluster))),
       random,
       reason,
       operator,

@@ -1,3 +1,4 @@
+import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
@@ -6,6 +7,11 @@ import { removedResult, removeEffect, removeText } from '../../cli/present/clust
 import type { Result } from '../../cli/present/result.js';
 import { removeLanes } from '../../core/change/members/remove-lanes.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { levelOf } from '../../core/format/level.js';
+import { acceptedViews } from '../../core/nodes/found-cluster.js';
+
+/** How long running stores get to delete the lanes before the result lists them as pending. */
+const DELETION_MS = 5000;
 
 export default class LaneRm extends ChangeCommand {
   static override summary = 'Remove lanes, and delete their blocks from the nodes';
@@ -13,12 +19,16 @@ export default class LaneRm extends ChangeCommand {
     'Closes the lanes and waits up to --timeout (30s) for their sequencers to stop. It then retires the lanes, ' +
       'so that they can never have a leader again, and deletes their data from the nodes. If the command is ' +
       'interrupted, run it again to continue.',
-    "To keep a copy of the nodes' blocks, run seq stream export first. The sequencers' stores are not changed. " +
-      'The name of a removed lane cannot be reused.',
+    "To keep a copy of the nodes' blocks, run seq stream export first. Without --purge, the sequencers' stores " +
+      'are not changed. The name of a removed lane cannot be reused.',
+    "With --purge, every store also deletes the lanes' blocks, keys, history and snapshots, and backups drop them " +
+      'at the next prune. This also works for lanes that are already removed. It needs format level 4 and a ' +
+      'running sequencer. A store whose sequencer is stopped deletes the lanes when it returns.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> lane rm tile-7 --dry-run',
     '<%= config.bin %> lane rm tile-7 tile-8 --confirm 1a2b3c4d --reason "season is over"',
+    '<%= config.bin %> lane rm match-41 --purge --dry-run',
   ];
   static override usage = 'lane rm LANE...';
   static override strict = false;
@@ -27,6 +37,10 @@ export default class LaneRm extends ChangeCommand {
     'dry-run': ACT_FLAGS['dry-run'],
     confirm: ACT_FLAGS.confirm,
     reason: ACT_FLAGS.reason,
+    purge: Flags.boolean({
+      helpGroup: 'CHANGE',
+      description: 'also delete the lanes from every store and, at the next prune, from backups',
+    }),
   };
   protected readonly kind = 'lane.rm';
 
@@ -52,6 +66,7 @@ export default class LaneRm extends ChangeCommand {
       step,
       command,
       timeoutMs,
+      ...(flags.purge && { purge: { level: levelOf(acceptedViews(cluster)), deletionMs: DELETION_MS } }),
       confirm: (plan) =>
         this.confirmed(
           { level: 'decides-data', what: removeText(plan), effect: removeEffect(plan), digest: plan.digest },

@@ -1,5 +1,5 @@
 // One entry of the lane registry, and how the registries of several nodes are merged (docs/decisions/0015). The
-// registry says which lanes there are. No rule of safety depends on it. Pure, but for a cache.
+// registry says which lanes there are. No rule of consensus depends on it. Pure, but for a cache.
 import { quorumOf } from '../base/config.js';
 import { formatNewer } from '../format/newer.js';
 import { LIST_WAS_LOST } from '../format/process-lane.js';
@@ -24,24 +24,31 @@ export interface LaneEntry {
   atMs: number;
   /** The process that an operator wants to lead it. `seq lane balance` forgets a place that is not pinned. */
   place?: { on: string; pinned: boolean };
+  /** The purge mark of a removed lane, which names the chain that stores must delete (purge-mark.ts). */
+  purge?: string;
 }
 
 /** As lua/note_lanes.lua takes it. Later versions of seq may add words behind these. */
 const ENTRY = new RegExp(
   /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14})/.source +
-    / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: [ -~]*)?$/.source,
+    / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?(?: [ -~]*)?$/.source,
 );
 const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
 
-export function entryText({ version, state, writer, atMs, by, place }: LaneEntry): string {
+export function isLaneName(name: string): boolean {
+  return NAME.test(name);
+}
+
+export function entryText({ version, state, writer, atMs, by, place, purge }: LaneEntry): string {
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
-  return `${version} ${state} ${writer} at=${atMs} by=${by.replace(/[^!-~]/g, '_').slice(0, 200) || '-'}${placed}`;
+  const author = by.replace(/[^!-~]/g, '_').slice(0, 200) || '-';
+  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${purge ? ` purge=${purge}` : ''}`;
 }
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = '', how, on] = ENTRY.exec(text) ?? [];
+  const [, digits, state, writer = '', at, by = '', how, on, purge] = ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
@@ -54,6 +61,7 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     by,
     atMs,
     ...(on === undefined ? {} : { place: { on, pinned: how === 'pin' } }),
+    ...(purge !== undefined && state === 'removed' && { purge }),
   };
 }
 
@@ -93,11 +101,16 @@ let last = { texts: new Map<string, string>(), lanes: new Map() as Lanes };
 export function entriesOf(texts: readonly LaneText[]): Lanes {
   if (texts.length === last.texts.size && texts.every(({ name, text }) => last.texts.get(name) === text))
     return last.lanes;
-  const lanes = byName(
-    new Map(texts.flatMap((one) => parseEntry(one) ?? newerEntry(one) ?? []).map((entry) => [entry.name, entry])),
-  );
+  const lanes = parseEntries(texts);
   last = { texts: new Map(texts.map(({ name, text }) => [name, text])), lanes };
   return lanes;
+}
+
+/** As `entriesOf`, for a few entries that must not displace the cached registry. */
+export function parseEntries(texts: readonly LaneText[]): Lanes {
+  return byName(
+    new Map(texts.flatMap((one) => parseEntry(one) ?? newerEntry(one) ?? []).map((entry) => [entry.name, entry])),
+  );
 }
 
 /** The one registry that all of these are, if so. */
@@ -106,7 +119,7 @@ function soleOf(registries: readonly Lanes[]): Lanes | undefined {
 }
 
 /** As lua/note_lanes.lua decides: the higher version, then the greater writer. */
-function isNewer(entry: LaneEntry, than: LaneEntry | undefined): boolean {
+export function isNewer(entry: LaneEntry, than: LaneEntry | undefined): boolean {
   if (than === undefined) return true;
   return entry.version > than.version || (entry.version === than.version && entry.writer > than.writer);
 }

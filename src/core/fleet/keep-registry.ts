@@ -1,7 +1,19 @@
 // Keeps the lane registry in the data of the nodes (docs/PROTOCOL.md section 2): gives a member what it lacks, and a
 // member that lost its data the whole registry. Such a member counts again from then on.
+import { SeqError } from '../base/errors.js';
 import { judgeLanes, mergeLanes, missingFrom, refuseNewerEntries, type LaneEntry, type Lanes } from './entries.js';
-import { noteOn, readRegistry, requireQuorum, surveyRegistry, type Registry, type RegistryNodes } from './registry.js';
+import {
+  noteOn,
+  readRegistry,
+  requireQuorum,
+  surveyRegistry,
+  votersOf,
+  type NodeLanes,
+  type Registry,
+  type RegistryNodes,
+  type RegistryScope,
+} from './registry.js';
+import { removedNames } from './removed-pages.js';
 
 export interface Kept {
   registry: Registry;
@@ -13,14 +25,62 @@ export interface Kept {
  * Reads the registry, and gives each member what it lacks. `own`: what this process has read before. An entry is never
  * taken back, so what the nodes lack of it was deleted by hand.
  */
-export async function keepRegistry(at: RegistryNodes, own: Lanes = new Map()): Promise<Kept> {
-  const first = await readRegistry(at);
-  if (allRemember(first)) return { registry: first, written: await give(at, first, first, own) };
+export async function keepRegistry(
+  at: RegistryNodes,
+  own: Lanes = new Map(),
+  scope: RegistryScope = { part: 'active', names: [...own.keys()] },
+): Promise<Kept> {
+  const first = await readRegistry(at, scope);
+  if (allRemember(first)) return { registry: first, written: await give(at, [], first, own) };
   // A member that lost the registry is filled from a quorum read made after the loss was seen. That read has every
   // change from before the loss, and every later change is stored by a quorum of the other members.
-  const registry = await readRegistry(at);
-  const written = await give(at, first, registry, own);
-  return { registry: allRemember(registry) ? registry : await readRegistry(at), written };
+  const registry = await readRegistry(at, scope.part === 'named' ? { ...scope, part: 'active' } : scope);
+  let targets = [...registry.answers.values()].filter(
+    ({ port, remembers, incarnation }) => !remembers && first.answers.get(port.id)?.incarnation === incarnation,
+  );
+  if (scope.part !== 'all')
+    targets = await copyRemoved(at, votersOf(registry), targets, (page) => requireQuorum(page).possible).catch(
+      (error: unknown) => {
+        // The reading itself is valid, and the next one fills the member.
+        if (error instanceof SeqError) return [];
+        throw error;
+      },
+    );
+  const written = await give(at, targets, registry, own);
+  return { registry: allRemember(registry) ? registry : await readRegistry(at, scope), written };
+}
+
+/**
+ * Gives `targets` the lanes that `sources` list as removed, and returns the targets that have stored them all. The
+ * active entries must have been read before, so that a lane that is removed meanwhile is in one of the two parts.
+ */
+async function copyRemoved(
+  at: RegistryNodes,
+  sources: readonly NodeLanes[],
+  targets: NodeLanes[],
+  choose: (page: Registry) => Lanes,
+): Promise<NodeLanes[]> {
+  let left = targets;
+  for await (const names of removedNames(at, targets.length > 0 ? sources : [])) {
+    const page = await surveyRegistry(at, { part: 'named', names });
+    if (sources.some(({ port, incarnation }) => page.answers.get(port.id)?.incarnation !== incarnation)) return [];
+    const chosen = choose(page);
+    if (newerNames([...chosen.values()]).size > 0) return [];
+    const failures = await Promise.all(
+      left.map(({ port, incarnation }) => {
+        const missing = missingFrom(page.answers.get(port.id)?.lanes ?? new Map(), chosen);
+        return noteOn(port, missing, {
+          version: page.version,
+          fills: incarnation,
+          isPartial: true,
+          limitMs: at.limitMs,
+        });
+      }),
+    );
+    left = left.filter((_, index) => failures[index] === '');
+    if (left.length === 0) break;
+  }
+  return left;
 }
 
 /** Every member answers, and remembers. */
@@ -38,7 +98,7 @@ function newerNames(entries: readonly LaneEntry[]): Set<string> {
 
 async function give(
   { limitMs }: RegistryNodes,
-  before: Registry,
+  toFill: readonly NodeLanes[],
   { answers, version, lanes, possible }: Registry,
   own: Lanes,
 ): Promise<Map<string, number>> {
@@ -50,7 +110,7 @@ async function give(
       if (!remembers && newer.size > 0) return;
       const missing = missingFrom(has, mergeLanes([remembers ? lanes : possible, own]));
       const entries = missing.filter(({ name, state }) => state !== 'newer' && !newer.has(name));
-      if (remembers ? entries.length === 0 : before.answers.get(id)?.incarnation !== incarnation) return;
+      if (remembers ? entries.length === 0 : !toFill.some((node) => node.port === port)) return;
       const fills = remembers ? {} : { fills: incarnation };
       if ((await noteOn(port, entries, { version, ...fills, limitMs })) === '') written.set(id, entries.length);
     }),
@@ -62,17 +122,19 @@ async function give(
  * An operator says that the list was lost, or never begun: the members remember from now on what they hold together.
  * `more`: entries that none of them has. Throws as `readRegistry` does while fewer than q answer.
  */
-export async function adoptRegistry(at: RegistryNodes, more: readonly LaneEntry[] = []): Promise<Registry> {
+export async function adoptRegistry(at: RegistryNodes, more: readonly LaneEntry[] = []): Promise<void> {
   const found = await surveyRegistry(at);
   const { answers, version } = found;
-  const all: LaneEntry[] = [...mergeLanes([...answers.values()].map(({ lanes }) => lanes)).values(), ...more];
-  const held = [...answers.values()].map(({ lanes }) => lanes);
+  const heldIn = (registry: Registry): Lanes[] => [...registry.answers.values()].map(({ lanes }) => lanes);
+  const held = heldIn(found);
+  const all: LaneEntry[] = [...mergeLanes(held).values(), ...more];
   refuseNewerEntries(judgeLanes(held, found.members), [...newerNames(held.flatMap((one) => [...one.values()]))]);
-  if (answers.size * 2 > found.members)
+  if (answers.size * 2 > found.members) {
+    const nodes = [...answers.values()];
+    const targets = await copyRemoved(at, nodes, nodes, (page) => mergeLanes(heldIn(page)));
     await Promise.all(
-      [...answers.values()].map(({ port, incarnation }) =>
-        noteOn(port, all, { version, fills: incarnation, limitMs: at.limitMs }),
-      ),
+      targets.map(({ port, incarnation }) => noteOn(port, all, { version, fills: incarnation, limitMs: at.limitMs })),
     );
-  return requireQuorum(await surveyRegistry(at));
+  }
+  await readRegistry(at, { part: 'named' });
 }

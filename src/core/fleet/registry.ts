@@ -4,16 +4,17 @@
 import { advice, seq, type NextStep } from '../base/steps.js';
 import { quorumOf } from '../base/config.js';
 import { SeqError } from '../base/errors.js';
-import { PROCESS_LANE } from '../format/process-lane.js';
+import { LIST_WAS_LOST, PROCESS_LANE } from '../format/process-lane.js';
 import { askAll } from '../nodes/ask-all.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import { incarnationNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
-import type { CallResult, LanesFill, NodeReply } from '../protocol/types.js';
+import type { CallResult, LanesFill, NodeCall, NodeReply } from '../protocol/types.js';
 import {
   entriesOf,
   entryText,
   judgeLanes,
+  parseEntries,
   refuseNewerEntries,
   type Judged,
   type LaneEntry,
@@ -32,8 +33,17 @@ export interface RegistryNodes {
   clock: Clock;
 }
 
+/**
+ * Which entries are read. `active` leaves out removed lanes, except those in `names`, and `named` reads only `names`.
+ * Both include the entry that marks a lost registry. Only `all` grows with the number of removed lanes.
+ */
+export interface RegistryScope {
+  part: 'all' | 'active' | 'named';
+  names?: readonly string[];
+}
+
 /** What one member has. */
-interface NodeLanes {
+export interface NodeLanes {
   port: NodePort;
   /** The incarnation that answered. */
   incarnation: string;
@@ -42,12 +52,19 @@ interface NodeLanes {
   /** It has the incarnation that the bootstrap gave it, so it has never lost anything. */
   isOriginal: boolean;
   lanes: Lanes;
+  /** The number of all its entries. */
+  size: number;
+  /** The cursor of its newest removal. '' if that is unknown. */
+  last: string;
 }
 
 /** `lanes`, `possible` and `highest` are what the members say that remember the registry. */
 export interface Registry extends Judged {
   /** The version of the configuration whose members were counted. '' when there is none. */
   version: string;
+  /** The format level and the members' addresses in that configuration. */
+  level: number;
+  urls: readonly string[];
   members: number;
   answers: ReadonlyMap<string, NodeLanes>;
   /** Why a member did not answer, by node. */
@@ -55,6 +72,7 @@ export interface Registry extends Judged {
 }
 
 type Reply = NodeReply<CallResult['read_lanes']>;
+type ReadCall = Extract<NodeCall, { script: 'read_lanes' }>;
 
 /** Entries that one call carries (lua/note_lanes.lua). */
 const BATCH = 128;
@@ -63,16 +81,22 @@ const MEMBER_ROUNDS = 3;
 const ATTEMPTS = 3;
 
 /** Asks every member. Never throws: see `requireQuorum`. */
-export async function surveyRegistry(at: RegistryNodes): Promise<Registry> {
+export async function surveyRegistry(at: RegistryNodes, scope: RegistryScope = { part: 'active' }): Promise<Registry> {
+  const { part, names = [] } = scope;
+  const call: ReadCall =
+    part === 'named'
+      ? namedCall([LIST_WAS_LOST, ...names])
+      : { script: 'read_lanes', ...(part === 'active' && { part }) };
   const asked = new Map<string, { port: NodePort; reply: Reply }>();
-  await ask(at, at.nodes, asked);
+  await ask(at, at.nodes, asked, call);
   let configuration: Configuration | null = null;
   for (let round = 0; round < MEMBER_ROUNDS; round += 1) {
     configuration = newest(...[...asked.values()].map(({ reply }) => configOf(reply)));
     const others = await otherPorts(at, configuration, asked);
     if (others.length === 0) break;
-    await ask(at, others, asked);
+    await ask(at, others, asked, call);
   }
+  if (part === 'active') await addRemoved(at, asked, names);
   const members = configuration?.members ?? at.nodes;
   const answers = new Map<string, NodeLanes>();
   const silent: { node: string; why: string }[] = [];
@@ -80,12 +104,14 @@ export async function surveyRegistry(at: RegistryNodes): Promise<Registry> {
     const one = asked.get(id);
     const why = one === undefined ? 'the node was not queried' : whySilent(id, one.reply, configuration);
     if (why !== '') silent.push({ node: id, why });
-    else answers.set(id, whatItHas(one!.port, one!.reply as Accepted));
+    else answers.set(id, whatItHas(one!.port, one!.reply as Accepted, scope));
   }
   const remembering = [...answers.values()].filter(({ remembers }) => remembers).map(({ lanes }) => lanes);
   return {
     ...judgeLanes(remembering, members.length),
     version: configuration === null ? '' : versionText(configuration.version),
+    level: configuration?.settings.level ?? 1,
+    urls: members.map(({ url }) => url),
     members: members.length,
     answers,
     silent,
@@ -96,10 +122,42 @@ async function ask(
   { limitMs, clock }: RegistryNodes,
   ports: readonly NodePort[],
   asked: Map<string, { port: NodePort; reply: Reply }>,
+  call: ReadCall,
 ): Promise<void> {
   const limit = Math.max(limitMs, HOST_TIMES.registryLimitMs);
-  const replies = await askAll(ports, (port) => port.call({ script: 'read_lanes' }, limit), { limitMs: limit, clock });
+  const replies = await askAll(ports, (port) => port.call(call, limit), { limitMs: limit, clock });
   ports.forEach((port, i) => asked.set(port.id, { port, reply: replies[i]! }));
+}
+
+function namedCall(names: readonly string[]): ReadCall {
+  return { script: 'read_lanes', part: 'named', selector: names.join(' ') };
+}
+
+/** A lane that is active on one node may be removed on another, which then has to show that entry. */
+async function addRemoved(
+  at: RegistryNodes,
+  asked: Map<string, { port: NodePort; reply: Reply }>,
+  names: readonly string[],
+): Promise<void> {
+  const accepted = [...asked.values()].flatMap(({ port, reply }) =>
+    reply.outcome === 'accepted' ? { port, reply } : [],
+  );
+  const withRemoved = accepted.filter(({ reply: { value } }) => value.size > value.entries.length);
+  if (withRemoved.length === 0) return;
+  const wanted = new Set([...names, ...accepted.flatMap(({ reply }) => reply.value.entries.map(({ name }) => name))]);
+  await Promise.all(
+    withRemoved.map(async ({ port, reply: first }) => {
+      const shown = new Set(first.value.entries.map(({ name }) => name));
+      const missing = [...wanted].filter((name) => !shown.has(name));
+      if (missing.length === 0) return;
+      await ask(at, [port], asked, namedCall(missing));
+      const second = asked.get(port.id)!.reply;
+      if (second.outcome !== 'accepted') return;
+      const entries = [...first.value.entries, ...second.value.entries];
+      // A node that was re-admitted between the two calls fails the check of its incarnation.
+      asked.set(port.id, { port, reply: { ...second, value: { ...first.value, entries } } });
+    }),
+  );
 }
 
 /** A version that the node cannot know was written by hand. */
@@ -143,9 +201,16 @@ function whySilent(id: string, reply: Reply, configuration: Configuration | null
 }
 
 /** An incarnation that the bootstrap made has forgotten nothing (lua/note_lanes.lua). */
-function whatItHas(port: NodePort, { incarnation, value: { mark, entries } }: Accepted): NodeLanes {
+function whatItHas(port: NodePort, { incarnation, value }: Accepted, { part }: RegistryScope): NodeLanes {
+  const { mark, entries, size, last } = value;
   const isOriginal = incarnation.includes('.');
-  return { port, incarnation, isOriginal, remembers: isOriginal || mark === incarnation, lanes: entriesOf(entries) };
+  const lanes = part === 'named' ? parseEntries(entries) : entriesOf(entries);
+  return { port, incarnation, isOriginal, remembers: isOriginal || mark === incarnation, lanes, size, last };
+}
+
+/** The members that have answered, and have a complete copy. */
+export function votersOf({ answers }: Registry): NodeLanes[] {
+  return [...answers.values()].filter(({ remembers }) => remembers);
 }
 
 /** A quorum answers, and too few of them remember the registry. */
@@ -191,23 +256,32 @@ function saidBy(silent: Registry['silent']): string {
   return silent.map(({ node, why }) => `${node}: ${why}`).join('; ');
 }
 
-export async function readRegistry(at: RegistryNodes): Promise<Registry> {
-  return requireQuorum(await surveyRegistry(at));
+export async function readRegistry(at: RegistryNodes, scope?: RegistryScope): Promise<Registry> {
+  return requireQuorum(await surveyRegistry(at, scope));
+}
+
+interface NoteOptions {
+  version: string;
+  /** The incarnation that is being given a complete copy. */
+  fills?: string;
+  /** More of that copy follows. */
+  isPartial?: boolean;
+  limitMs: number;
 }
 
 /** Stores the entries on one node, in pieces. Why it did not store all of them; '' when it did. */
 export async function noteOn(
   port: NodePort,
   entries: readonly LaneEntry[],
-  { version, fills, limitMs }: { version: string; fills?: string; limitMs: number },
+  { version, fills, limitMs, isPartial = false }: NoteOptions,
 ): Promise<string> {
   const texts = entries
     .filter(({ state }) => state !== 'newer')
     .map((entry) => ({ name: entry.name, text: entryText(entry) }));
   const limit = Math.max(limitMs, HOST_TIMES.registryLimitMs);
-  for (let at = 0; at < texts.length || (at === 0 && fills !== undefined); at += BATCH) {
+  for (let at = 0; at < texts.length || (at === 0 && fills !== undefined && !isPartial); at += BATCH) {
     const fill: { fills?: LanesFill } =
-      fills === undefined ? {} : { fills: { incarnation: fills, marks: at + BATCH >= texts.length } };
+      fills === undefined ? {} : { fills: { incarnation: fills, marks: !isPartial && at + BATCH >= texts.length } };
     const call = { script: 'note_lanes', version, entries: texts.slice(at, at + BATCH), ...fill } as const;
     const reply: NodeReply<unknown> = await port.call(call, limit);
     if (reply.outcome !== 'accepted') return describeReply(reply);
@@ -258,7 +332,7 @@ export async function changeLanes(
   let registry = given;
   let noted = await noteLanes(registry, entries, at.limitMs);
   for (let attempt = 1; attempt < ATTEMPTS && !isEnough(noted, registry); attempt += 1) {
-    registry = await surveyRegistry(at);
+    registry = await surveyRegistry(at, { part: 'named' });
     noted = await noteLanes(registry, entries, at.limitMs);
   }
   if (isEnough(noted, registry)) {

@@ -27,11 +27,12 @@ export async function requireServedLane(
   if (running.length > 0) return;
   const registry = await readRegistry();
   if (registry === null) return;
-  const { lanes, possible } = registry;
+  const { lanes, possible, answers } = registry;
   const state = lanes.get(lane)?.state ?? 'open';
   if (state === 'newer') throw formatNewer(whyNewerEntry(lane));
   if (state !== 'open') throw refusal('LANE_REMOVED', `lane ${lane} is ${state} and does not accept items`);
-  if (lanes.size > 0 && !possible.has(lane) && seen.every(({ admission }) => admission === 'pristine'))
+  const hasLanes = [...answers.values()].some(({ size }) => size > 0);
+  if (hasLanes && !possible.has(lane) && seen.every(({ admission }) => admission === 'pristine'))
     throw refusal('LANE_NOT_FOUND', `the cluster has no lane ${lane}`);
 }
 

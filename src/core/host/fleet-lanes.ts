@@ -3,7 +3,7 @@
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
-import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
+import { isLaneName, mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
 import { DefaultLaneNodes } from '../change/members/default-lane.js';
 import { currentViews, findLane, memberViews, openFound } from '../nodes/find-lane.js';
 import { lanePattern } from '../fleet/pattern.js';
@@ -12,6 +12,7 @@ import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
 import { describeDuplicate } from '../nodes/duplicate-id.js';
+import { poll } from '../nodes/pause.js';
 import type { NodePort } from '../base/ports.js';
 import type { Presence } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
@@ -23,10 +24,17 @@ import { Drain } from './drain.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { LaneSet, RunningLane } from './lane-set.js';
-import { keepAndTell, RegistryCopier } from './registry-turns.js';
+import { FleetAdmin } from './registry/lane-admin.js';
+import { keepAndTell } from './registry-turns.js';
 import { requireMade } from './require-made.js';
 
+/** The minimum time between two readings that hints or requests cause. A reading costs more with more lanes. */
+const REREAD_GAP = { minMs: 20, perLaneMs: 0.2 };
+const NEW_LANE_POLL_MS = 5;
+const NEW_LANE_TIMEOUT_MS = 5000;
+
 export class FleetLanes implements LaneSource {
+  readonly admin: FleetAdmin;
   readonly endsHost = concernsAllLanes;
   private readonly home: DefaultLaneNodes;
   private readonly process: FleetProcess;
@@ -35,6 +43,7 @@ export class FleetLanes implements LaneSource {
   /** Null until the registry was asked for. */
   private listed: Lanes | null = null;
   private knowsLanes = false;
+  private readonly readings = { begun: 0, ended: 0, nextAt: 0, isRequested: false };
 
   constructor(private readonly host: HostParts) {
     const { settings, ports, instance, lanes, turns } = host;
@@ -64,13 +73,22 @@ export class FleetLanes implements LaneSource {
       reread: () => {
         lanes.endPauses();
         turns.soon();
+        host.followRemovals();
       },
+      registryHint: () => this.requestReading(),
       handed: (lane, result) => this.tellHanded(lane, result),
       drainAsked: (by) => this.drain.order(by),
       drainUndone: (by) => this.drain.undo(by),
       duplicate: (other) => host.fail(fatalError('DUPLICATE_ID', describeDuplicate(other), other)),
     });
     this.drain = new Drain(host, this.process);
+    this.admin = new FleetAdmin({
+      pattern: settings.lanes,
+      random: ports.random,
+      home: () => ({ ...this.home.now, cluster: this.home.cluster }),
+      listed: () => this.listed ?? new Map(),
+      awaitLane: (lane) => this.awaitLane(lane),
+    });
   }
 
   get draining(): AbortSignal {
@@ -82,7 +100,20 @@ export class FleetLanes implements LaneSource {
   }
 
   isClosed(lane: string): boolean {
-    return (this.listed?.get(lane)?.state ?? 'open') !== 'open';
+    const entry = this.listed?.get(lane);
+    if (entry !== undefined) return entry.state !== 'open';
+    return this.listed !== null && isLaneName(lane) && this.host.stored.isRemoved(lane);
+  }
+
+  async awaitLane(lane: string): Promise<void> {
+    const { lanes, ports } = this.host;
+    if (this.listed === null || !isLaneName(lane) || !this.fits(lane) || this.isClosed(lane)) return;
+    // A reading that is under way may have begun before the lane was added.
+    const reading = this.readings.begun + 1;
+    const isKnown = (): boolean => this.listed!.has(lane) || this.readings.ended >= reading;
+    if (!isKnown()) this.requestReading();
+    const limits = { everyMs: NEW_LANE_POLL_MS, endAt: ports.clock.now() + NEW_LANE_TIMEOUT_MS };
+    await poll(ports, limits, async () => (isKnown() && !lanes.isStarting(lane)) || undefined);
   }
 
   processUrl(id: string): string | undefined {
@@ -116,22 +147,25 @@ export class FleetLanes implements LaneSource {
 
   /** What cannot be read now is read later: the lanes that run go on. */
   async watch(over: AbortSignal): Promise<void> {
-    const { ports, lanes, turns } = this.host;
+    const { ports, lanes, turns, stored } = this.host;
     if (!(await this.process.join(over, () => this.home.follow()))) return;
     this.host.accepted();
     const hold = new DefaultLaneHold();
-    const copy = new RegistryCopier(ports);
     let toldEmpty = false;
     while (!over.aborted) {
       const views = memberViews(await this.home.follow());
-      const known = this.listed ?? new Map();
-      const read = await keepAndTell(this.home.now, known, ports.log, 'warn');
+      const { cluster } = this.home;
+      const known = stored.withoutRemoved(this.listed ?? new Map());
+      this.readings.begun += 1;
+      const read = await keepAndTell({ ...this.home.now, cluster }, known, stored, ports.log, 'warn');
       // An entry is never taken back. What is missing was deleted by hand, and is written again.
-      this.take(read === null ? known : mergeLanes([known, copy.withLost(read.lanes)]), hold.isToBeHeld(views));
+      const listed = read === null ? known : stored.withoutRemoved(mergeLanes([known, stored.withLost(read.lanes)]));
+      this.take(listed, hold.isToBeHeld(views));
+      this.readings.ended += 1;
       // A list that could not be read is not an empty one.
       this.knowsLanes = read !== null || (this.knowsLanes && lanes.size > 0);
       if (read !== null) {
-        copy.keep(this.listed!);
+        stored.keep(listed, cluster);
         if (lanes.size === 0 && !toldEmpty)
           ports.log.line('warn', 'no open lane matches --lanes yet; waiting', { event: 'lanes' });
         toldEmpty = lanes.size === 0;
@@ -149,6 +183,19 @@ export class FleetLanes implements LaneSource {
   close(): Promise<void> {
     this.drain.end();
     return this.process.stop();
+  }
+
+  private requestReading(): void {
+    const { ports, lanes, turns, followRemovals } = this.host;
+    const { readings } = this;
+    if (readings.isRequested) return;
+    readings.isRequested = true;
+    ports.clock.after(Math.max(0, readings.nextAt - ports.clock.now()), () => {
+      readings.isRequested = false;
+      readings.nextAt = ports.clock.now() + REREAD_GAP.minMs + lanes.size * REREAD_GAP.perLaneMs;
+      turns.soon();
+      followRemovals();
+    });
   }
 
   /** Every reading of the registry arrives here. */

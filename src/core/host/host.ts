@@ -23,6 +23,8 @@ import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import { requireOnChain } from '../lane/require-on-chain.js';
 import { idleHeads } from './recovery/idle-heads.js';
 import { RosterKeeper } from './recovery/roster-keeper.js';
+import { RemovalFollower } from './registry/removal-follower.js';
+import { StoredRegistry } from './registry/stored-registry.js';
 import { RegistryTurns } from './registry-turns.js';
 import { watchGrowth } from './store-growth.js';
 
@@ -31,6 +33,7 @@ export class Host {
   private readonly lanes: LaneSet<HostedLane>;
   private readonly turns: RegistryTurns;
   private readonly source: LaneSource;
+  private readonly removals: RemovalFollower | undefined;
   private readonly sampler: EventSampler;
   private readonly startedAtMs: number;
   /** Aborted with a StopCode as its reason. */
@@ -64,7 +67,16 @@ export class Host {
       reopensAfter: (error) => this.source.reopensAfter?.(error) ?? false,
       failHost: (error) => this.fail(error),
       failed: (lane, error, retryMs) => this.tellFailed(lane, error, retryMs),
+      dropped: (lane) => {
+        if (this.source.isClosed(lane)) this.confirmed.delete(lane);
+      },
     });
+    const stored = new StoredRegistry(ports);
+    const store = ports.removals;
+    const hasCopy = store?.registryBlob() !== undefined;
+    const isNeeded = (): boolean =>
+      settings.lanes !== '' || this.roster?.isActive === true || hasCopy || stored.hasSeenLanes;
+    this.removals = store && new RemovalFollower({ settings, ports, stored, store, isNeeded });
     const { instance, lanes, turns } = this;
     const parts: HostParts = {
       settings,
@@ -72,6 +84,8 @@ export class Host {
       instance,
       lanes,
       turns,
+      stored,
+      followRemovals: () => this.removals?.wake(),
       server: () => this.server,
       fail: (error) => this.fail(error),
       accepted: () => this.roster?.accept(),
@@ -126,6 +140,7 @@ export class Host {
     const failed = this.failed.signal;
     const watching = new AbortController();
     const watched = this.source.watch(watching.signal);
+    void this.removals?.run(watching.signal);
     void this.sampler.run(watching.signal);
     const stopWatchingStore = this.watchStore();
     const stopCensus = this.startCensus();
@@ -267,6 +282,8 @@ export class Host {
       wanted: (fits) => (fits ? lanes.count(fits) : lanes.size),
       failed: () => lanes.failed,
       failedLanes: () => lanes.failedLanes,
+      admin: source.admin,
+      awaitLane: async (name) => source.awaitLane?.(name),
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),
       processUrl: (other) => source.processUrl?.(other),

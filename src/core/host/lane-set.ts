@@ -27,6 +27,8 @@ export interface LaneSetOptions<L extends RunningLane> {
   failHost(error: SeqError): void;
   /** The lane failed, and is started again after `retryMs`. */
   failed(lane: string, error: Error, retryMs: number): void;
+  /** The lane has stopped, and is no longer wanted. */
+  dropped?(lane: string): void;
 }
 
 interface Slot<L> {
@@ -57,6 +59,12 @@ export class LaneSet<L extends RunningLane> {
 
   get(lane: string): L | undefined {
     return this.slots.get(lane)?.running ?? undefined;
+  }
+
+  /** Whether the lane is being started, or waits for its turn to start. */
+  isStarting(lane: string): boolean {
+    const slot = this.slots.get(lane);
+    return !this.stopping && !slot?.running && (this.unstarted.has(lane) || Boolean(slot?.busy));
   }
 
   /** After `stop` they are still here, so that their callers learn that the process stops. */
@@ -94,9 +102,11 @@ export class LaneSet<L extends RunningLane> {
     if (this.stopping) return;
     this.wanted = new Set(names);
     this.unstarted = new Set(names);
-    for (const [name, slot] of this.slots)
-      if (!this.wanted.has(name) && slot.running !== null && slot.busy === null)
-        void this.end(slot, 'STOPPED', whyNot(name));
+    for (const [name, slot] of this.slots) {
+      if (this.wanted.has(name) || slot.busy !== null) continue;
+      if (slot.running !== null) void this.end(slot, 'STOPPED', whyNot(name));
+      else if (this.slots.delete(name)) this.options.dropped?.(name);
+    }
     this.startMore();
     await Promise.all(this.starting);
   }

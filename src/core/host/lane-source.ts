@@ -8,9 +8,13 @@ import type { HostedLane, LaneSeat } from './hosted-lane.js';
 import type { LaneSet } from './lane-set.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
+import type { StoredRegistry } from './registry/stored-registry.js';
 import type { RegistryTurns } from './registry-turns.js';
 
-export interface LaneSource extends Pick<LaneDirectory, 'isListed' | 'isClosed' | 'processUrl' | 'draining'> {
+export interface LaneSource extends Pick<
+  LaneDirectory,
+  'isListed' | 'isClosed' | 'processUrl' | 'draining' | 'admin' | 'awaitLane'
+> {
   /** The lane that is known from the start. It is opened before the host listens. */
   readonly only?: string;
   /** Finds the lane on the nodes. Throws when it cannot be started now. */
@@ -38,6 +42,9 @@ export interface HostParts {
   instance: string;
   lanes: LaneSet<HostedLane>;
   turns: RegistryTurns;
+  stored: StoredRegistry;
+  /** The registry has changed, so the store should look for new removals now. */
+  followRemovals(): void;
   server(): HostServer | undefined;
   fail(error: SeqError): void;
   /** The process has its port, and no other one has its id. Only now its store may join the roster. */

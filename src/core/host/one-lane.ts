@@ -15,7 +15,7 @@ import { HOST_TIMES, TIMES } from '../base/times.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import type { HostCluster, HostPorts } from './ports.js';
-import { keepAndTell, RegistryCopier } from './registry-turns.js';
+import { keepAndTell } from './registry-turns.js';
 
 type OwnLane = Pick<HostCluster, 'identity' | 'agreed' | 'nodes' | 'openNode'>;
 
@@ -68,10 +68,9 @@ export class OneLane implements LaneSource {
   /** The registry lives in the data of the default lane, so that lane's leader keeps it. */
   async watch(over: AbortSignal): Promise<void> {
     if (this.only !== DEFAULT_LANE) return;
-    const { ports, turns } = this.host;
+    const { ports, turns, stored } = this.host;
     let lane = this.now;
     let at = registryNodes(this.now, ports);
-    const copy = new RegistryCopier(ports);
     while (!over.aborted) {
       if (lane !== this.now) {
         lane = this.now;
@@ -79,10 +78,10 @@ export class OneLane implements LaneSource {
       }
       // A cluster without lanes has nothing to say about them, so a failure is a debug line.
       const leads = this.status()?.role === 'leader';
-      let read = leads ? await keepAndTell(at, new Map(), ports.log, 'debug') : null;
-      const all = read && copy.withLost(read.lanes);
-      if (all && all !== read?.lanes) read = await keepAndTell(at, all, ports.log, 'debug');
-      if (read !== null) copy.keep(read.lanes);
+      let read = leads ? await keepAndTell(at, new Map(), stored, ports.log, 'debug') : null;
+      const all = read && stored.withLost(read.lanes);
+      if (all && all !== read?.lanes) read = await keepAndTell(at, all, stored, ports.log, 'debug');
+      if (read !== null) stored.keep(read.lanes, at.cluster);
       await turns.next(HOST_TIMES.registryKeepMs, !leads || read?.whole === true, over);
       // The claims of a takeover end that wait, and a reading would go ahead of the first block.
       await pause(ports.clock, TIMES.takeoverMs, over);
@@ -124,10 +123,14 @@ export class OneLane implements LaneSource {
 }
 
 /** Members that are added or moved while the host runs are opened once, as soon as they can be. */
-function registryNodes({ nodes, openNode }: OwnLane, { cluster, clock }: HostPorts): RegistryNodes {
+function registryNodes(
+  { nodes, openNode, identity }: OwnLane,
+  { cluster, clock }: HostPorts,
+): RegistryNodes & { cluster: string } {
   const opened = new Map<string, Promise<NodePort>>();
   return {
     nodes,
+    cluster: identity.cluster,
     limitMs: cluster.limitMs,
     clock,
     openMember: (member) => {

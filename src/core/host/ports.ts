@@ -14,6 +14,7 @@ import type { FetchBlock, PeerPort } from '../base/peer-port.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
 import type { FolderAtHand } from '../change/recovery/read-store.js';
 import type { BackedBlocks } from '../base/trimmed.js';
+import type { Tombstone, TombstoneReader } from '../base/tombstones.js';
 import type { LaneDirectory } from './directory.js';
 import type { Bound } from './keep-plan.js';
 import type { EventLoopDelays } from '../base/load.js';
@@ -106,7 +107,9 @@ export interface HostPorts extends LanePorts {
   /** A lane's chain in the host's one store. Closing that store closes the chains that are still open. */
   openStore(identity: ClusterIdentity, agreed: AgreedSettings, fetchHead?: FetchBlock): Promise<ChainStore>;
   /** Resolves when the store has synced this copy of the lane registry. */
-  keepRegistry?(copy: RegistryCopy): Promise<void>;
+  keepRegistry?(copy: RegistryCopy, tombstones?: readonly Tombstone[]): Promise<void>;
+  /** Absent: removed lanes stay in the copy of the registry, and the store deletes none. */
+  removals?: RemovalStore;
   /** The store notes whether any sequencer of a lane has a child. It knows already where this host has one. */
   children?: { hasOwn(lane: string): boolean; note(lane: string, hasChild: boolean): Promise<void> };
   /** Absent: the host takes no part in automatic recovery. */
@@ -120,6 +123,15 @@ export interface HostPorts extends LanePorts {
   supervisor?: Supervisor;
   /** The share of the time since the last call in which the event loop had work, 0 to 1. */
   utilization?(): number;
+}
+
+/** The host's store, as removed and purged lanes need it. */
+export interface RemovalStore {
+  readonly tombstones: TombstoneReader;
+  /** The copy of the registry without any tombstone. */
+  registryBlob(): RegistryCopy | undefined;
+  /** The marked lanes whose data is not deleted yet. */
+  erasing(): string[];
 }
 
 /** The host's store, as the roster needs it (protocol/roster.ts). */

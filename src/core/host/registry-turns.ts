@@ -1,16 +1,14 @@
 // When a host reads the lane registry, and what it logs of it. Each reading also gives the nodes the entries that they
 // lack (fleet/keep-registry.ts).
 import type { SeqError } from '../base/errors.js';
-import { entriesOf, entryText, mergeLanes, type Lanes } from '../fleet/entries.js';
-import { clusterIdOf } from '../format/generation.js';
-import { LIST_WAS_LOST } from '../format/process-lane.js';
+import type { Lanes } from '../fleet/entries.js';
 import { keepRegistry, remembersWhole } from '../fleet/keep-registry.js';
 import type { RegistryNodes } from '../fleet/registry.js';
 import { keepLocks } from '../nodes/keep-locks.js';
 import { pause } from '../nodes/pause.js';
 import type { Clock } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
-import type { HostPorts } from './ports.js';
+import type { StoredRegistry } from './registry/stored-registry.js';
 import type { HostLog } from '../base/log.js';
 
 /** After a change of a node, the registry is read at most this many times in quick succession. */
@@ -37,43 +35,19 @@ export class RegistryTurns {
   }
 }
 
-/** Keeps a copy of the registry in the host's store. A recovery reads it when all nodes have lost theirs. */
-export class RegistryCopier {
-  private kept: Lanes | null = null;
-
-  constructor(private readonly ports: Pick<HostPorts, 'cluster' | 'keepRegistry' | 'roster'>) {}
-
-  /**
-   * Adds the entries of the store's copy to a list that was lost once. The recovery may have done without this store,
-   * and its lanes would look as if they had never been added.
-   */
-  withLost(listed: Lanes): Lanes {
-    if (!listed.has(LIST_WAS_LOST) || this.kept?.has(LIST_WAS_LOST)) return listed;
-    const { cluster = '', entries = [] } = this.ports.roster?.folder().registry ?? {};
-    const isOurs = clusterIdOf(cluster) === clusterIdOf(this.ports.cluster.identity.cluster);
-    return mergeLanes([entriesOf(isOurs ? entries.filter(({ name }) => !listed.has(name)) : []), listed]);
-  }
-
-  keep(lanes: Lanes): void {
-    if (lanes === this.kept || lanes.size === 0) return;
-    this.kept = lanes;
-    const entries = [...lanes.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
-    // A disk that fails is reported by the lanes. The copy is tried again at the next reading.
-    this.ports
-      .keepRegistry?.({ cluster: this.ports.cluster.identity.cluster, entries })
-      .catch(() => (this.kept = null));
-  }
-}
-
 /** One reading. `known`: what this process has read before. Null: it cannot be read now, which is logged at `level`. */
 export async function keepAndTell(
-  at: RegistryNodes,
+  at: RegistryNodes & { cluster: string },
   known: Lanes,
+  stored: StoredRegistry,
   log: HostLog,
   level: 'debug' | 'warn',
 ): Promise<{ lanes: Lanes; whole: boolean } | null> {
   try {
-    const { registry, written } = await keepRegistry(at, known);
+    // The RemovalFollower restores removed names, by stricter rules.
+    const own = stored.usesTombstones ? new Map([...known].filter(([, { state }]) => state !== 'removed')) : known;
+    const { registry, written } = await keepRegistry(at, own, stored.scope(known));
+    stored.noteReading(registry, at.cluster);
     // The locks of `seq lock` count by the same incarnations, and so need the same care at the same moments.
     await keepLocks(
       [...registry.answers.values()].map(({ port }) => port),

@@ -230,7 +230,9 @@ export type NodeCall =
    * Without `fills` the node must remember the registry.
    */
   | { script: 'note_lanes'; version: string; entries: readonly LaneText[]; fills?: LanesFill }
-  | { script: 'read_lanes' }
+  /** `selector`: names with spaces between them, or a cursor (lua/read_lanes.lua). Without `part`: every entry. */
+  | { script: 'read_lanes'; part?: 'active' | 'named' | 'removed'; selector?: string }
+  | { script: 'report_purges'; id: string; text: string }
   /** Writes the post of the store `id`, unless that is '', and reads all posts (lua/post_roster.lua). */
   | {
       script: 'post_roster';
@@ -340,7 +342,16 @@ export interface CallResult {
    * `mark`: the incarnation that the registry of this node belongs to. `config`, `epoch`: by whom it is to be counted,
    * and whether the node can know it.
    */
-  read_lanes: { epoch: Epoch; config: string; mark: string; entries: LaneText[] };
+  read_lanes: {
+    epoch: Epoch;
+    config: string;
+    mark: string;
+    entries: LaneText[];
+    size: number;
+    last: string;
+    next: string;
+  };
+  report_purges: { reports: { id: string; text: string }[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;
   read_locks: LocksView;

@@ -40,15 +40,22 @@ interface Around {
   command: GivenStep;
 }
 
-export function removeText({ lanes }: RemovePlan): string {
-  return `remove ${lanes.length === 1 ? 'lane' : `${lanes.length} lanes:`} ${namesText(lanes.map(({ name }) => name))}`;
+const PURGE_EFFECTS = [
+  "every store deletes the lanes' blocks, keys, history and snapshots",
+  'backups drop the lanes at the next prune; a point-in-time restore loses them, even to a time before the purge',
+];
+
+export function removeText({ lanes, purge }: RemovePlan): string {
+  const subject = lanes.length === 1 ? 'lane' : `${lanes.length} lanes:`;
+  return `${purge ? 'remove and purge' : 'remove'} ${subject} ${namesText(lanes.map(({ name }) => name))}`;
 }
 
-export function removeEffect({ lanes }: RemovePlan): string[] {
+export function removeEffect({ lanes, purge }: RemovePlan): string[] {
   const blocks = lanes.reduce((sum, { height }) => sum + height, 0);
   const led = lanes.flatMap(({ name, leader }) => (leader === null ? [] : [`${name} by ${leader}`]));
   return [
-    `  ${blocks} blocks are deleted from the nodes; sequencers' stores keep their copies`,
+    `  ${blocks} blocks are deleted from the nodes${purge ? '' : "; sequencers' stores keep their copies"}`,
+    ...(purge ? PURGE_EFFECTS.map((effect) => `  ${effect}`) : []),
     '  the lane names cannot be reused',
     ...(led.length === 0
       ? []
@@ -59,20 +66,31 @@ export function removeEffect({ lanes }: RemovePlan): string[] {
   ];
 }
 
-export function removedResult({ plan, removed, warnings }: RemoveLanesDone, around: Around): Result {
-  const { lanes, digest } = plan;
+function purgeFacts(pendingStores: readonly string[]): [string, string][] {
+  const pending = `not deleted yet by ${pendingStores.join(', ')}; each store deletes the lanes while its sequencer runs`;
+  return [
+    ['stores', pendingStores.length === 0 ? 'deleted by every known store' : pending],
+    ['backups', 'the next prune drops the lanes'],
+  ];
+}
+
+export function removedResult({ plan, removed, pendingStores, warnings }: RemoveLanesDone, around: Around): Result {
+  const { lanes, digest, purge } = plan;
   return {
     data: {
       lanes: lanes.map(({ name, state, height, leader }) => ({ name, state, height, leader })),
       digest,
       removed: removed?.length ?? 0,
       dryRun: removed === null,
+      ...(purge && { purge }),
+      ...(pendingStores && { pendingStores }),
     },
-    warnings,
+    warnings: purge && removed === null ? PURGE_EFFECTS : warnings,
     facts: [
       removed === null
-        ? ['would remove', `${countText(lanes.length, 'lane')} (digest ${digest.slice(0, 8)})`]
-        : ['removed', countText(removed.length, 'lane')],
+        ? [purge ? 'would purge' : 'would remove', `${countText(lanes.length, 'lane')} (digest ${digest.slice(0, 8)})`]
+        : [purge ? 'purged' : 'removed', countText(removed.length, 'lane')],
+      ...(pendingStores ? purgeFacts(pendingStores) : []),
     ],
     tables: [
       {

@@ -26,6 +26,10 @@ export interface NodeKeys {
   events: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
+  /** Separates the registry's active entries from the removed ones. */
+  lane_index: string;
+  /** The sequencers' reports on purges. */
+  purges: string;
   /** The posts of the stores. They belong to no lane either. */
   roster: string;
   /** The leases of `seq lock`. They count by the admissions of the default lane. */
@@ -72,6 +76,8 @@ export function keysOf(lane: string): NodeKeys {
     terms: `${prefix}leader:terms`,
     events: `${prefix}ops:events`,
     lanes: 'seq:lanes',
+    lane_index: 'seq:lanes-index',
+    purges: 'seq:purges',
     roster: 'seq:roster',
     locks: 'seq:locks',
   };

@@ -336,7 +336,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   note_lanes: {
-    keys: [...BASE, 'lanes'],
+    keys: [...BASE, 'lanes', 'lane_index'],
     args: ['version', 'fills', 'marks', '…pairs'],
     build: ({ version, fills, entries }) => [
       version,
@@ -346,11 +346,20 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     ],
     parse: ([changed]) => ({ changed: whole(changed) }),
   },
+  report_purges: {
+    keys: ['admission', 'purges'],
+    args: ['id', 'text'],
+    build: (call) => [call.id, call.text],
+    parse: (reports) => ({ reports: [...record(reports)].map(([id, report]) => ({ id, text: text(report) })) }),
+  },
   read_lanes: {
-    keys: [...BASE, 'lanes'],
-    args: [],
-    build: () => [],
-    parse: ([epoch, config, mark, ...entries]) => ({
+    keys: [...BASE, 'lanes', 'lane_index'],
+    args: ['part', 'selector'],
+    build: ({ part, selector }) => [optional(part), optional(selector)],
+    parse: ([epoch, config, mark, size, last, next, ...entries]) => ({
+      size: whole(size),
+      last: text(last),
+      next: text(next),
       epoch: whole(epoch),
       config: text(config),
       mark: text(mark),

@@ -4,11 +4,15 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import { requireNewName } from '../operate/bootstrap-refusals.js';
-import { lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
+import { hasEnded, lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
 import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
 import { generationOf } from '../../format/generation.js';
-import { changeRoster } from '../edit-roster.js';
+import { levelOf } from '../../format/level.js';
+import { withSettings, type Configuration } from '../../protocol/configuration.js';
+import { settingsFrom } from '../../protocol/open-settings.js';
+import type { NodeView } from '../../protocol/types.js';
+import { changeRoster, readRoster, type RosterAt } from '../edit-roster.js';
 import { findLane, type FoundLane } from '../../nodes/find-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { inTurns } from '../../nodes/in-turns.js';
@@ -25,6 +29,8 @@ export interface AddLanesOptions extends RegistryNodes, Omit<MakeOptions, 'nodes
   names: readonly string[];
   operator: Operator;
   reason: string;
+  /** A lane whose removal has begun is refused. Otherwise it is opened again. */
+  refusesClosed?: boolean;
   step: (doing: string) => void;
 }
 
@@ -45,15 +51,25 @@ const AT_ONCE = 16;
 /** Lanes that are made before they are listed. */
 const PIECE = 128;
 
+/** What a new lane takes from the default lane. Its producer is left open for its first leader to decide. */
+export async function newLaneDefaults(
+  at: RosterAt,
+  configuration: Configuration | null,
+  views: readonly NodeView[],
+): Promise<Pick<MakeOptions, 'settings' | 'roster'>> {
+  const settings = withSettings(configuration?.settings ?? settingsFrom({}), { producer: '', level: levelOf(views) });
+  return { settings, roster: settings.autoRecover ? (await readRoster(at)).roster : undefined };
+}
+
 export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> {
   const { names, random, operator, clock, command } = options;
   options.step('reading the lanes of the cluster');
   const registry = await registryFor(options);
   const { lanes: known, possible } = registry;
   refuseNewerEntries(registry, names);
-  const removed = names.filter(
-    (name) => known.get(name)?.state === 'removed' || possible.get(name)?.state === 'removed',
-  );
+  const isEnded = (entry: LaneEntry | undefined): boolean =>
+    options.refusesClosed ? hasEnded(entry) : entry?.state === 'removed';
+  const removed = names.filter((name) => isEnded(known.get(name)) || isEnded(possible.get(name)));
   if (removed.length > 0) throw laneRemoved(removed);
   const isListed = (name: string): boolean => known.get(name)?.state === 'open';
   const done = new Map<string, Added>();
@@ -123,11 +139,14 @@ async function missedChange(lane: string, options: AddLanesOptions): Promise<str
 /** The registry as it is read, or as an operator says that it goes on. */
 async function registryFor(options: AddLanesOptions): Promise<Registry> {
   const { dryRun, listWasLost, random, operator, clock } = options;
-  if (dryRun) return readRegistry(options);
-  if (!listWasLost || !isForgotten(await surveyRegistry(options))) return (await keepRegistry(options)).registry;
+  const scope = { part: 'named', names: options.names } as const;
+  if (dryRun) return readRegistry(options, scope);
+  if (!listWasLost || !isForgotten(await surveyRegistry(options, scope)))
+    return (await keepRegistry(options, new Map(), scope)).registry;
   options.changing('unknown', []);
   const mark = lostListEntry({ writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) });
-  return adoptRegistry(options, [mark]);
+  await adoptRegistry(options, [mark]);
+  return readRegistry(options, scope);
 }
 
 /** One record for all of them: its text has the first names and their number. */

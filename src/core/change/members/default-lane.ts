@@ -12,7 +12,7 @@ export class DefaultLaneNodes {
   /** `at`: the nodes as the process found them at its start, under `cluster`. */
   constructor(
     private at: LaneAccess & RegistryNodes,
-    private cluster: string,
+    public cluster: string,
   ) {}
 
   get now(): LaneAccess & RegistryNodes {

@@ -1,10 +1,14 @@
 // Removes lanes (`seq lane rm`), docs/decisions/0015: closes the entries, waits until no sequencer announces itself in
 // the lane, retires its data on the nodes so that nobody can lead it any more, and only then deletes its keys. The
-// entry stays, as removed. After an interruption the same command continues.
+// entry stays, as removed. A purge adds its mark in that last write. After an interruption the same command continues.
 import { createHash } from 'node:crypto';
-import { advice, seq, type GivenStep, type NextStep } from '../../base/steps.js';
+import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import { familyOf, isRetired } from '../../format/generation.js';
+import { clusterIdOf, clusterNamed, familyOf, isRetired } from '../../format/generation.js';
+import { requireLevel } from '../../format/level.js';
+import { LIST_WAS_LOST } from '../../format/process-lane.js';
+import { ANY_CHAIN, MARK_VERSION_STEP, PURGE_LEVEL } from '../../fleet/purge-mark.js';
+import { awaitPurge } from './await-purge.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
 import { nextVersion, refuseNewerEntries, type LaneEntry, type LaneState, type Lanes } from '../../fleet/entries.js';
@@ -14,16 +18,19 @@ import { namesText } from '../../base/names-text.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import { retireLane } from './retire-lane.js';
-import { changeLanes, readRegistry, type Registry, type RegistryNodes } from '../../fleet/registry.js';
+import { changeLanes, readRegistry, type RegistryNodes } from '../../fleet/registry.js';
 
 export interface RemovePlan {
   lanes: { name: string; state: LaneState; height: number; leader: string | null }[];
+  purge: boolean;
   digest: string;
 }
 
 export interface RemoveLanesOptions extends AwaitedChange, RegistryNodes, Pick<LaneAccess, 'openLaneNode'> {
   cluster: string;
   names: readonly string[];
+  /** Stores delete the lanes, too. `level` is the cluster's, and `deletionMs` the wait for running stores. */
+  purge?: { level: number; deletionMs: number };
   confirm: (plan: RemovePlan) => Promise<void>;
   command: GivenStep;
 }
@@ -32,27 +39,33 @@ export interface RemoveLanesDone {
   plan: RemovePlan;
   /** Null: a dry run. */
   removed: string[] | null;
+  /** False if the registry already had the requested state. */
+  changed: boolean;
+  /** After a purge, the sequencers whose stores have not reported the deletion. */
+  pendingStores?: string[];
   warnings: string[];
 }
 
 const AT_ONCE = 16;
-const POLL_MS = 250;
+const FIRST_POLL_MS = 25;
+const MAX_POLL_MS = 250;
 
 export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLanesDone> {
-  const { names, command } = options;
+  const { names, purge } = options;
   options.step('reading the lanes of the cluster');
-  const registry = await readRegistry(options);
+  const registry = await readRegistry(options, { part: 'named', names });
+  if (purge) requireLevel(Math.max(purge.level, registry.level), PURGE_LEVEL, 'purging a lane');
   const { lanes } = registry;
   refuseNewerEntries(registry, names);
-  const unknown = names.filter((name) => !lanes.has(name));
+  const unknown = names.filter((name) => !lanes.has(name) || name === LIST_WAS_LOST);
   if (unknown.length > 0) throw laneNotFound(unknown);
   options.step('reading the state of the lanes from every node');
   const probes = await inTurns(names, AT_ONCE, (name) => findLane(options, name));
-  const plan = planOf(names, lanes, probes, options.cluster);
-  if (options.dryRun) return { plan, removed: null, warnings: [] };
+  const plan = planOf(options, lanes, probes);
+  if (options.dryRun) return { plan, removed: null, changed: false, warnings: [] };
   await options.confirm(plan);
   options.changing('unknown', []);
-  await setState(options, (await keepRegistry(options)).registry, 'closed', [command]);
+  await setState(options, 'closed');
   options.changing(
     'some',
     options.nodes.map(({ id }) => id),
@@ -63,21 +76,37 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
     lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
   });
   const left = await inTurns(names, AT_ONCE, (name) => retireLane(options, name));
-  await setState(options, (await keepRegistry(options)).registry, 'removed', [command]);
-  const change = { what: 'lane rm', before: `${names.length} lanes`, after: namesText(names), outcome: 'removed' };
-  return { plan, removed: [...names], warnings: [...new Set(left.flat()), ...(await auditChange(options, change))] };
+  const marks = new Map(purge ? probes.map((found) => [found.lane, chainOf(found, options.cluster)]) : []);
+  const changed = await setState(options, 'removed', marks);
+  const outcome = purge ? 'purged' : 'removed';
+  const change = { what: 'lane rm', before: `${names.length} lanes`, after: namesText(names), outcome };
+  const warnings = [...new Set(left.flat()), ...(await auditChange(options, change))];
+  const done = { plan, removed: [...names], changed, warnings };
+  if (!purge) return done;
+  options.step('waiting for the stores to delete the lanes');
+  return { ...done, pendingStores: await awaitPurge(options, purge.deletionMs) };
 }
 
-function planOf(names: readonly string[], lanes: Lanes, probes: readonly FoundLane[], cluster: string): RemovePlan {
+/** Nodes that were emptied after the removal no longer know the lane's cluster id. */
+function chainOf(found: FoundLane, cluster: string): string {
+  const named = memberViews(found).map((view) => clusterNamed(view.cluster));
+  const chains = new Set(named.filter((one) => clusterIdOf(one) === clusterIdOf(cluster)).map(familyOf));
+  return chains.size === 1 ? [...chains][0]! : clusterIdOf(cluster) + ANY_CHAIN;
+}
+
+function planOf({ names, cluster, purge }: RemoveLanesOptions, lanes: Lanes, probes: readonly FoundLane[]): RemovePlan {
+  // A drill has production's cluster id but another generation, so its digest does not confirm a purge in production.
+  const subject = purge ? ['lane rm --purge', cluster] : ['lane rm', familyOf(cluster)];
   return {
     lanes: names.map((name, at) => {
       const views = memberViews(probes[at]!);
       const leader = views.flatMap((view) => view.sequencers).find(({ role }) => role === 'leader');
       return { name, state: lanes.get(name)!.state, height: heightOf(probes[at]!), leader: leader?.id ?? null };
     }),
+    purge: purge !== undefined,
     // A lane that is led grows: its height is no part of the plan.
     digest: createHash('sha256')
-      .update(JSON.stringify(['lane rm', familyOf(cluster), [...names].sort()]))
+      .update(JSON.stringify([...subject, [...names].sort()]))
       .digest('hex')
       .slice(0, 16),
   };
@@ -87,38 +116,34 @@ function heightOf(found: FoundLane): number {
   return Math.max(0, ...memberViews(found).map((view) => (isRetired(view) ? 0 : view.head)));
 }
 
-/** Lanes that have that state, or went on to the next one, are left as they are. */
+/** Lanes that have that state, or went on to the next one, are left as they are. Returns whether any has changed. */
 async function setState(
   options: RemoveLanesOptions,
-  registry: Registry,
   state: 'closed' | 'removed',
-  next: readonly NextStep[],
-): Promise<void> {
-  const { names, random, operator, clock } = options;
-  const writer = random.hex(8);
+  marks: ReadonlyMap<string, string> = new Map(),
+): Promise<boolean> {
+  const { names, random, operator, clock, command } = options;
+  const { registry } = await keepRegistry(options, new Map(), { part: 'named', names });
+  const stamp = { writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) };
   const entries = names.flatMap((name): LaneEntry[] => {
     const known = registry.lanes.get(name);
-    if (known?.state === 'removed' || known?.state === state) return [];
-    return [
-      {
-        ...known,
-        name,
-        version: nextVersion(registry, name),
-        state,
-        writer,
-        by: operator.by,
-        atMs: Math.floor(clock.wall()),
-      },
-    ];
+    const needsMark = marks.has(name) && known?.purge === undefined;
+    if (!needsMark && (known?.state === 'removed' || known?.state === state)) return [];
+    const entry = { ...known, name, version: nextVersion(registry, name), state, ...stamp };
+    if (state === 'closed') return [entry];
+    // This entry outranks the mark of a concurrent purge, and must not erase it.
+    const purge = marks.get(name) ?? registry.highest.get(name)?.purge;
+    return [purge ? { ...entry, purge, version: entry.version + MARK_VERSION_STEP } : entry];
   });
-  if (entries.length > 0) await changeLanes(options, registry, entries, next);
+  if (entries.length > 0) await changeLanes(options, registry, entries, [command]);
+  return entries.length > 0;
 }
 
 async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
   const { names, clock, timeoutMs, command } = options;
   const endAt = clock.now() + timeoutMs;
   let open = [...names];
-  for (;;) {
+  for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
     options.step(`waiting for all sequencers to stop running ${namesText(open)}`);
     const present = await inTurns(open, AT_ONCE, async (name) => {
       const views = memberViews(await findLane(options, name));
@@ -141,7 +166,7 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
       });
     }
     open = inUse.map(({ name }) => name);
-    await sleep(options, POLL_MS);
+    await sleep(options, pollMs);
   }
 }
 

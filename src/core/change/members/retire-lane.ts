@@ -68,5 +68,8 @@ async function callOn(options: Options, lane: string, member: AskedNode, call: N
   const port = await options.openLaneNode({ cluster: named || options.cluster, lane }, member);
   const reply = await port.call(call, options.limitMs);
   await port.close();
-  return reply.outcome === 'accepted' ? undefined : describeReply(reply);
+  if (reply.outcome === 'accepted') return undefined;
+  // A concurrent removal of the same lane may have retired the node first.
+  const actual = reply.outcome === 'refused' && reply.reason === 'WRONG_CLUSTER' ? (reply.detail.actual ?? '') : '';
+  return isRetired({ cluster: actual }) && clusterNamed(actual) === named ? undefined : describeReply(reply);
 }

@@ -7,7 +7,14 @@ import { lostListEntry, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry } from '../../fleet/keep-registry.js';
 import type { LaneOutcome } from '../members/every-lane.js';
 import { findLane, openFound, type LaneAccess } from '../../nodes/find-lane.js';
-import { changeLanes, isForgotten, surveyRegistry, type Registry, type RegistryNodes } from '../../fleet/registry.js';
+import {
+  changeLanes,
+  isForgotten,
+  readRegistry,
+  surveyRegistry,
+  type Registry,
+  type RegistryNodes,
+} from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';
 import type { Operator } from '../../nodes/audit-record.js';
 import { LIST_WAS_LOST } from '../../format/process-lane.js';
@@ -17,6 +24,8 @@ import type { KnownLanes } from './known-lanes.js';
 
 type Outcome = LaneOutcome<Exclude<RecoveryDecision, { outcome: 'impossible' }>>;
 type Stamp = Pick<LaneEntry, 'writer' | 'by' | 'atMs'>;
+
+const LOOKUP_SIZE = 1000;
 
 interface RelistOptions {
   knownLanes: KnownLanes;
@@ -86,8 +95,13 @@ function entriesFor(lanes: readonly Outcome[], cluster: string, knownLanes: Know
 
 /** A store that was missing in an earlier recovery brings its lanes now. */
 async function addToLostList(at: RegistryNodes, registry: Registry, entries: readonly LaneEntry[]): Promise<void> {
-  const missing = entries.filter(({ name }) => !registry.highest.has(name));
-  if (registry.lanes.has(LIST_WAS_LOST) && missing.length > 0) await changeLanes(at, registry, missing, []);
+  if (!registry.lanes.has(LIST_WAS_LOST)) return;
+  for (let from = 0; from < entries.length; from += LOOKUP_SIZE) {
+    const page = entries.slice(from, from + LOOKUP_SIZE);
+    const listed = await readRegistry(at, { part: 'named', names: page.map(({ name }) => name) });
+    const missing = page.filter(({ name }) => !listed.highest.has(name));
+    if (missing.length > 0) await changeLanes(at, listed, missing, []);
+  }
 }
 
 async function withRegistry<T>(

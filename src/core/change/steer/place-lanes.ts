@@ -50,7 +50,7 @@ const POLL_MS = 200;
 export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promise<Placed> {
   const { dryRun } = options;
   options.step('reading the lanes and the running sequencers');
-  const registry = await readRegistry(options);
+  const registry = await readRegistry(options, { part: 'active', names: 'names' in wish ? wish.names : [] });
   const entries = entriesMeant(wish, registry.lanes, options);
   const processes = liveProcesses(await requireProcessViews(options));
   const leads = await readLeads(

@@ -67,6 +67,7 @@ export class KnownProcesses {
   takeLanes(lanes: Lanes): void {
     if (lanes === this.lanes) return;
     this.lanes = lanes;
+    for (const lane of this.orders.keys()) if (!lanes.has(lane)) this.orders.delete(lane);
     const places = [...lanes.values()].flatMap(({ name, place }) => (place ? `${name} ${place.on}` : []));
     if (this.note('places', places)) this.orders.clear();
   }

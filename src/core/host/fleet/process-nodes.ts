@@ -13,6 +13,8 @@ export interface ProcessNodesOptions {
   home(): readonly NodePort[];
   /** The server of this node, opened in PROCESS_LANE. */
   processPort(node: NodePort): NodePort;
+  /** A node has published that the lane registry has changed. */
+  registryHint?(): void;
 }
 
 export class ProcessNodes {
@@ -27,7 +29,14 @@ export class ProcessNodes {
   use(nodes: readonly NodePort[]): void {
     const usedAt = this.options.clock.now();
     for (const node of nodes)
-      this.byUrl.set(node.url, { port: this.byUrl.get(node.url)?.port ?? this.options.processPort(node), usedAt });
+      this.byUrl.set(node.url, { port: this.byUrl.get(node.url)?.port ?? this.open(node), usedAt });
+  }
+
+  private open(node: NodePort): NodePort {
+    const { processPort, registryHint } = this.options;
+    const port = processPort(node);
+    if (registryHint) port.onHint(registryHint);
+    return port;
   }
 
   /** What the servers that accepted the call answered. One that hangs delays nothing. */

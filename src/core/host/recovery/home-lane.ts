@@ -11,15 +11,15 @@ import {
   type LaneAccess,
   type NodeAt,
 } from '../../nodes/find-lane.js';
-import { entriesOf, entryText, mergeLanes } from '../../fleet/entries.js';
-import { isForgotten, surveyRegistry } from '../../fleet/registry.js';
+import { isForgotten, surveyRegistry, votersOf } from '../../fleet/registry.js';
 import { clusterIdOf, generationOf } from '../../format/generation.js';
 import { configurationText, parseConfiguration, quorumFor } from '../../protocol/configuration.js';
 import { mostOfLocks } from '../../protocol/fence.js';
 import { latestConfiguration } from '../../protocol/provenance.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import { isOn, type Roster } from '../../protocol/roster.js';
-import type { HostPorts, RosterStore } from '../ports.js';
+import type { HostPorts } from '../ports.js';
+import type { StoredRegistry } from '../registry/stored-registry.js';
 import { stateOf, type LaneState } from './survey.js';
 
 export class HomeLane {
@@ -30,8 +30,8 @@ export class HomeLane {
   /** `cluster`: its id. */
   constructor(
     private readonly cluster: string,
-    private readonly ports: HostPorts,
-    private readonly store: RosterStore,
+    ports: HostPorts,
+    private readonly stored: StoredRegistry,
     seeksNodes: boolean,
   ) {
     const { nodes, limitMs, openLaneNode } = ports.cluster;
@@ -92,14 +92,12 @@ export class HomeLane {
   async keepRegistry(): Promise<'kept' | 'unread' | 'forgotten' | 'lost'> {
     if (!this.isWhole) return this.state === 'lost' ? 'lost' : 'unread';
     const registry = await using(await openFound(this.access, this.found), (nodes) =>
-      surveyRegistry({ ...this.access, nodes }),
+      surveyRegistry({ ...this.access, nodes }, this.stored.scope()),
     );
-    if (![...registry.answers.values()].some(({ remembers }) => remembers))
-      return isForgotten(registry) ? 'forgotten' : 'unread';
-    const own = entriesOf(this.store.folder().registry?.entries ?? []);
-    const all = mergeLanes([registry.lanes, own]);
-    const entries = [...all.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
-    if (all !== own && all.size > 0) await this.ports.keepRegistry?.({ cluster: this.found.cluster, entries });
+    const voters = votersOf(registry).length;
+    if (voters === 0) return isForgotten(registry) ? 'forgotten' : 'unread';
+    if (voters >= quorumOf(registry.members)) this.stored.noteReading(registry, this.found.cluster);
+    await this.stored.merge(registry.lanes, this.found.cluster);
     return registry.answers.size >= quorumOf(registry.members) ? 'kept' : 'unread';
   }
 }

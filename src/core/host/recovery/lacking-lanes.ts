@@ -30,7 +30,8 @@ export class LackingLanes {
     this.checked = roster;
     this.lacking = names.filter((lane) => {
       const { height = 0, provenance } = heads.get(lane) ?? {};
-      return (listed.get(lane)?.state ?? 'open') === 'open' && lacksBlocks(leastOf(roster, lane), height, [provenance]);
+      const state = listed.get(lane)?.state ?? (folder.tombstones?.get(lane) ? 'removed' : 'open');
+      return state === 'open' && lacksBlocks(leastOf(roster, lane), height, [provenance]);
     });
     this.nextAt = this.clock.now() + this.lacking.length * HOST_TIMES.recovery.surveyLaneMs;
     return this.lacking;

@@ -80,7 +80,7 @@ export class RosterKeeper {
     const cluster = clusterIdOf(ports.cluster.identity.cluster);
     this.own = new OwnMembership(cluster, store, { name: settings.id, host: settings.hostname, random: ports.random });
     this.isNewcomer = this.own.isOutside;
-    this.home = new HomeLane(cluster, ports, store, settings.seeksNodes);
+    this.home = new HomeLane(cluster, ports, host.stored, settings.seeksNodes);
     this.posts = new RosterPosts(cluster, { limitMs: ports.cluster.limitMs, clock: ports.clock });
     this.lacking = new LackingLanes(store, ports.clock);
     this.review = new LaneReview(cluster, ports.clock);

@@ -5,6 +5,9 @@
 import { backoffMs } from '../../protocol/backoff.js';
 import { SeqError } from '../../base/errors.js';
 import { HOST_TIMES } from '../../base/times.js';
+import { withTombstones } from '../../base/tombstones.js';
+import type { FolderAtHand } from '../../change/recovery/read-store.js';
+import type { LaneText } from '../../protocol/types.js';
 import { findLane, memberViews, type FoundLane } from '../../nodes/find-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { inTurns } from '../../nodes/in-turns.js';
@@ -33,6 +36,8 @@ import { generationShown, leftBehind, stateOf } from './survey.js';
 
 /** What a lane's sequencer calls a node that answers and does not count. */
 const FORGETFUL: readonly string[] = ['pristine', 'wiped', 'restarted', 'damaged', 'admitting'];
+
+const MAX_POSTED_TOMBSTONES = 2000;
 
 export const NO_ROSTER =
   'this store does not have the list of stores for automatic recovery yet; start a sequencer that has run before';
@@ -156,7 +161,7 @@ export class Rounds {
       heads: checkedHeadsOf(store.folder(), call.lanes),
       done: false,
     };
-    const registry = call.lanes.includes('') ? (store.folder().registry?.entries ?? []) : [];
+    const registry = call.lanes.includes('') ? entriesToPost(store.folder(), call.lanes) : [];
     this.share = { call, answer: { ...answer, registry }, isCalled: true, answers: null, retryAt: 0 };
     this.doubts = new Map();
     const text =
@@ -233,7 +238,8 @@ export class Rounds {
     const found = await inTurns(names, LANES_AT_ONCE, (lane) => findLane(home.access, lane));
     const states = new Map(found.map((one) => [one.lane, stateOf(one, cluster, own.now.roster)]));
     // A recovery that was broken off at its very end has not given the nodes the list of lanes back.
-    if (registry === 'forgotten' && names.length > 1) states.set('', 'lost');
+    if (registry === 'forgotten' && (names.length > 1 || this.parts.store.folder().tombstones?.newest(1).length))
+      states.set('', 'lost');
     const now = ports.clock.now();
     const short = names.filter((lane) => states.get(lane) === 'short');
     this.shortSince = new Map(short.map((lane) => [lane, this.shortSince.get(lane) ?? now]));
@@ -298,6 +304,17 @@ export class Rounds {
       this.host.ports.log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' });
     this.told = text;
   }
+}
+
+/**
+ * A post must stay small. The recovering store has the older removed names itself, unless it was away for long. In
+ * that case the other stores write them back afterwards (registry/removal-follower.ts).
+ */
+function entriesToPost({ registry, tombstones }: FolderAtHand, lanes: readonly string[]): LaneText[] {
+  if (registry === undefined || tombstones === undefined) return registry?.entries ?? [];
+  const entries = registry.entries.filter(({ name, text }) => tombstones.get(name)?.text !== text);
+  const called = lanes.flatMap((lane) => tombstones.get(lane) ?? []);
+  return withTombstones({ ...registry, entries }, [...called, ...tombstones.newest(MAX_POSTED_TOMBSTONES)]).entries;
 }
 
 /** A store has joined or left since the answers were given, or holds something else of these lanes now. */

@@ -89,12 +89,12 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     const answering = nodes.filter(({ id }) => views.get(id)?.outcome === 'accepted');
     const asked = answering.length >= quorum ? answering : nodes;
     const [replies, scans] = await Promise.all([
-      tellAll(asked, (node) => node.call({ script: 'read_lanes' }, nodeTimeoutMs)),
+      tellAll(asked, (node) => node.call({ script: 'read_lanes', part: 'active' }, nodeTimeoutMs)),
       Promise.all(asked.map(async (node) => node.scanLanes?.(nodeTimeoutMs, MOST_KEYS_JUDGED))),
     ]);
     if (isScanPartial(scans, nodes.length)) this.hooks.onPartialScan(SCAN_INCOMPLETE);
     const hasKeysOfLanes = scans.some((scan) => scan?.outcome === 'accepted' && scan.value.names.length > 0);
-    const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.entries.length : null));
+    const counts = replies.map((reply) => (reply.outcome === 'accepted' ? reply.value.size : null));
     if (counts.every((count) => count === 0) && !hasKeysOfLanes) return null;
     const fleet = await (
       await import('./fleet.js')
