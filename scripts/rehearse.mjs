@@ -14,8 +14,9 @@ const files = readdirSync(join(root, 'src/commands'), { recursive: true })
   .map(String)
   .filter((file) => file.endsWith('.ts') && !LEFT_OUT.test(file));
 const ids = files.map((file) => file.replace(/(\/index)?\.ts$/, '').replaceAll('/', ':'));
+const stories = process.argv.includes('--purges') ? 'scenarios/purges/stories' : 'rehearsal/run';
 const contents = [
-  `import { rehearse } from './test/rehearsal/run.ts';`,
+  `import { rehearse } from './test/${stories}.ts';`,
   ...files.map((file, at) => `import command${at} from './src/commands/${file}';`),
   `process.exit(await rehearse(process.argv.slice(2), { ${ids.map((id, at) => `'${id}': command${at}`).join()} }));`,
 ].join('\n');

@@ -1,0 +1,104 @@
+// A fleet with the lanes `gone` and `live` on the rehearsal's stage, and what the stories of purges do to it.
+import assert from 'node:assert/strict';
+import type { Answer } from '../../rehearsal/answer.js';
+import { Ledger } from '../../rehearsal/ledger.js';
+import { Site, type Service } from '../../rehearsal/site.js';
+
+const PATIENCE_MS = 60_000;
+
+export class PurgeSite extends Site {
+  readonly ledger: Ledger = new Ledger(this);
+
+  async setUp(): Promise<void> {
+    for (const id of ['r1', 'r2', 'r3']) this.listed.set(id, await this.startServer(id));
+    await this.succeed('cluster', 'init', ...(this.deployment.autoRecover ? ['--auto-recover'] : []));
+    await this.succeed('lane', 'add', 'gone', 'live');
+    for (const duty of this.deployment.sequencers) await this.add(duty);
+    this.startAll();
+    for (const lane of ['gone', 'live']) await this.commit(lane);
+    await this.until('both stores have the lane', () => this.services.slice(0, 2).every((one) => this.holds(one)));
+  }
+
+  async succeed(...words: string[]): Promise<Answer> {
+    const answer = await this.type([...words, '-o', 'json']);
+    assert.equal(answer.exit, 0, `${words.join(' ')}: ${answer.text}`);
+    return answer;
+  }
+
+  /** The command with the digest of its dry run. */
+  async confirmed(...words: string[]): Promise<string[]> {
+    return [...words, '--confirm', String((await this.succeed(...words, '--dry-run')).data!['digest'])];
+  }
+
+  /** Returns the stores that have not deleted the lane. */
+  async purge(lane = 'gone'): Promise<unknown> {
+    return (await this.succeed(...(await this.confirmed('lane', 'rm', lane, '--purge')))).data!['pendingStores'];
+  }
+
+  /** Also checks that every earlier receipt of the lane still stands. */
+  async commit(lane: string): Promise<void> {
+    assert(await this.ledger.submit(lane, PATIENCE_MS, true), `${lane} does not commit`);
+  }
+
+  async until(what: string, holds: () => boolean | Promise<boolean>, everyMs = 200): Promise<void> {
+    for (const endAt = this.stage.now() + PATIENCE_MS; !(await holds()); await this.stage.sleep(everyMs))
+      assert(this.stage.now() < endAt, `timed out: ${what}`);
+  }
+
+  holds(service: Service): boolean {
+    return (this.headOf(service, 'gone') ?? 0) > 0;
+  }
+
+  hasMark({ dir }: Service): boolean {
+    return this.stage.readStore(dir)?.tombstones?.get('gone')?.purge !== undefined;
+  }
+
+  startAll(): void {
+    for (const service of this.services) this.start(service);
+  }
+
+  async killAll(): Promise<void> {
+    await Promise.all(this.services.map((service) => this.end(service, 'SIGKILL')));
+  }
+
+  /** Only the nodes start again. */
+  async cutPower(): Promise<void> {
+    await Promise.all([this.killAll(), ...this.members().map((name) => this.killServer(name))]);
+    for (const name of this.members()) await this.startServer(name);
+  }
+
+  async recover(from: readonly Service[]): Promise<void> {
+    const flags = ['--old-server-is-gone', 'r1,r2,r3'];
+    const words = await this.confirmed('cluster', 'recover', ...from.flatMap(({ dir }) => ['--store', dir]), ...flags);
+    await this.succeed(...words, '--accept-possible-loss');
+  }
+
+  async untilListed(): Promise<void> {
+    await this.until('the registry can be read', async () => (await this.ask(['lane', 'ls'])).exit === 0, 1000);
+  }
+
+  async expectNameTaken(lane = 'gone'): Promise<void> {
+    await this.untilListed();
+    assert.match((await this.type(['lane', 'add', lane])).text, /LANE_REMOVED/);
+  }
+
+  async expectPurged(): Promise<void> {
+    await this.until('every store has the mark', () => this.services.every((one) => this.hasMark(one)));
+    assert(!this.services.some((one) => this.holds(one)));
+    await this.expectNameTaken();
+    await this.commit('live');
+  }
+
+  /** A restore drill on spare servers that has purged `gone`. Its sequencer is stopped, and its nodes run. */
+  async drill(): Promise<PurgeSite> {
+    const drill = new PurgeSite(this.stage, this.deployment, (line) => this.note(line));
+    for (const id of this.listed.keys()) drill.listed.set(id, await drill.startServer(`spare-${id}`));
+    this.stage.copyStore(this.services[0]!.dir, (await drill.add({ lanes: '*' }, 'drill')).dir, 'restore');
+    await drill.recover(drill.services);
+    drill.startAll();
+    await drill.commit('gone');
+    assert.deepEqual(await drill.purge(), []);
+    await drill.killAll();
+    return drill;
+  }
+}

@@ -1,0 +1,227 @@
+// Purges with the shipped commands and hosts in virtual time: `npm run rehearse -- --purges [TEXT] [--verbose]` plays
+// the stories whose names contain TEXT.
+import assert from 'node:assert/strict';
+import { writeSync } from 'node:fs';
+import { captureOutput, type Commands } from '../../rehearsal/memory/commands.js';
+import { MemoryStage } from '../../rehearsal/memory/stage.js';
+import { useNoFiles } from '../../rehearsal/memory/time.js';
+import type { Deployment, Story } from '../../rehearsal/story.js';
+import type { MemoryNodeState } from '../../support/memory-node.js';
+import { PurgeSite } from './site.js';
+
+type PurgeStory = [name: string, deployment: Partial<Deployment>, play: (site: PurgeSite) => Promise<void>];
+
+const FLEET = { lanes: '*' };
+const DEPLOYMENT: Deployment = {
+  nodes: 3,
+  persistence: 'dumps',
+  autoRecover: true,
+  lanes: [],
+  ownLanes: [],
+  sequencers: [FLEET, FLEET],
+  initFlags: [],
+  runFlags: ['--eager'],
+  namesWindow: false,
+  fleetAloneMs: 0,
+  isSpread: true,
+  itemBytes: 16,
+};
+const SETTLE_MS = 8000;
+
+function statesOf({ stage }: PurgeSite, lane: string): MemoryNodeState[] {
+  return [...(stage as MemoryStage)['servers'].values()].map((server) => server.lane(lane).state);
+}
+
+const listing = (site: PurgeSite, word: string): number =>
+  statesOf(site, '').filter(({ lanes }) => lanes.get('gone')?.includes(word)).length;
+const retired = (site: PurgeSite): number =>
+  statesOf(site, 'gone').filter(({ record }) => record?.cluster.startsWith('retired:')).length;
+
+const STEPS: Record<string, (site: PurgeSite) => boolean> = {
+  'closed on one node': (site) => listing(site, ' closed ') > 0,
+  'closed on a quorum': (site) => listing(site, ' closed ') > 1,
+  'retired on one node': (site) => retired(site) > 0,
+  'retired on a quorum': (site) => retired(site) > 1,
+  'deleted on one node': (site) => statesOf(site, 'gone').some(({ entries }) => entries.length === 0),
+  'marked on one node': (site) => listing(site, ' purge=') > 0,
+  'marked on a quorum': (site) => listing(site, ' purge=') > 1,
+  'synced by one store': (site) => site.services.some((one) => site.hasMark(one)),
+};
+
+const interruptions = Object.entries(STEPS).flatMap(([step, isReached]) =>
+  (['a kill', 'a power cut', 'a power cut with old dumps'] as const).map((fault): PurgeStory => [
+    `${fault} when ${step}`,
+    {},
+    async (site) => {
+      if (fault === 'a power cut with old dumps') for (const name of site.members()) await site.stage.dump(name);
+      const command = site.launch(await site.confirmed('lane', 'rm', 'gone', '--purge'));
+      await site.until(step, () => isReached(site), step === 'synced by one store' ? 0.5 : 0.05);
+      command.signal('SIGKILL');
+      await (fault === 'a kill' ? site.killAll() : site.cutPower());
+      const isDurable = site.services.some((one) => site.hasMark(one));
+      const mayDelete = isDurable || listing(site, ' purge=') > 1;
+      site.startAll();
+      await site.commit('live');
+      await site.untilListed();
+      if (mayDelete) await site.expectPurged();
+      else
+        assert(
+          site.services.every((one) => site.holds(one)),
+          'a store has deleted the lane without a mark',
+        );
+      assert.deepEqual(await site.purge(), []);
+      await site.expectPurged();
+    },
+  ]),
+);
+
+const eitherWay = [true, false].flatMap((autoRecover): PurgeStory[] => [
+  [
+    `a store returns late, after a power cut (automatic recovery: ${autoRecover})`,
+    { autoRecover },
+    async (site) => {
+      await site.end(site.services[1]!, 'SIGTERM');
+      assert.deepEqual(await site.purge(), ['b']);
+      await site.cutPower();
+      if (!autoRecover) await site.recover(site.services);
+      site.startAll();
+      await site.expectPurged();
+    },
+  ],
+  [
+    `a drill's store is started on production (automatic recovery: ${autoRecover})`,
+    { autoRecover },
+    async (site) => {
+      const drill = await site.drill();
+      site.launch(drill.runWords(drill.services[0]!));
+      await site.stage.sleep(SETTLE_MS);
+      if (autoRecover) {
+        await site.cutPower();
+        site.launch(drill.runWords(drill.services[0]!));
+        await site.stage.sleep(SETTLE_MS);
+        site.startAll();
+      }
+      await site.commit('gone');
+      assert(!site.services.some((one) => site.hasMark(one)));
+    },
+  ],
+  [
+    `production's store is started on a drill, twice (automatic recovery: ${autoRecover})`,
+    { autoRecover },
+    async (site) => {
+      const drill = await site.drill();
+      const stray = site.services[1]!;
+      await site.end(stray, 'SIGTERM');
+      for (let start = 0; start < 2; start++) {
+        const running = drill.launch(site.runWords(stray));
+        await site.stage.sleep(SETTLE_MS);
+        running.signal('SIGKILL');
+        await running.ended;
+      }
+      assert(site.holds(stray) && !site.hasMark(stray));
+    },
+  ],
+]);
+
+const STORIES: PurgeStory[] = [
+  ...interruptions,
+  ...eitherWay,
+  [
+    'a plain removal deletes nothing, and is purged after the nodes have lost its records',
+    {},
+    async (site) => {
+      await site.succeed(...(await site.confirmed('lane', 'rm', 'gone')));
+      await site.cutPower();
+      site.startAll();
+      await site.expectNameTaken();
+      assert(site.services.every((one) => site.holds(one)));
+      assert.deepEqual(await site.purge(), []);
+      await site.expectPurged();
+    },
+  ],
+  [
+    'sequencers that do not run the lane, and a copy from before the purge',
+    {},
+    async (site) => {
+      const [a, b] = site.services;
+      await site.killAll();
+      a!.duty = { lane: '' };
+      b!.duty = { lane: 'live' };
+      site.startAll();
+      await site.commit('live');
+      site.stage.copyStore(a!.dir, (await site.add({ lanes: 'other' })).dir, 'copy');
+      assert.deepEqual(await site.purge(), []);
+      site.startAll();
+      await site.expectPurged();
+    },
+  ],
+  [
+    'no sequencer runs, so the purge is not reported as done',
+    {},
+    async (site) => {
+      await site.killAll();
+      assert.equal((await site.type(await site.confirmed('lane', 'rm', 'gone', '--purge'))).code, 'PARTIAL');
+      site.startAll();
+      await site.expectPurged();
+    },
+  ],
+  [
+    'one node misses the purge, and another is down when a store returns',
+    {},
+    async (site) => {
+      await site.stage.sleep(SETTLE_MS);
+      await site.end(site.services[1]!, 'SIGTERM');
+      await site.stage.dump('r3');
+      await site.killServer('r3');
+      assert.deepEqual(await site.purge(), ['b']);
+      await site.startServer('r3');
+      await site.succeed('wait', '--for', 'restart-safe', '--timeout', '60s');
+      await site.until('r3 has the mark', () => listing(site, ' purge=') === 3);
+      await site.stage.sleep(1000);
+      await site.killServer('r1');
+      site.startAll();
+      await site.expectPurged();
+    },
+  ],
+  [
+    'a recovery does without the only store that knows a purged name',
+    { autoRecover: false },
+    async (site) => {
+      const [a, b] = site.services;
+      await site.end(b!, 'SIGTERM');
+      await site.succeed('lane', 'add', 'brief');
+      await site.purge('brief');
+      await site.cutPower();
+      await site.recover([b!]);
+      site.start(a!);
+      await site.until('the name is restored', () => statesOf(site, '').every(({ lanes }) => lanes.has('brief')));
+      await site.expectNameTaken('brief');
+    },
+  ],
+];
+
+/** Returns the exit code. */
+export async function rehearse(args: string[], commands: Commands): Promise<number> {
+  const print = (line: string): void => void writeSync(1, `${line}\n`);
+  const tell = args.includes('--verbose') ? print : undefined;
+  const chosen = STORIES.filter(([name]) => name.includes(args.find((arg) => !arg.startsWith('--')) ?? ''));
+  captureOutput();
+  useNoFiles();
+  process.env = { ...process.env };
+  let failed = 0;
+  for (const story of chosen) {
+    const [name, own, play] = story;
+    const deployment = { ...DEPLOYMENT, ...own };
+    const stage = new MemoryStage({ seed: STORIES.indexOf(story), deployment } as Story, commands, tell);
+    const site = new PurgeSite(stage, deployment, tell);
+    try {
+      await stage.during(() => site.setUp().then(() => play(site)));
+      assert.equal(site.bug, undefined);
+    } catch (error) {
+      failed += 1;
+      print(`${name}: ${(error as Error).message}`);
+    }
+  }
+  print(`${chosen.length - failed} passed, ${failed} failed`);
+  return failed === 0 ? 0 : 1;
+}
