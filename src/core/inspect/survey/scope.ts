@@ -131,9 +131,15 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       0,
       coverage,
     );
-    const { verdict, reasonCode, reason, next } = survey.whole;
+    const { whole } = survey;
     // A lane with a warning commits. Harm to callers counts all the same, because a fleet's callers use these lanes.
-    const isSlight = verdict === 'WARN' && reasonCode !== 'DRAINING' && declarationOf(reasonCode)?.kind !== 'service';
+    const commits = whole.verdict === 'WARN' && whole.reasonCode !== 'DRAINING';
+    const harm = commits
+      ? [...whole.troubles, ...survey.findings].find((one) => declarationOf(one.reasonCode)?.kind === 'service')
+      : undefined;
+    const isSlight = commits && harm === undefined;
+    const { verdict, reasonCode, next } = harm ?? whole;
+    const reason = harm ? `${harm.name}: ${harm.reason}` : whole.reason;
     const state = own === 'OK' ? 'is healthy' : 'commits';
     const why = `the default lane ${state}, but the other lanes are ${verdict}; ${reason}`;
     const judgement = { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] };
