@@ -80,7 +80,8 @@ function summarizeLink(node: string, all: readonly Sample[]): NodeLink | undefin
 
 function measureServer(answered: readonly Sample[]): Pick<NodeLink, 'cpuPercent' | 'command' | 'commandPercent'> {
   const load = { cpuPercent: 0, command: '', commandPercent: 0 };
-  const [first, last] = [answered[0], answered.at(-1)];
+  const first = answered[0];
+  const last = answered.at(-1);
   if (!first || !last || last.at - first.at < MIN_MEASURED_MS) return load;
   const growth = (field: string): number =>
     Math.max(0, Number(last.server!.info[field]) - Number(first.server!.info[field] ?? 0)) || 0;

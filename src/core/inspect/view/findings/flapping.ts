@@ -65,6 +65,7 @@ function repeatedFailovers({ sequencers }: Facts): Observation[] {
 
 /** The series goes on until it has paused for twice its recent interval. `ages`: the newest first. */
 function isOngoing(ages: readonly number[]): boolean {
-  const [newestMs, oldestMs] = [ages[0]!, ages[ONGOING.failovers - 1] ?? Infinity];
+  const newestMs = ages[0]!;
+  const oldestMs = ages[ONGOING.failovers - 1] ?? Infinity;
   return oldestMs <= ONGOING.withinMs && newestMs <= Math.min(ONGOING.maxQuietMs, oldestMs - newestMs);
 }

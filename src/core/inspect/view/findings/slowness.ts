@@ -117,10 +117,7 @@ const FINDINGS = {
     explanation: {
       meaning: 'A sequencer is out of file descriptors. Its open connections work, but every new one is closed.',
       causes: ['the limit of open files (ulimit -n, LimitNOFILE) is too low', 'the host has reached fs.file-max'],
-      todo: [
-        HAND_OVER,
-        'raise the limit with `prlimit --pid PID --nofile=65536`, and in the definition of the service',
-      ],
+      todo: [HAND_OVER, 'raise the limit with `prlimit`, and in the definition of the service'],
     },
   },
   DISK_LOW: {
