@@ -144,6 +144,8 @@ export const LONG = {
   'test/rehearsal/rehearsal.test.ts': SEARCH,
   'test/sim/lanes/lanes.test.ts': SEARCH,
   'test/scenarios/fleet.test.ts': DETAILS,
+  'test/scenarios/purges.test.ts': DETAILS,
+  'test/integration/lanes-removed.test.ts': DETAILS,
   'test/scenarios/overload.test.ts': DETAILS,
   'test/integration/example-signer.test.ts': DETAILS,
   'test/scenarios/deploys.test.ts': DETAILS,
