@@ -2,8 +2,7 @@
 // to cut is decided by keep-plan.ts, and what must stay by needed-blocks.ts.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
-import type { ChainStore, Clock } from '../base/ports.js';
-import type { StoreFolder } from '../base/store-folder.js';
+import type { ChainStore, Clock, RegistryCopy } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
 import { parseEntry } from '../fleet/entries.js';
 import type { HostFacts } from '../format/presence.js';
@@ -29,7 +28,7 @@ export interface KeeperOptions {
   hasAllLanes(): boolean;
   /** Lanes of the store that do not run here. They count for its size, and are never trimmed. */
   dormantLanes(): number;
-  folder?: (() => Pick<StoreFolder, 'lanes' | 'registry'>) | undefined;
+  folder?: (() => { lanes: readonly string[]; registry: RegistryCopy | undefined }) | undefined;
   usedBytes(): number;
   fail(error: SeqError): void;
 }
