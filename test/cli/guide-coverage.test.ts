@@ -29,6 +29,7 @@ const DISK_RUNBOOKS = [
 const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['cli/runbooks', runbook(pages)],
   ['integration/disk-runbooks', runbook(diskPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)))],
+  ['integration/purge-runbook', script('docs/PURGE.md', 'Erase the remaining bytes')],
   ['long/fleet-pages', runbook([fleetPage])],
   ['cli/production-checklist', script('docs/PRODUCTION.md')],
   ['terminal/transcripts', transcript('README.md')],

@@ -7,6 +7,7 @@ import type { BackupSource, SourceChain } from '../../src/core/backup/source.js'
 import type { BackupTarget } from '../../src/core/backup/target.js';
 import { verifyBackup } from '../../src/core/backup/verify.js';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
+import type { Tombstone } from '../../src/core/base/tombstones.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
 import { DEFAULT_AGREED, configurationText } from '../../src/core/protocol/configuration.js';
 import { ChainMaker, keyed } from './blocks.js';
@@ -98,6 +99,12 @@ export class Lanes {
     const entries = this.names.filter(Boolean).map((name) => ({ name, text: '1 open ab at=1 by=me' }));
     return { chains, registry: entries.length === 0 ? undefined : { cluster: `${this.cluster}.1`, entries } };
   }
+}
+
+/** The lane was removed after 100 s. With `purge`, that chain of it was purged. */
+export function tombstoneOf(name: string, purge?: string): Tombstone {
+  if (purge === undefined) return { name, text: '3 removed ab at=100000 by=me' };
+  return { name, text: `4 removed ab at=100000 by=me purge=${purge}`, purge };
 }
 
 export const damagesIn = async (target: BackupTarget) =>

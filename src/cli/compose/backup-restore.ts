@@ -8,7 +8,7 @@ import { withFoundNotes } from '../../core/backup/lost-notes.js';
 import { asDamage, manifestIn } from '../../core/backup/prove-snapshots.js';
 import { readHistory } from '../../core/backup/read-history.js';
 import { headersAt, readChains } from '../../core/backup/read.js';
-import { lacksKeys, planRestore, registryAt, type PlannedLane } from '../../core/backup/restore-plan.js';
+import { lacksKeys, planRestore, registryAt, tombstonesAt, type PlannedLane } from '../../core/backup/restore-plan.js';
 import { keysRefused, restoreRefused, type AskedRestore } from '../../core/backup/restore-refusal.js';
 import { hashIn } from '../../core/backup/segments.js';
 import { BackedSnapshots, snapshotsAtOnce } from '../../core/backup/snapshots.js';
@@ -102,11 +102,12 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
   const hashes = new Map<string, Hash | undefined>();
   const refuse = async (damages: Damage[]): Promise<void> => {
     if (damages.length === 0) return;
-    const { chains } = await readCatalog(target, { lane: catalog.lane, cache: catalog.cache });
+    const { chains, tombstones } = await readCatalog(target, { lane: catalog.lane, cache: catalog.cache });
     const floors = new Map(chains.map((chain) => [chain.folder, chain.floor]));
     const isOvertaken = ({ chain }: PlannedLane): boolean =>
       damages.some(({ lane }) => lane === chain.lane) &&
-      (floorOf({ floor: floors.get(chain.folder) }) > floorOf(chain) ||
+      (tombstones.isPurged(chain.folder) ||
+        floorOf({ floor: floors.get(chain.folder) }) > floorOf(chain) ||
         floors.get(chain.folder)?.snapshot !== chain.floor?.snapshot);
     if (request.mayPlanAgain && lanes.some(isOvertaken)) throw new PlanAgain();
     if (request.acceptsMissingSnapshots === true && damages.every(({ snapshot }) => snapshot !== undefined))
@@ -124,6 +125,7 @@ function restoringOf(catalog: Catalog, lanes: PlannedLane[], request: Restore & 
       revision: chain.history.revision,
     })),
     registry: registryAt(catalog.registry, request.toTimeMs),
+    tombstones: tombstonesAt(catalog, request.toTimeMs),
     async *blocks(heads) {
       const wants = lanes.map(({ chain, first, height: to, snapshot }) => {
         const { height, hash } = heads.get(chain.lane)!;

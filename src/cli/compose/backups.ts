@@ -55,7 +55,7 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
       ...failure,
     };
   });
-  return { chains, registry: folder.registry };
+  return { chains, registry: folder.registry, tombstones: folder.tombstones };
 }
 
 function rangeOf(chain: {

@@ -80,7 +80,7 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
   ];
   return {
     data: { target, dryRun: apply !== undefined, ...counts, lanes },
-    verdict: ok(done),
+    verdict: ok(counts.purgedLanes ? `${done}; ${count(counts.purgedLanes, 'purged lane')} deleted` : done),
     tables: [
       { columns, rows: lanes.map((lane) => named({ ...lane, keptFor: lane.keptFor && KEPT_FOR[lane.keptFor] })) },
     ],

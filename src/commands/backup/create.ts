@@ -9,6 +9,7 @@ import { WATCH_FLAGS } from '../../cli/support/flags.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { BackupWriter } from '../../core/backup/save.js';
+import { hasTombstones } from '../../core/backup/source.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
 export default class BackupCreate extends BackupCommand {
@@ -51,7 +52,8 @@ export default class BackupCreate extends BackupCommand {
     const isDefault = flags.lane === 'default' && !source.chains.some(({ note }) => note.lane === 'default');
     const lane = isDefault ? '' : flags.lane;
     const chains = source.chains.filter(({ note }) => lane === undefined || note.lane === lane);
-    if (chains.length === 0) throw nothingToSave(flags.store ?? flags.http!, lane);
+    if (chains.length === 0 && (lane !== undefined || !hasTombstones(source)))
+      throw nothingToSave(flags.store ?? flags.http!, lane);
     this.step('writing the backup');
     this.changing();
     this.writer ??= new BackupWriter(systemClock, { repeats: flags.watch, takesTurns: flags['in-turns'] });

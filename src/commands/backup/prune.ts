@@ -15,7 +15,8 @@ import { withFlags } from '../../core/base/given-step.js';
 export default class BackupPrune extends BackupCommand {
   static override summary = 'Compact a backup, and optionally delete old blocks';
   static override description = [
-    'Compacts small files into larger ones. A file is deleted only after its replacement has been read back.',
+    'Compacts small files into larger ones. A file is deleted only after its replacement has been read back. ' +
+      'It also deletes the lanes that were removed with seq lane rm --purge.',
     'With --keep, it also deletes old blocks and snapshots, after asking for confirmation. For example, --keep ' +
       '90d keeps everything needed for a point-in-time restore within the last 90 days.',
     'It covers every lane, does not connect to a cluster, and is safe to run during backups, restores and other ' +

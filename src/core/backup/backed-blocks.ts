@@ -79,7 +79,8 @@ export class BackupReader {
   }
 
   private async list(folder: string): Promise<Surveyed | undefined> {
-    const { target, chains, cache } = await readCatalog(await this.target(), { lane: laneOfFolder(folder) });
+    const survey = { lane: laneOfFolder(folder), isLaneOpen: true };
+    const { target, chains, cache } = await readCatalog(await this.target(), survey);
     const chain = chains.find((one) => one.folder === folder && one.note !== undefined && headOf(one) > 0);
     const log = [...cache.logs.values()].find(({ record }) => record.chains.has(folder));
     this.forget(folder);

@@ -9,7 +9,7 @@ import { formatNewer } from '../format/newer.js';
 import { parseConfiguration } from '../protocol/configuration.js';
 import { eachAhead, fewAtOnce, readAhead } from './ahead.js';
 import { NO_CHAIN, isNewerNote, mergeStates, type ChainState } from './chain-state.js';
-import { backupNotFound, laneNotFound, type Damage } from './errors.js';
+import { backupNotFound, laneNotFound, lanePurged, type Damage } from './errors.js';
 import {
   BACKUP_FORMAT,
   REGISTRY_FOLDER,
@@ -43,6 +43,7 @@ import { listSegments, lowestStartFor } from './segments.js';
 import { SnapshotList } from './snapshot-list.js';
 import { SPARES_KEPT, isSpare, lastingPart, readSpares } from './spares.js';
 import { holdsAny, type BackupTarget, type ListedFile } from './target.js';
+import { BackedTombstones, isTombstoneFile } from './tombstones.js';
 
 /** A listing is no snapshot: beside a prune it may miss a file and its replacement. */
 const MOST_SURVEYS = 4;
@@ -53,7 +54,11 @@ export interface Catalog {
   lane: string | undefined;
   /** By lane. A lane that was made anew has several, in the order in which they were first saved. */
   chains: BackedChain[];
+  /** A removed lane that is not among `chains` may be only in `tombstones`. */
   registry: RegistryCopy | undefined;
+  tombstones: BackedTombstones;
+  /** The folders of purged chains that have files, or are in the newest record. They are not among `chains`. */
+  purged: string[];
   /** In layout 2. */
   log: RoundLog | undefined;
   hasMarker: boolean;
@@ -61,7 +66,7 @@ export interface Catalog {
   spares: ListedFile[];
   /** The target belongs to the first. One with blocks comes before one without, and then the earlier one. */
   clusters: { id: string; hasBlocks: boolean }[];
-  /** Of notes and of the newest rounds. `isHarmless`: another file says the same. */
+  /** Of notes and of the newest rounds. `isHarmless`: a restore can do without the file. */
   damages: (Damage & { isHarmless: boolean })[];
   /** In layout 1: the lanes of which the backup has once held blocks. */
   savedLanes: Set<string>;
@@ -70,7 +75,7 @@ export interface Catalog {
   /** All files that were listed. */
   files: number;
   /** What a later survey need not read again. */
-  cache: { notes: Map<string, ChainState | RegistryNote>; logs: Map<string, RoundLog> };
+  cache: { notes: Map<string, ChainState | RegistryNote>; logs: Map<string, RoundLog>; tombstones: BackedTombstones };
 }
 
 export interface Survey {
@@ -80,6 +85,8 @@ export interface Survey {
   readsAllNotes?: boolean;
   /** A writer loses nothing by missing a lane's newest segments: it writes them again. */
   isWriter?: boolean;
+  /** The caller runs the lane, so it need not read the tombstones. */
+  isLaneOpen?: boolean;
   cache?: Catalog['cache'] | undefined;
 }
 
@@ -107,6 +114,8 @@ export async function requireCatalog(target: BackupTarget, survey: Survey = {}):
   const catalog = await readCatalog(target, survey);
   if (catalog.chains.length > 0 || catalog.damages.length > 0 || catalog.savedLanes.has(lane ?? DEFAULT_LANE))
     return catalog;
+  if (lane === undefined && catalog.tombstones.count > 0) return catalog;
+  if (lane !== undefined && catalog.tombstones.get(lane)?.purge !== undefined) throw lanePurged(target.name, lane);
   // Tables show the default lane under this name.
   if (lane === 'default') return requireCatalog(target, { ...survey, lane: DEFAULT_LANE });
   const hasOthers = lane !== undefined && (catalog.log !== undefined || (await holdsAny(target, `${ROOT}/`)));
@@ -148,7 +157,13 @@ export function addSegment(chain: BackedChain, file: SegmentFile): void {
 }
 
 async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog> {
-  const { lane, cache = { notes: new Map(), logs: new Map<string, RoundLog>() } } = survey;
+  const { lane } = survey;
+  const cache: Catalog['cache'] = survey.cache ?? {
+    notes: new Map(),
+    logs: new Map(),
+    tombstones: new BackedTombstones(),
+  };
+  const { tombstones } = cache;
   // The rounds come first. What their record names was written before it, so the listing of the lanes has it.
   const logs = await surveyRounds(target, cache.logs);
   const chains = new Map<string, BackedChain>();
@@ -166,6 +181,10 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   for (const [folder, state] of spared.flatMap((record) => [...record.chains]))
     if (lane === undefined || laneOfFolder(folder) === lane)
       chains.set(folder, withSpare(chains.get(folder) ?? newChain(folder), state));
+  const ofTombstones = survey.isLaneOpen ? [] : await loadTombstones(target, tombstones, listed.tombstones, logs);
+  const purged = [...chains.keys()].filter((folder) => tombstones.isPurged(folder));
+  for (const folder of purged) chains.delete(folder);
+  listed.notes = listed.notes.filter(({ folder }) => folder === REGISTRY_FOLDER || chains.has(folder));
   const recorded = new Set([...chains.values()].filter(({ note }) => note !== undefined).map(({ folder }) => folder));
   const hasRegistry = [...logs.values()].some(({ record }) => record.registry);
   const isNew = ({ folder, name }: NoteFile): boolean =>
@@ -197,15 +216,21 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
   );
   const own: RegistryNote[] = registries.filter(({ cluster }) => clusterIdOf(cluster) === ownerId);
   const savedLanes = new Set(own.flatMap(({ saved = [] }) => saved).filter((one) => one === (lane ?? one)));
+  for (const saved of savedLanes) if (tombstones.get(saved)?.purge !== undefined) savedLanes.delete(saved);
+  // A backup whose chains were all purged still belongs to its cluster.
+  if (clusters.length === 0 && tombstones.count > 0 && ownerId) clusters.push({ id: ownerId, hasBlocks: true });
+  const registry = own
+    .map(({ cluster, entries }) => ({ cluster, entries }))
+    .reduce<Catalog['registry']>(mergeRegistries, undefined);
   const catalog: Catalog = {
     target,
     lane,
     chains: [...chains.values()]
       .filter(({ note }) => note === undefined || !isClaimOnly(clusterIdOf(note.cluster)))
       .sort((a, b) => a.lane.localeCompare(b.lane) || a.begunAtMs - b.begunAtMs),
-    registry: own
-      .map(({ cluster, entries }) => ({ cluster, entries }))
-      .reduce<Catalog['registry']>(mergeRegistries, undefined),
+    registry: tombstones.trimRegistry(registry, chains.keys()),
+    tombstones,
+    purged,
     log,
     hasMarker: listed.hasMarker,
     spares: listed.spares,
@@ -222,14 +247,30 @@ async function surveyOnce(target: BackupTarget, survey: Survey): Promise<Catalog
     savedLanes,
     loneNotes: notes.lone,
     files: [...logs.values()].reduce((sum, { surveyed }) => sum + surveyed.files, listed.files),
-    cache: { notes: notes.read, logs },
+    cache: { notes: notes.read, logs, tombstones },
   };
   for (const damage of spares.damaged)
     catalog.damages.push({ lane: DEFAULT_LANE, range: null, of: 'round', ...damage, isHarmless: true });
-  catalog.damages.push(...damagesOfRounds(catalog));
+  catalog.damages.push(...damagesOfRounds(catalog), ...ofTombstones);
   for (const [lost, why] of lostLanes(catalog))
     catalog.damages.push({ lane: lost, range: null, of: 'lane', file: null, why, isHarmless: false });
   return catalog;
+}
+
+/** No other lane depends on a tombstone, so a lost one stops no restore. */
+async function loadTombstones(
+  target: BackupTarget,
+  tombstones: BackedTombstones,
+  files: readonly ListedFile[],
+  logs: ReadonlyMap<string, RoundLog>,
+): Promise<Catalog['damages']> {
+  const damaged: Pick<Damage, 'file' | 'why'>[] = await tombstones.load(target, files);
+  if ([...logs.values()].some(({ record }) => (record.tombstones ?? 0) > tombstones.count))
+    damaged.push({
+      file: null,
+      why: 'a list of removed lanes is missing, so a restore does not know of their removal',
+    });
+  return damaged.map((damage) => ({ lane: DEFAULT_LANE, range: null, of: 'round', ...damage, isHarmless: true }));
 }
 
 /** A writer may have added blocks and their snapshot since the rounds were listed, so those are looked at again. */
@@ -315,7 +356,13 @@ async function surveyRounds(target: BackupTarget, known: Map<string, RoundLog>):
 
 /** Adds what it finds to `chains`. */
 async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<string, BackedChain>) {
-  const found = { files: 0, hasMarker: false, notes: [] as NoteFile[], spares: [] as ListedFile[] };
+  const found = {
+    files: 0,
+    hasMarker: false,
+    notes: [] as NoteFile[],
+    spares: [] as ListedFile[],
+    tombstones: [] as ListedFile[],
+  };
   let snapshot: { folder: string; id: string; bytes: number } | undefined;
   /** The files of a snapshot are listed together, and its index comes last. */
   const addSnapshotPart = ({ snapshots }: BackedChain, { folder, id, bytes, isIndex }: SnapshotPart): void => {
@@ -328,6 +375,7 @@ async function listLanes(target: BackupTarget, prefixes: string[], chains: Map<s
       const file = fileOf(listed);
       if (listed.name === ROUNDS_MARKER) found.hasMarker = true;
       else if (isSpare(listed.name)) found.spares = [...found.spares, listed].slice(-SPARES_KEPT);
+      else if (isTombstoneFile(listed.name)) found.tombstones.push(listed);
       else if (file === undefined) continue;
       found.files++;
       if (file?.kind === 'note') found.notes.push(file);

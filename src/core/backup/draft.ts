@@ -2,6 +2,8 @@
 // the target with `publish`: as one round in layout 2, and as notes in layout 1. After a failure the catalog says more
 // than the target, and must be dropped.
 import type { Clock, RegistryCopy } from '../base/ports.js';
+import type { Tombstone } from '../base/tombstones.js';
+import { parseEntry } from '../fleet/entries.js';
 import { mergeWindows, windowsEndedBy } from '../format/earlier-windows.js';
 import { clusterIdOf } from '../format/generation.js';
 import { eachAhead, fewAtOnce } from './ahead.js';
@@ -10,8 +12,9 @@ import { NO_CHAIN, isNewerNote, mergeStates, type Beginning, type ChainState, ty
 import { REGISTRY_FOLDER, SEGMENT_BYTES, chainFolder, type NewFile } from './files.js';
 import { headOf, type BackedChain } from './holdings.js';
 import { beginningNote, encodeNote, floorNote, mergeRegistries } from './notes.js';
+import type { Origin } from './origin.js';
 import { addRange, gapsIn, union } from './ranges.js';
-import { NO_RECORD, type RoundPart, type RoundRecord } from './rounds.js';
+import { NO_RECORD, mergeRecords, type RoundPart, type RoundRecord } from './rounds.js';
 import type { SourceChain } from './source.js';
 import { encodeSpare } from './spares.js';
 
@@ -25,6 +28,8 @@ export interface DraftOptions {
 export class Draft {
   /** The name of the last round that it has written. */
   published: string | undefined;
+  /** It goes into the next round, and causes none. */
+  origin: Origin | undefined;
   private readonly chains: Map<string, BackedChain>;
   private notes: { folder: string; note: object }[] = [];
   private parts: RoundPart[] = [];
@@ -91,10 +96,23 @@ export class Draft {
     this.isChanged = true;
   }
 
+  /** Writes them at once, so that they are durable before a round leaves out the entries that they replace. */
+  async addTombstones(added: readonly Tombstone[]): Promise<void> {
+    if (added.length === 0) return;
+    const { catalog, chains } = this;
+    await catalog.tombstones.add(added, this.options.write);
+    for (const folder of chains.keys()) if (catalog.tombstones.isPurged(folder)) chains.delete(folder);
+    catalog.chains = catalog.chains.filter(({ folder }) => chains.has(folder));
+    catalog.registry = this.trimmed(catalog.registry);
+    this.touch();
+  }
+
   /** In layout 1 the note of the list also says which lanes have blocks, so that a lost one is noticed. */
   keepRegistry(other: RegistryCopy | undefined): void {
     const { catalog } = this;
-    const registry = mergeRegistries(catalog.registry, other);
+    // A purge mark enters a backup only as a tombstone, whose origin is checked.
+    const entries = other?.entries.filter((entry) => parseEntry(entry)?.purge === undefined) ?? [];
+    const registry = mergeRegistries(catalog.registry, other && this.trimmed({ cluster: other.cluster, entries }));
     const added = catalog.log
       ? []
       : catalog.chains.filter((chain) => headOf(chain) > 0 && !catalog.savedLanes.has(chain.lane));
@@ -119,7 +137,7 @@ export class Draft {
   }
 
   async publish(): Promise<void> {
-    const { log, target, registry } = this.catalog;
+    const { log, target, registry, tombstones } = this.catalog;
     const { notes, parts, isChanged } = this;
     const needsSpare = this.needsSpare || notes.length > 0;
     this.needsSpare = false;
@@ -136,7 +154,8 @@ export class Draft {
       const isOwn = ({ note }: BackedChain): boolean =>
         note !== undefined && this.options.clusters.includes(clusterIdOf(note.cluster));
       const chains = new Map([...this.chains].filter(([, chain]) => isOwn(chain)));
-      const record = { ...NO_RECORD, chains, registry, keptFrom: this.keptFrom };
+      const changes = { ...NO_RECORD, chains, registry, origin: this.origin, keptFrom: this.keptFrom };
+      const record = tombstones.trimRecord(mergeRecords(log.record, changes));
       this.published = (await log.append(record, parts, this.options.write)).name;
       // The next round must not take a number that others have long passed.
       if (await log.refresh()) this.absorb(log.record);
@@ -148,6 +167,7 @@ export class Draft {
   absorb(record: RoundRecord): boolean {
     let isPlain = true;
     for (const [folder, state] of record.chains) {
+      if (this.catalog.tombstones.isPurged(folder)) continue;
       const chain = this.chain(folder);
       const merged = mergeStates(chain, state);
       const known = new Set(chain.begins.map(({ first }) => first));
@@ -164,8 +184,12 @@ export class Draft {
       }
       Object.assign(chain, merged);
     }
-    this.catalog.registry = mergeRegistries(this.catalog.registry, record.registry);
+    this.catalog.registry = mergeRegistries(this.catalog.registry, this.trimmed(record.registry));
     return isPlain;
+  }
+
+  private trimmed(registry: RegistryCopy | undefined): RegistryCopy | undefined {
+    return this.catalog.tombstones.trimRegistry(registry, this.chains.keys());
   }
 
   private nowMs(): number {

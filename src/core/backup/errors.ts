@@ -1,7 +1,7 @@
 // The errors of backups. A backup that is refused is not changed.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { advice, blank, seq, type NextStep } from '../base/steps.js';
-import { SeqError } from '../base/errors.js';
+import { amended, SeqError } from '../base/errors.js';
 import type { Height } from '../protocol/types.js';
 
 export const laneName = (lane: string): string => (lane === DEFAULT_LANE ? 'the default lane' : `lane ${lane}`);
@@ -176,6 +176,10 @@ export function laneNotFound(target: string, lane: string): SeqError {
     changed: 'nothing',
     next: [advice("run seq backup ls without --lane to list the backup's lanes")],
   });
+}
+
+export function lanePurged(target: string, lane: string): SeqError {
+  return amended(laneNotFound(target, lane), { why: 'the lane was deleted with seq lane rm --purge' });
 }
 
 export function snapshotNotRestored(store: string, lane: string, cause: Error): SeqError {

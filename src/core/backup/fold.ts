@@ -4,7 +4,7 @@ import type { CommittedBlock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import { eachAhead, fewAtOnce } from './ahead.js';
 import type { Draft } from './draft.js';
-import { SEGMENT_BYTES, type NewFile } from './files.js';
+import { SEGMENT_BYTES, laneOfFolder, type NewFile } from './files.js';
 import { historyFile, spanOf } from './history.js';
 import type { Pruning } from './pruning.js';
 import type { Range } from './ranges.js';
@@ -99,8 +99,8 @@ class LaneFiles {
 
 interface Folding {
   pruning: Pruning;
-  /** By folder: the parts below this height are dropped. */
-  floors: ReadonlyMap<string, Height>;
+  /** The parts of a chain below this height are dropped. */
+  floorIn(folder: string): Height;
 }
 
 /** Takes the rounds up to the catalog's newest. Writers may add others meanwhile. */
@@ -121,7 +121,7 @@ export async function foldRounds(draft: Draft, log: RoundLog, folding: Folding):
 async function foldSome(
   draft: Draft,
   log: RoundLog,
-  { files, pruning, floors }: Folding & { files: RoundFile[] },
+  { files, pruning, floorIn }: Folding & { files: RoundFile[] },
 ): Promise<void> {
   const lanes = new LaneFiles(pruning);
   const folded: RoundFile[] = [];
@@ -129,10 +129,12 @@ async function foldSome(
   let latest: { file: RoundFile; round: Round } | undefined;
   for await (const { file, round } of log.read(files)) {
     pruning.step();
-    const why = typeof round === 'string' ? round : addParts(floors, lanes, round);
+    const why = typeof round === 'string' ? round : addParts(floorIn, lanes, round);
     if (why !== undefined && why !== GONE)
       pruning.damages.push({ lane: '', range: null, of: 'round', file: file.name, why });
     if (typeof round === 'string' || why !== undefined) continue;
+    for (const { folder } of round.parts)
+      if (draft.catalog.tombstones.isPurged(folder)) pruning.purgedLanes.add(laneOfFolder(folder));
     // Only a round that shares its number, or was left over, may be unknown to the later ones.
     if (latest && (latest.file.number === file.number || latest.file.number === folded.at(-2)?.number))
       record = mergeRecords(record, latest.round.record());
@@ -147,6 +149,7 @@ async function foldSome(
   if (await log.refresh()) draft.absorb(log.record);
   // What a lost round held now counts as filed, too. So it stays missing, until a writer puts it back.
   for (const [folder, state] of mergeRecords(record, latest.round.record()).chains) {
+    if (draft.catalog.tombstones.isPurged(folder)) continue;
     const blocks = { ...state.blocks, filedTo: state.blocks.last };
     const history = { ...state.history, filedTo: state.history.last };
     draft.update(draft.chain(folder), { ...state, blocks, history, child: state.child === 'yes' ? 'yes' : undefined });
@@ -159,9 +162,9 @@ async function foldSome(
 }
 
 /** What is wrong with the round, if anything. */
-function addParts(floors: Folding['floors'], lanes: LaneFiles, { parts }: Round): string | undefined {
+function addParts(floorIn: Folding['floorIn'], lanes: LaneFiles, { parts }: Round): string | undefined {
   for (const part of parts) {
-    if (part.to < (floors.get(part.folder) ?? 1)) continue;
+    if (part.to < floorIn(part.folder)) continue;
     if (part.track === 'history') lanes.addHistory(part);
     else {
       const blocks = decodeBlocks(part, part.plain);

@@ -15,7 +15,7 @@ import { addRange, gapsIn, type Range } from './ranges.js';
 import { RoundLog } from './round-log.js';
 import { roundsFolder } from './rounds.js';
 import { listSegments } from './segments.js';
-import type { BackupSource } from './source.js';
+import { hasTombstones, type BackupSource } from './source.js';
 import type { BackupTarget } from './target.js';
 
 const FILES_IN_PAGE = 1000;
@@ -41,7 +41,7 @@ export class Lookout {
     target: BackupTarget,
     source: BackupSource,
   ): Promise<{ draft: Draft; isSurveyed: boolean; warnings: string[] }> {
-    const clusters = [...new Set(source.chains.map(({ note }) => clusterIdOf(note.cluster)))].sort();
+    const clusters = [...new Set(clusterIdsOf(source))].sort();
     const options: DraftOptions = {
       clock: this.clock,
       clusters,
@@ -82,12 +82,18 @@ export class Lookout {
     this.cache = catalog.cache;
     this.roundsToSurvey = Math.ceil(catalog.files / FILES_IN_PAGE);
     if (catalog.log === undefined && (catalog.hasMarker || mayUseRounds(catalog, source)))
-      catalog.log = new RoundLog(target, roundsFolder(clusterIdOf(source.chains[0]!.note.cluster)));
+      catalog.log = new RoundLog(target, roundsFolder(clusterIdsOf(source)[0]!));
     // Layout 1 records no snapshot, so only this writer's cache spares it a look at each lane's in each round.
     const snapshots = new Map(earlier?.chains.map(({ folder, snapshot }) => [folder, snapshot]));
     if (catalog.log === undefined) for (const chain of catalog.chains) chain.snapshot = snapshots.get(chain.folder);
     return catalog;
   }
+}
+
+/** A store whose chains were all purged still has its registry. */
+function clusterIdsOf({ chains, registry }: BackupSource): string[] {
+  const named = chains.length === 0 && registry ? [registry] : chains.map(({ note }) => note);
+  return named.map(({ cluster }) => clusterIdOf(cluster));
 }
 
 /** False: only a survey can tell what the target holds. */
@@ -118,6 +124,8 @@ async function hasCaughtUp(draft: Draft, source: BackupSource): Promise<boolean>
  * So the default lane decides, where its level is known. Otherwise every lane that was not removed must have the level.
  */
 function mayUseRounds({ chains, registry }: Catalog, source: BackupSource): boolean {
+  // Stores keep tombstones only from a higher level on.
+  if (hasTombstones(source)) return true;
   const notes = new Map<string, ChainNote>();
   for (const { note } of [...chains, ...source.chains])
     if (note?.config !== undefined && isNewerNote(note, notes.get(note.lane))) notes.set(note.lane, note);

@@ -1,7 +1,9 @@
 // Prunes a backup (docs/BACKUP.md): it gives up what an age does not need, moves the rounds into the lanes' own files,
-// and merges those. It is safe beside writers, readers and other prunes, and may be interrupted at any moment.
+// deletes purged lanes, and merges the other files. It is safe beside writers, readers and other prunes, and may be
+// interrupted at any moment.
 import type { Clock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
+import { eachAhead, fewAtOnce } from './ahead.js';
 import type { Catalog } from './catalog.js';
 import { floorOf, higherFloor, type Floor } from './chain-state.js';
 import { mustBeOneCluster } from './current.js';
@@ -43,6 +45,8 @@ export interface PrunePlan {
 
 export interface Pruned extends PruneCounts {
   damages: Damage[];
+  /** How many purged lanes were deleted. Absent: none, or a dry run, which does not read the rounds. */
+  purgedLanes?: number;
 }
 
 /** Changes nothing. Throws BACKUP_FOREIGN (76), and BACKUP_DAMAGED (65) when the record of the backup is not whole. */
@@ -88,7 +92,7 @@ export async function pruneBackup(
   { catalog, raised, kept }: PrunePlan,
   options: Watcher & { clock: Pick<Clock, 'wall'>; changing(): void },
 ): Promise<Pruned> {
-  const { target, log } = catalog;
+  const { target, log, tombstones } = catalog;
   const pruning = new Pruning(target, { ...options, files: catalog.files });
   const clusters = catalog.clusters.filter(({ hasBlocks }, at) => at === 0 || hasBlocks).map(({ id }) => id);
   const draft = new Draft(catalog, { clock: options.clock, clusters, write: pruning.write });
@@ -97,13 +101,17 @@ export async function pruneBackup(
   for (const [folder, floor] of raised) draft.raiseFloor(draft.chain(folder), floor);
   await draft.publish();
   const floors = new Map(kept.map((chain) => [chain.folder, floorOf(chain)]));
-  if (log) await foldRounds(draft, log, { pruning, floors });
+  const floorIn = (folder: string): Height => (tombstones.isPurged(folder) ? Infinity : (floors.get(folder) ?? 1));
+  if (log) await foldRounds(draft, log, { pruning, floorIn });
+  await eachAhead(catalog.purged, fewAtOnce(target), (folder) => pruning.removeFolder(folder));
+  await tombstones.compact(pruning);
   await mergeOwnFiles(
     kept.map(({ folder, floor }) => ({ ...draft.chain(folder), floor })),
     pruning,
   );
   if (log) await pruning.remove(await outdatedSpares(target));
-  return { ...pruning.counts, damages: pruning.damages };
+  const purgedLanes = pruning.purgedLanes.size;
+  return { ...pruning.counts, damages: pruning.damages, ...(purgedLanes > 0 && { purgedLanes }) };
 }
 
 /** For a dry run: the files that a prune would remove, as far as their names and sizes show it. */
@@ -116,6 +124,7 @@ export async function estimatePrune({ catalog, kept }: PrunePlan): Promise<Prune
   const rounds = catalog.log?.surveyed;
   if (rounds && (rounds.files > 2 || catalog.chains.some(({ blocks }) => blocks.filedTo < blocks.last)))
     count(rounds.files, rounds.bytes);
+  for (const folder of catalog.purged) for await (const { bytes } of catalog.target.list(`${folder}/`)) count(1, bytes);
   let small: { folder: string; bytes: number; isCounted: boolean } | undefined;
   for await (const { chain, file } of ownFiles(catalog.target, kept)) {
     if (isExpired(chain, file)) count(1, file.bytes);

@@ -3,7 +3,7 @@
 // other's.
 import { eachAhead } from './ahead.js';
 import type { Damage } from './errors.js';
-import { REGISTRY_FOLDER, type NewFile } from './files.js';
+import { REGISTRY_FOLDER, laneOfFolder, type NewFile } from './files.js';
 import { targetFailed, type BackupTarget, type ListedFile, type Watcher } from './target.js';
 
 const PROBE = `${REGISTRY_FOLDER}/may-be-deleted`;
@@ -21,6 +21,8 @@ export class Pruning {
   readonly counts: PruneCounts = { writtenFiles: 0, writtenBytes: 0, removedFiles: 0, removedBytes: 0 };
   /** Files that were left as they are. */
   readonly damages: Damage[] = [];
+  /** The purged lanes of which this prune has dropped a file, or a part of a round. */
+  readonly purgedLanes: Set<string> = new Set();
   private probed: Promise<void> | undefined;
   private done = 0;
 
@@ -48,14 +50,21 @@ export class Pruning {
     throw targetFailed(this.target.name, 'written', `${name} had different content when it was read back`);
   };
 
-  async remove(files: readonly ListedFile[]): Promise<void> {
-    if (files.length > 0) await (this.probed ??= this.probe());
+  async remove(files: Iterable<ListedFile> | AsyncIterable<ListedFile>): Promise<void> {
     await eachAhead(files, this.target.atOnce, async ({ name, bytes }) => {
+      await (this.probed ??= this.probe());
       this.watcher.signal.throwIfAborted();
       await this.target.remove(name);
       this.counts.removedFiles++;
       this.counts.removedBytes += bytes;
     });
+  }
+
+  /** For the folder of a purged chain. */
+  async removeFolder(folder: string): Promise<void> {
+    await this.remove(this.target.list(`${folder}/`));
+    await this.target.removeFolder?.(folder);
+    this.purgedLanes.add(laneOfFolder(folder));
   }
 
   /** A target that forbids deleting must get no second copy of everything, and no floor. */

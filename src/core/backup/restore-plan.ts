@@ -2,8 +2,9 @@
 // missing is refused here, before a block is written.
 import type { RegistryCopy } from '../base/ports.js';
 import { advice } from '../base/steps.js';
+import type { Tombstone } from '../base/tombstones.js';
 import { formatDuration } from '../base/units.js';
-import { entriesOf, hasEnded } from '../fleet/entries.js';
+import { entriesOf, hasEnded, parseEntry } from '../fleet/entries.js';
 import { LIST_WAS_LOST } from '../format/process-lane.js';
 import { parseConfiguration } from '../protocol/configuration.js';
 import type { Height } from '../protocol/types.js';
@@ -171,6 +172,12 @@ export function registryAt(registry: RegistryCopy | undefined, timeMs = Infinity
   const isRemovedLater = (name: string): boolean =>
     name !== LIST_WAS_LOST && hasEnded(entries.get(name)) && entries.get(name)!.atMs > timeMs;
   return { ...registry, entries: registry.entries.filter(({ name }) => !isRemovedLater(name)) };
+}
+
+/** The same for the tombstones. A purge holds for every time, because the lane's blocks are gone. */
+export function tombstonesAt({ tombstones }: Catalog, timeMs = Infinity): Tombstone[] {
+  const isPermanent = ({ name, purge }: Tombstone): boolean => purge !== undefined || name === LIST_WAS_LOST;
+  return tombstones.all().filter((one) => isPermanent(one) || (parseEntry(one)?.atMs ?? 0) <= timeMs);
 }
 
 async function heightOfTime(catalog: Catalog, chain: BackedChain, { height, damage }: AtTime) {

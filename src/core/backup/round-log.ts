@@ -101,9 +101,9 @@ export class RoundLog {
     return this.unreadable.every(({ why }) => why !== GONE);
   }
 
-  /** Writes the next round. Its record is `changes` merged into the present one. */
-  async append(changes: RoundRecord, parts: readonly RoundPart[], write: (file: NewFile) => Promise<void>) {
-    const record = withinBounds(mergeRecords(this.record, changes));
+  /** Writes the next round. `merged` must include the present record, apart from what tombstones replace. */
+  async append(merged: RoundRecord, parts: readonly RoundPart[], write: (file: NewFile) => Promise<void>) {
+    const record = withinBounds(merged);
     const file = await encodeRound({ folder: this.folder, number: this.top + 1 }, record, parts);
     await write(file);
     this.top++;

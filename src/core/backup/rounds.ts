@@ -5,6 +5,7 @@ import { NO_CHAIN, mergeStates, type ChainState, type Track } from './chain-stat
 import { ROUNDS_ROOT, chainFolder, clusterDigest, digestOf, digits, isChainFolder, pack, unpack } from './files.js';
 import type { NewFile } from './files.js';
 import { mergeRegistries } from './notes.js';
+import { laterOrigin, type Origin } from './origin.js';
 import type { Range } from './ranges.js';
 import type { ListedFile } from './target.js';
 
@@ -27,6 +28,9 @@ export interface RoundRecord {
   /** By folder. */
   chains: Map<string, ChainState>;
   registry: RegistryCopy | undefined;
+  /** The `count` of the tombstones that the backup should hold. */
+  tombstones?: number | undefined;
+  origin?: Origin | undefined;
   /** The rounds below this number were merged into the lanes' own files. */
   keptFrom: number;
   /** By number: how many files of that number the record includes, where they are several. */
@@ -88,12 +92,14 @@ export async function decodeRound(file: ListedFile, bytes: Buffer): Promise<Roun
 
 function decodeRecord(text: string): RoundRecord {
   type Stored = Omit<RoundRecord, 'chains' | 'shared'> & { chains: ChainState[]; shared: [number, number][] };
-  const { chains, registry, keptFrom, shared } = JSON.parse(text) as Stored;
+  const { chains, registry, tombstones, origin, keptFrom, shared } = JSON.parse(text) as Stored;
   // The name of a lane becomes part of a path.
   const named = chains.map((state) => [chainFolder(state.note!), state] as const);
   return {
     chains: new Map(named.filter(([folder]) => isChainFolder(folder))),
     registry,
+    tombstones,
+    origin,
     keptFrom,
     shared: new Map(shared),
   };
@@ -107,6 +113,8 @@ export function mergeRecords(older: RoundRecord, newer: RoundRecord): RoundRecor
   return {
     chains,
     registry: mergeRegistries(older.registry, newer.registry),
+    tombstones: Math.max(older.tombstones ?? 0, newer.tombstones ?? 0) || undefined,
+    origin: laterOrigin(older.origin, newer.origin),
     keptFrom: Math.max(older.keptFrom, newer.keptFrom),
     shared,
   };

@@ -1,12 +1,14 @@
 // A round of a writer: it copies what a backup lacks from a sequencer's chains. Committed blocks never change, so a
 // sequencer may run meanwhile. An interrupted round leaves a shorter backup, never a gap.
 import { SeqError } from '../base/errors.js';
+import { namesText } from '../base/names-text.js';
 import type { Clock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import { eachAhead } from './ahead.js';
 import { isNewerNote } from './chain-state.js';
 import { compareChains, type Pair } from './compare.js';
 import { copySnapshot, putBackKeptSnapshot, type AddedSnapshot } from './copy-snapshots.js';
+import { TombstoneCopier } from './copy-tombstones.js';
 import { copyBlocks, copyHistory, lackingOf, type Copying } from './copy.js';
 import type { Draft } from './draft.js';
 import { laneName, type Damage } from './errors.js';
@@ -66,6 +68,7 @@ interface Left {
 
 export class BackupWriter {
   private readonly lookout: Lookout;
+  private readonly tombstones = new TombstoneCopier();
   /** By folder. */
   private left = new Map<string, Left>();
   private lookedAtMs = 0;
@@ -98,6 +101,7 @@ export class BackupWriter {
       this.roundsAlone = draft.catalog.log?.newest === this.newestRound ? this.roundsAlone + 1 : 0;
       const isShared = onlyGaps || (this.options.takesTurns === true && this.roundsAlone < ROUNDS_UNTIL_ALONE);
       await round.compare(this.left);
+      await round.copyTombstones(this.tombstones);
       await round.copy(
         { onlyGaps, nowMs: Math.floor(this.clock.wall()), mayUseOwnFiles: this.options.repeats !== true },
         this.left,
@@ -137,7 +141,7 @@ function leftOf({ source, chain }: Pair): Left {
 }
 
 class Round {
-  private readonly pairs: Pair[];
+  private pairs: Pair[];
   private readonly failures = new Map<Pair, SeqError>();
   private readonly added = new Map<Pair, { addedBlocks: number; addedBytes: number }>();
   private readonly snapshots: AddedSnapshot[] = [];
@@ -148,7 +152,14 @@ class Round {
     private readonly source: BackupSource,
     private readonly watcher: Watcher & { ofSnapshot?: Watcher['progress'] },
   ) {
-    this.pairs = source.chains.map((one) => ({ source: one, chain: draft.chain(chainFolder(one.note)) }));
+    const purged = new Set(source.chains.filter(({ note }) => draft.catalog.tombstones.isPurged(chainFolder(note))));
+    if (purged.size > 0) {
+      const lanes = namesText([...purged].map(({ note }) => laneName(note.lane)));
+      this.warnings.push(`the backup leaves out purged lanes that the source still holds: ${lanes}`);
+    }
+    this.pairs = source.chains
+      .filter((one) => !purged.has(one))
+      .map((one) => ({ source: one, chain: draft.chain(chainFolder(one.note)) }));
     for (const pair of this.pairs) if (pair.source.unreadable) this.fail(pair, pair.source.unreadable);
   }
 
@@ -165,6 +176,13 @@ class Round {
     });
     await compareChains(this.draft.catalog, changed, (pair, error) => this.fail(pair, error));
     this.mustSaveOne();
+  }
+
+  async copyTombstones(copier: TombstoneCopier): Promise<void> {
+    const { draft, source } = this;
+    const hasForeignChain = [...this.failures.values()].some(({ code }) => code === 'BACKUP_FOREIGN');
+    this.warnings.push(...(await copier.copy(draft, source, { hasForeignChain })));
+    this.pairs = this.pairs.filter(({ chain }) => !draft.catalog.tombstones.isPurged(chain.folder));
   }
 
   async copy(
@@ -222,6 +240,7 @@ class Round {
         watcher.signal.throwIfAborted();
         const { code, message, why } = error as Partial<SeqError>;
         if (code === 'BACKUP_UNREACHABLE') throw error;
+        if (this.isPurgedInSource(pair)) return;
         this.warnings.push(
           `no snapshot of ${laneName(pair.chain.lane)} was backed up: ${message}${why ? `: ${why}` : ''}`,
         );
@@ -267,7 +286,13 @@ class Round {
 
   private fail(pair: Pair, error: unknown): void {
     if (!(error instanceof SeqError) || !OF_ONE_CHAIN.includes(error.code)) throw error;
-    if (!this.failures.has(pair)) this.failures.set(pair, error);
+    if (this.isPurgedInSource(pair)) this.pairs = this.pairs.filter((other) => other !== pair);
+    else if (!this.failures.has(pair)) this.failures.set(pair, error);
+  }
+
+  /** A store may delete a chain while the round reads it. That is no damage. */
+  private isPurgedInSource({ source: { note } }: Pair): boolean {
+    return this.source.tombstones?.get(note.lane)?.purge === note.cluster;
   }
 
   private mustSaveOne(): void {

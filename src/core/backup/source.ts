@@ -4,6 +4,7 @@ import type { CommittedBlock, RegistryCopy } from '../base/ports.js';
 import type { SnapshotSource } from '../base/snapshots.js';
 import type { HistoryReader } from '../base/state-history.js';
 import type { EarlierWindow } from '../base/store-folder.js';
+import type { TombstoneReader } from '../base/tombstones.js';
 import type { Height } from '../protocol/types.js';
 import type { ChainNote } from './files.js';
 
@@ -27,4 +28,10 @@ export interface SourceChain {
 export interface BackupSource {
   chains: SourceChain[];
   registry: RegistryCopy | undefined;
+  /** Only a store has them. */
+  tombstones?: TombstoneReader | undefined;
+}
+
+export function hasTombstones({ tombstones }: BackupSource): boolean {
+  return tombstones !== undefined && tombstones.newest(1).length > 0;
 }

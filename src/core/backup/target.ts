@@ -20,6 +20,8 @@ export interface BackupTarget {
   write(name: string, bytes: Buffer): Promise<void>;
   /** A file that is not there counts as removed. */
   remove(name: string): Promise<void>;
+  /** Removes a folder with what no listing shows, such as drafts and empty directories. A bucket has neither. */
+  removeFolder?(folder: string): Promise<void>;
   close(): void;
 }
 

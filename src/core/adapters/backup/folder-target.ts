@@ -58,6 +58,8 @@ export function folderTarget(root: string): BackupTarget {
     },
     read: (name) => readFile(join(root, name)).catch(unlessMissing).catch(failed('read')),
     remove: (name) => removeFile(join(root, name)).catch(failed('pruned')),
+    removeFolder: (folder) =>
+      rm(join(root, folder), { recursive: true, force: true, maxRetries: 3 }).catch(failed('pruned')),
     write: (name, bytes) => write(name, bytes).catch(failed('written')),
     close: () => undefined,
   };

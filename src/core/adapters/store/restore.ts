@@ -7,6 +7,7 @@ import { setImmediate } from 'node:timers/promises';
 import { amended, EXIT, SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
+import type { Tombstone } from '../../base/tombstones.js';
 import { keyNamesOf } from '../../format/items.js';
 import { SNAPSHOTS_FOLDER } from '../../format/snapshot.js';
 import { decodeHistoryRecord } from '../../format/state-history.js';
@@ -46,6 +47,7 @@ export interface Restoring {
   key: string;
   chains: RestoredChain[];
   registry: RegistryCopy | undefined;
+  tombstones?: readonly Tombstone[];
   /** The blocks above those that the draft has. Each lane's come in order. */
   blocks(heads: Map<string, { height: Height; hash: Hash }>): AsyncIterable<{ lane: string; blocks: CommittedBlock[] }>;
   /** Encoded. Of two records for one height, the later one counts. */
@@ -150,7 +152,7 @@ async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
       opened.flatMap(({ chain, store }) => (store.first() < chain.first ? store.trim(chain.first) : [])),
     );
     await fillHistory(lanes, restoring, () => (resident.isDue() ? stores.mapAgain() : undefined));
-    if (registry) await stores.keepRegistry(registry);
+    if (registry) await stores.keepRegistry(registry, restoring.tombstones);
     await stores.noteRestored(Date.now());
   } finally {
     await stores.close();
