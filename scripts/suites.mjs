@@ -76,6 +76,8 @@ export const LONG = {
   'test/integration/keep-run.test.ts': LEASES,
   'test/integration/snapshots.test.ts': LEASES,
   'test/integration/disk-runbooks.test.ts': COMMANDS,
+  'test/integration/purge-runbook.test.ts': COMMANDS,
+  'test/integration/backup-purge.test.ts': COMBINATIONS,
   'test/integration/backup-s3.test.ts': COMMANDS,
   'test/integration/broken-off.test.ts': LEASES,
   'test/integration/bundle.test.ts': COMMANDS,
