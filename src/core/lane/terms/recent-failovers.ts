@@ -25,7 +25,8 @@ export function recentFailovers(records: readonly TermRecord[], nowMs: number): 
   });
   if (failovers.length < FLAPPING.minFailovers) return undefined;
   const { leader, end } = failovers.at(-1)!.previous;
-  const cause = end ? `${leader}: ${end.detail || end.reason}` : `${leader} crashed, was paused or lost contact`;
+  const subject = end?.code.startsWith('PRODUCER_') ? `the child process of ${leader}` : leader;
+  const cause = end ? `${subject}: ${end.detail || end.reason}` : `${leader} crashed, was paused or lost contact`;
   return {
     times: failovers.slice(-FLAPPING.maxFailovers).map(({ firstAt }) => firstAt),
     code: end?.code ?? '',
