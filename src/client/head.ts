@@ -1,7 +1,6 @@
 // The confirmed head: asks the leader, and waits for one. Calls that wait share one request.
 import { SeqError } from '../core/base/errors.js';
-import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../core/base/http-answer.js';
-import { httpCall } from '../core/base/http-call.js';
+import { callRoute } from '../core/nodes/call-route.js';
 import { LANE_ADDRESS, type StatusAnswer } from '../core/nodes/sequencer-client.js';
 import { isLessPrivate } from '../core/nodes/forwarding-addresses.js';
 import { hostOf } from '../core/nodes/probes.js';
@@ -14,7 +13,6 @@ import type { ConfirmedHead } from './types.js';
 
 const HEAD_MS = 10_000;
 const TURNS_AT_ONE_SEQUENCER = 2;
-const MAX_REPLY_BYTES = 64 * 1024;
 
 type Up = Extract<StatusAnswer, { answered: true }>;
 
@@ -162,34 +160,19 @@ async function askHead(
   signal: AbortSignal,
   connection: 'kept' | 'new' = 'kept',
 ): Promise<HeadAnswer> {
-  const limitMs = probes.limitOf(url, HEAD_MS);
-  const answer = await httpCall({
+  const reply = await callRoute('getHead', {
     url,
-    path: '/v1/head',
     ...access,
     agents: connection === 'kept' ? access.agents : undefined,
-    limitMs,
-    connectMs: limitMs,
+    timeoutMs: probes.limitOf(url, HEAD_MS),
     sliding: true,
-    maxReplyBytes: MAX_REPLY_BYTES,
     signal,
   });
-  if (answer.outcome !== 'answered') return { why: answer.why };
-  const by = answer.headers['seq-id']?.toString();
-  const said = parseObject(answer.body);
-  const error = sequencerErrorOf(said);
-  if (error) {
-    forwarding.noteMove(url, error);
-    return { why: `${error.message} (${error.why})`, by: error.code === 'NOT_CONFIRMED' ? by : undefined };
-  }
-  const { height, hash, epoch } = said ?? {};
-  return answer.status === 200 &&
-    Number.isSafeInteger(height) &&
-    Number.isSafeInteger(epoch) &&
-    typeof hash === 'string' &&
-    /^[0-9a-f]{64}$/.test(hash)
-    ? { head: { height: height as number, hash, epoch: epoch as number }, by }
-    : { why: describeForeignAnswer(answer) };
+  if (reply.outcome !== 'accepted' && reply.outcome !== 'refused') return { why: reply.why };
+  const by = reply.response.headers['seq-id']?.toString();
+  if (reply.outcome === 'accepted') return { head: reply.value, by };
+  forwarding.noteMove(url, reply.error);
+  return { why: reply.why, by: reply.error.code === 'NOT_CONFIRMED' ? by : undefined };
 }
 
 function notConfirmed(giveUpMs: number, why: string): SeqError {

@@ -78,5 +78,5 @@ async function answersAs(place: Place, pid: number): Promise<boolean> {
     const answer = await redisAnswer(place.port, ASK_LIMIT_MS);
     return answer !== null && answer.up && answer.pid === pid;
   }
-  return (await getJson(place.port, '/livez', ASK_LIMIT_MS))?.['pid'] === pid;
+  return (await getJson(place.port, 'isLive', ASK_LIMIT_MS))?.['pid'] === pid;
 }

@@ -299,7 +299,7 @@ async function readyFollower(
     { what: `${followers.map((row) => row.name).join(' or ')} to be ready to lead`, timeoutMs, everyMs: 50, signal },
     async () => {
       for (const row of followers) {
-        const status = row.port === null ? null : await getJson(row.port, '/v1/status', 1000);
+        const status = row.port === null ? null : await getJson(row.port, 'getStatus', 1000);
         if (status?.['ready'] === true && row.port !== null) return { name: row.name, port: row.port };
       }
       return undefined;
@@ -315,7 +315,7 @@ async function untilInFlight(port: number, blockTimeMs: number, signal: AbortSig
   const until = performance.now() + Math.min(Math.max(blockTimeMs, 50), 1000);
   while (performance.now() < until) {
     signal.throwIfAborted();
-    const inbox = (await getJson(port, '/v1/status', 500))?.['inbox'] as { items?: number } | undefined;
+    const inbox = (await getJson(port, 'getStatus', 500))?.['inbox'] as { items?: number } | undefined;
     if ((inbox?.items ?? 0) > 0) return;
   }
 }

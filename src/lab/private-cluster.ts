@@ -312,7 +312,7 @@ export class PrivateCluster {
 
   /** `/v1/status` of a sequencer; null while it does not answer. */
   async status(name: string, limitMs = 1000): Promise<Record<string, unknown> | null> {
-    return (await getJson(this.port(name), '/v1/status', limitMs)) ?? null;
+    return (await getJson(this.port(name), 'getStatus', limitMs)) ?? null;
   }
 
   /** The sequencer that says that it leads. Null when none does. */

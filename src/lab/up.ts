@@ -286,6 +286,6 @@ async function commitAbove(head: number, directory: string, state: LabState, sig
 
 /** The height in a sequencer's store. Null when the sequencer does not answer. */
 async function storedHeight(port: number, limitMs = 500): Promise<number | null> {
-  const height = (await getJson(port, '/v1/status', limitMs))?.['height'];
+  const height = (await getJson(port, 'getStatus', limitMs))?.['height'];
   return typeof height === 'number' ? height : null;
 }

@@ -1,15 +1,13 @@
 // `seq snapshot`: asks sequencers to take a snapshot now, and reports what each did. Every sequencer keeps its own,
 // so one that fails does not hold up the others.
-import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
-import { httpCall, type HttpAnswer } from '../base/http-call.js';
-import { digestOfSnapshot, heightOfSnapshot, isSnapshotId } from '../format/snapshot.js';
+import { callRoute } from '../nodes/call-route.js';
+import { digestOfSnapshot, heightOfSnapshot } from '../format/snapshot.js';
 import { askStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
 import type { Height } from '../protocol/types.js';
 
 const ASK_MS = 3000;
 /** The child has ten minutes, and the digests and syncs follow. */
 const SNAPSHOT_MS = 30 * 60_000;
-const MOST_REPLY_BYTES = 16 * 1024 ** 2;
 
 /** Either `snapshot` or `error` is null. */
 export interface SnapshotOutcome {
@@ -48,10 +46,9 @@ export async function takeSnapshots(order: SnapshotOrder): Promise<SnapshotOutco
 async function laneAddressesAt(url: string, { access, wanted, signal }: SnapshotOrder): Promise<string[]> {
   const answer = await askStatus(url, access, ASK_MS, signal);
   if (answer.answered || answer.code !== 'LANE_NOT_FOUND' || access.lane) return [answer.url];
-  const limits = { limitMs: ASK_MS, connectMs: ASK_MS, maxReplyBytes: MOST_REPLY_BYTES };
-  const { lanes } = bodyOf(await httpCall({ url, path: '/v1/lanes', ...access, ...limits, signal })) ?? {};
-  if (!Array.isArray(lanes)) return [url];
-  const names = lanes.map((one: { lane?: unknown } | null) => String(one?.lane)).filter(wanted);
+  const reply = await callRoute('listLanes', { url, ...access, timeoutMs: ASK_MS, signal });
+  if (reply.outcome !== 'accepted') return [url];
+  const names = reply.value.running.filter(wanted);
   return names.map((lane) => `${url.replace(/\/+$/, '')}/lanes/${encodeURIComponent(lane)}`);
 }
 
@@ -62,28 +59,14 @@ async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<S
     return { url, sequencer: null, lane: null, snapshot: null, error };
   }
   const who = { url, sequencer: asked.status.id, lane: asked.status.lane };
-  const limits = { limitMs: SNAPSHOT_MS, connectMs: ASK_MS, maxReplyBytes: MOST_REPLY_BYTES };
-  const answer = await httpCall({ url, path: '/v1/snapshots', method: 'POST', ...access, ...limits, signal });
-  const body = bodyOf(answer);
-  const { id, files, bytes, version } = body ?? {};
-  if (isSnapshotId(id)) {
-    const snapshot = {
-      height: heightOfSnapshot(id),
-      digest: digestOfSnapshot(id),
-      ...(typeof version === 'string' && { version }),
-    };
-    return { ...who, snapshot: { ...snapshot, files: Number(files), bytes: Number(bytes) }, error: null };
+  const reply = await callRoute('takeSnapshot', { url, ...access, timeoutMs: SNAPSHOT_MS, connectMs: ASK_MS, signal });
+  if (reply.outcome === 'accepted') {
+    const { id, ...details } = reply.value;
+    const snapshot = { height: heightOfSnapshot(id), digest: digestOfSnapshot(id), ...details };
+    return { ...who, snapshot, error: null };
   }
-  const unanswered = {
-    code: 'NO_SEQUENCER',
-    why: answer.outcome === 'answered' ? describeForeignAnswer(answer) : answer.why,
-  };
-  const { code, why } = sequencerErrorOf(body) ?? unanswered;
+  const { code, why } = reply.outcome === 'refused' ? reply.error : { code: 'NO_SEQUENCER', why: reply.why };
   const error =
     code === 'NO_ROUTE' ? { code: 'NO_SNAPSHOTS', why: 'the sequencer runs an older release' } : { code, why };
   return { ...who, snapshot: null, error };
-}
-
-function bodyOf(answer: HttpAnswer): Record<string, unknown> | undefined {
-  return answer.outcome === 'answered' ? parseObject(answer.body) : undefined;
 }

@@ -2,15 +2,15 @@
 // The feed is verified, never trusted. Every block's hash is recomputed, and its parent link is followed from a block
 // that the caller has (`after`). A BlockSource anchors the range to a trusted hash. Without an end (`to`) the feed is
 // live: it ends when the peer ends it. No hash covers the epoch: that is only the peer's claim.
-import type { IncomingMessage } from 'node:http';
 import { advice } from '../base/steps.js';
 import { blockHash } from '../format/block.js';
 import { MAX_BLOCK_BYTES } from '../base/config.js';
 import { SeqError } from '../base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
-import { openRequest, targetOf, type ClientTls } from '../base/http-call.js';
+import { targetOf, type ClientTls } from '../base/http-call.js';
+import type { ResponseHead } from '../base/http-parser.js';
+import { HttpStream } from '../base/http-stream.js';
 import type { CommittedBlock } from '../base/ports.js';
-import { resolver } from '../base/resolver.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
 
@@ -162,16 +162,12 @@ function blockOf(line: string): CommittedBlock | undefined {
     : undefined;
 }
 
-function isNdjson({ headers }: IncomingMessage): boolean {
+function isNdjson({ headers }: ResponseHead): boolean {
   return (headers['content-type'] ?? '').startsWith('application/x-ndjson');
 }
 
 /** The error for an answer that is no feed: a sequencer's refusal, or the answer of a proxy or another server. */
-function notAFeed(
-  { url, after, onRefusal }: PeerRange,
-  { statusCode: status = 0, headers }: IncomingMessage,
-  body: Buffer,
-): SeqError {
+function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: ResponseHead, body: Buffer): SeqError {
   const error = sequencerErrorOf(parseObject(body));
   if (!error)
     return peerError(
@@ -195,42 +191,19 @@ function notAFeed(
 }
 
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {
-  const idleMs = range.idleMs ?? 10_000;
-  const target = targetOf(range.url, `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`) as URL;
+  const { url, token, tls, signal, idleMs = 10_000 } = range;
+  const path = `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`;
   const headers: Record<string, string> = range.isReplication ? { [REPLICATION_HEADER]: '1' } : {};
-  const request = openRequest(target, { token: range.token, tls: range.tls, headers });
-  const stop = () => request.destroy(new Error('cancelled by the caller'));
-  range.signal.addEventListener('abort', stop, { once: true });
-  let timer: NodeJS.Timeout | undefined;
-  // The timer runs only while this process waits for the peer. The peer is not to blame for the time that the caller
-  // needs for a block.
-  const expect = () => {
-    timer = setTimeout(() => request.destroy(new Error(`no data received for ${idleMs} ms`)), idleMs);
-  };
+  const stream = new HttpStream({ url, path, token, tls, headers, idleMs, signal });
   try {
-    range.signal.throwIfAborted();
-    expect();
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      request.once('socket', (socket) => {
-        for (const step of ['connect', 'secureConnect']) socket.once(step, () => timer?.refresh());
-      });
-      request.once('response', resolve);
-      request.on('error', reject);
-      request.end();
-    });
-    clearTimeout(timer);
-    const chunks = response[Symbol.asyncIterator]() as AsyncIterator<Buffer>;
+    const response = await stream.open();
     const parts: Buffer[] = [];
     let size = 0;
     let lines = 0;
     /** Every line of a feed is an object. A page from a proxy or another server is not read line by line. */
-    let isFeed = response.statusCode === 200;
+    let isFeed = response.status === 200;
     if (isFeed) range.onOpen?.();
-    for (;;) {
-      expect();
-      const { done, value: chunk } = await chunks.next();
-      clearTimeout(timer);
-      if (done) break;
+    for (let chunk = await stream.read(); chunk; chunk = await stream.read()) {
       isFeed &&= lines > 0 || size > 0 || chunk[0] === 0x7b;
       let at = 0;
       for (let end = isFeed ? chunk.indexOf(0x0a) : -1; end >= 0; end = chunk.indexOf(0x0a, at)) {
@@ -259,13 +232,8 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     throw notAFeed(range, response, Buffer.concat(parts));
   } catch (error) {
     if (error instanceof SeqError || range.signal.aborted) throw error;
-    const cause = (error as Error).message || String((error as { code?: string }).code);
-    const dnsProblem = request.socket?.bytesRead ? undefined : resolver.problem(target.hostname);
-    const why = dnsProblem === undefined ? cause : `DNS: ${dnsProblem} (${cause})`;
-    throw peerError(range.url, 'PEER_UNREACHABLE', "the peer's block feed could not be read", why);
+    throw peerError(url, 'PEER_UNREACHABLE', "the peer's block feed could not be read", (error as Error).message);
   } finally {
-    clearTimeout(timer);
-    range.signal.removeEventListener('abort', stop);
-    request.destroy();
+    stream.close();
   }
 }

@@ -1,7 +1,8 @@
 // Asks sequencers for their status, and tells a slow address from a dead one. A probe that misses its limit is reported
 // as missed, but goes on. If its answer comes after all, it serves those who ask that address then, and the address's
 // limit grows. A dead sequencer never answers, so its limit stays short.
-import { parseBaseUrl, type CallStep } from '../base/http-call.js';
+import type { CallStep } from '../base/http-call.js';
+import { endpointOf } from '../base/http-request.js';
 import { askStatus, type SequencerAccess, type StatusAnswer } from './sequencer-client.js';
 
 /** `askedAt`: when the request left that this answers, by `performance.now()`. */
@@ -134,9 +135,6 @@ function abandon({ overdue }: Address): void {
 }
 
 export function hostOf(url: string): string {
-  try {
-    return parseBaseUrl(url).host;
-  } catch {
-    return url;
-  }
+  const endpoint = endpointOf(url);
+  return typeof endpoint === 'string' ? url : endpoint.host;
 }

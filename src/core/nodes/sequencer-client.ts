@@ -1,8 +1,11 @@
 // Asks running sequencers over HTTP for their status, from which a client picks one. It reports the answers and decides
 // nothing else.
-import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../base/http-answer.js';
-import { httpCall, type Agents, type ClientTls, type HttpCall } from '../base/http-call.js';
-import type { SequencerStatus } from '../base/ports.js';
+import type { ClientTls, HttpCall } from '../base/http-call.js';
+import type { Agents } from '../base/http-pool.js';
+import { callRoute } from './call-route.js';
+import type { RemoteStatus } from './sequencer-routes.js';
+
+export type { RemoteStatus };
 
 export interface SequencerAccess {
   token?: string;
@@ -11,19 +14,6 @@ export interface SequencerAccess {
   /** The lane that is asked for where an address is that of a process with many lanes. */
   lane?: string | undefined;
 }
-
-/** The answer of `/v1/status`: what the sequencer says about itself, and the limits of its HTTP server. */
-export type RemoteStatus = SequencerStatus & {
-  limits: {
-    maxBlockBytes: number;
-    maxItemBytes: number;
-    maxKeyBytes: number;
-    maxBatchItems: number;
-    maxBodyBytes: number;
-  };
-  /** What its submit route knows beyond the first two releases (docs/HTTP.md). */
-  features?: string[];
-};
 
 /**
  * `code`: a sequencer answered with this error. `stranger`: the status of a sequencer of another cluster or lane.
@@ -41,7 +31,6 @@ export type StatusAnswer =
       untrusted?: true;
     };
 
-const MAX_STATUS_BYTES = 256 * 1024;
 const ASK_KEY_MS = 10_000;
 /** Behind a balancer, dead sequencers may have their turns first. */
 const ASK_KEY_TRIES = 3;
@@ -54,36 +43,18 @@ export async function askStatus(
   limitMs: number,
   signal?: AbortSignal,
 ): Promise<StatusAnswer> {
-  const answer = await httpCall({
-    url,
-    path: '/v1/status',
-    ...access,
-    limitMs,
-    connectMs: limitMs,
-    maxReplyBytes: MAX_STATUS_BYTES,
-    signal,
-  });
-  if ('untrusted' in answer) return { url, answered: false, why: answer.why, untrusted: true };
-  if (answer.outcome !== 'answered') return { url, answered: false, why: answer.why, timedOut: answer.timedOut };
-  const said = parseObject(answer.body);
-  const error = sequencerErrorOf(said);
-  if (error?.code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url)) {
+  const reply = await callRoute('getStatus', { url, ...access, timeoutMs: limitMs, signal });
+  if (reply.outcome === 'accepted') return { url, answered: true, status: reply.value };
+  if (reply.outcome === 'foreign') return { url, answered: false, why: reply.why };
+  if ('untrusted' in reply) return { url, answered: false, why: reply.why, untrusted: true };
+  if (reply.outcome !== 'refused') return { url, answered: false, why: reply.why, timedOut: reply.timedOut };
+  const { code } = reply.error;
+  if (code === 'LANE_NOT_FOUND' && access.lane && !LANE_ADDRESS.test(url)) {
     const laneUrl = `${url.replace(/\/+$/, '')}/lanes/${access.lane}`;
     access.onLaneAddress?.(laneUrl);
     return askStatus(laneUrl, access, limitMs, signal);
   }
-  if (error) return { url, answered: false, why: `it answered ${answer.status} ${error.code}`, code: error.code };
-  const status = said as RemoteStatus | undefined;
-  if (
-    answer.status !== 200 ||
-    typeof status?.id !== 'string' ||
-    typeof status.cluster !== 'string' ||
-    typeof status.height !== 'number' ||
-    typeof status.limits?.maxItemBytes !== 'number'
-  ) {
-    return { url, answered: false, why: describeForeignAnswer(answer) };
-  }
-  return { url, answered: true, status };
+  return { url, answered: false, why: `it answered ${reply.response.status} ${code}`, code };
 }
 
 /** Whether this sequencer remembers an item with the key. Undefined when it does not say. */
@@ -93,13 +64,12 @@ export async function askKey(
   key: string,
   signal: AbortSignal,
 ): Promise<boolean | undefined> {
-  const path = `/v1/trace?key=${encodeURIComponent(key)}`;
-  const limits = { limitMs: ASK_KEY_MS, connectMs: ASK_KEY_MS, sliding: true, maxReplyBytes: MAX_STATUS_BYTES };
+  const call = { url, ...access, query: { key }, timeoutMs: ASK_KEY_MS, sliding: true, signal };
   for (let tries = 0; tries < ASK_KEY_TRIES; tries++) {
-    const answer = await httpCall({ url, path, ...access, ...limits, signal });
-    if (answer.outcome !== 'answered' || answer.status >= 500) continue;
-    const said = answer.status === 200 ? parseObject(answer.body) : undefined;
-    return said?.['key'] === key && said['damaged'] === false ? said['item'] !== null : undefined;
+    const reply = await callRoute('trace', call);
+    if (!('response' in reply) || reply.response.status >= 500) continue;
+    const trace = reply.outcome === 'accepted' ? reply.value : undefined;
+    return trace?.key === key && trace.damaged === false ? trace.item !== null : undefined;
   }
   return undefined;
 }

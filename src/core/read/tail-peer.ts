@@ -1,7 +1,8 @@
 // Uses a sequencer's feed as an archive. The first block here names its own parent. That is harmless, because the chain
 // is checked up to the nodes' floor.
-import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
-import { httpCall, type ClientTls } from '../base/http-call.js';
+import type { SequencerError } from '../base/http-answer.js';
+import type { ClientTls } from '../base/http-call.js';
+import { callRoute } from '../nodes/call-route.js';
 import type { CommittedBlock } from '../base/ports.js';
 import type { Height } from '../protocol/types.js';
 import { movedTo } from '../nodes/forwarding-addresses.js';
@@ -52,30 +53,23 @@ export function peerArchive(id: string, url: string, access: PeerAccess): Archiv
     async *read(from: Height, to: Height, signal: AbortSignal | undefined): AsyncIterable<CommittedBlock> {
       const { token, tls } = access.renew?.() ?? access;
       const secrets = { token, tls };
-      const first = await httpCall({
+      const first = await callRoute('getBlock', {
         url,
-        path: `/v1/blocks/${from}`,
+        id: from,
         ...secrets,
-        limitMs,
-        connectMs: limitMs,
+        timeoutMs: limitMs,
         sliding: true,
-        maxReplyBytes: 32 * 1024 * 1024,
         signal,
       });
-      if (first.outcome !== 'answered') throw new Error(first.why);
-      const body = parseObject(first.body);
-      const block = (body?.['data'] !== null && typeof body?.['data'] === 'object' ? body['data'] : body) as
-        Record<string, unknown> | undefined;
-      const parent = block?.['parent'];
-      if (first.status !== 200 || typeof parent !== 'string') {
-        const error = sequencerErrorOf(body);
-        if (!error) throw new Error(describeForeignAnswer(first));
+      if (first.outcome !== 'accepted') {
+        if (first.outcome !== 'refused') throw new Error(first.why);
+        const { error } = first;
         refuseTrimmed(url, from, error);
         const head = typeof error.facts['head'] === 'number' ? error.facts['head'] : Infinity;
         throw error.code === 'NO_BLOCK' && head < from ? new NotReached(error.message) : new Error(error.message);
       }
       yield* feed({
-        after: { height: from - 1, hash: parent },
+        after: { height: from - 1, hash: first.value.parent },
         to,
         ...secrets,
         signal: signal ?? new AbortController().signal,

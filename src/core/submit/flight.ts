@@ -6,15 +6,13 @@ import { WatchedPost, type PostTiming } from './watched-post.js';
 
 export interface FlightOptions {
   url: string;
-  path: string;
+  query: string;
   /** The name by which a later batch refers to this one. */
   id: string;
   /** It is taken only behind the batch before it. */
   isConditional: boolean;
   timing: PostTiming;
 }
-
-const MAX_REPLY_BYTES = 32 * 1024 * 1024;
 
 export class Flight extends WatchedPost {
   /** The calls of the parts before this index have ended. */
@@ -25,9 +23,10 @@ export class Flight extends WatchedPost {
     readonly batch: Batch,
     readonly options: FlightOptions,
   ) {
-    const { url, path, timing } = options;
+    const { url, query, isConditional, timing } = options;
+    const route = isConditional ? 'submitAfter' : 'submit';
     const contentType = 'application/x-ndjson';
-    super(sequencers, { url, path, body: batch.body, contentType, maxReplyBytes: MAX_REPLY_BYTES, timing });
+    super(sequencers, { url, route, query, body: batch.body, contentType, timing });
   }
 
   /** True when every call with items in it has ended. */

@@ -31,7 +31,6 @@ export interface Answered {
 type Attempt = Answered | { problem: string; lacks?: boolean };
 
 const BACKOFF = { firstMs: 20, mostMs: 1000 };
-const MAX_REPLY_BYTES = 5 * 1024 * 1024;
 /** These come with 4xx, and another sequencer may answer. */
 const PASSING = new Set(['LANE_NOT_FOUND', 'LANE_MOVED', 'WRONG_CLUSTER', 'REQUEST_TIMEOUT']);
 const EXITS = new Map<string, ExitCode>([
@@ -96,10 +95,10 @@ export class Querier {
     throwIfAborted(signal);
     const post = new WatchedPost(this.sequencers, {
       url,
-      path: `/v1/query?${query.toString()}`,
+      route: 'query',
+      query: `?${query.toString()}`,
       body: Buffer.from(json),
       contentType: 'application/json',
-      maxReplyBytes: MAX_REPLY_BYTES,
       timing: POST_TIMING,
     });
     const unwatch = onAbort(signal, () => post.cancel());

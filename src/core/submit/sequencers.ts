@@ -6,7 +6,8 @@ import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
 import { continues, familyOf, generationOf } from '../format/generation.js';
-import { Agents, type ClientTls } from '../base/http-call.js';
+import type { ClientTls } from '../base/http-call.js';
+import { Agents } from '../base/http-pool.js';
 import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
 import { hostOf, Probes, type Probed } from '../nodes/probes.js';
 import {

@@ -248,11 +248,11 @@ export class Session {
     const before = this.#flights.at(-1)?.options.id;
     const wait = batch.parts.some(({ call }) => call.caller.wantsResults) ? `${link.query ? '&' : '?'}wait=result` : '';
     const stop = this.options.stopsAtSetAside ? '&stop=set-aside' : '';
-    const query = link.overlaps ? `${link.query}${wait}&batch=${id}${stop}` : `${link.query}${wait}`;
-    const path = before === undefined ? `/v1/submit${query}` : `/v1/submit/after${query}&after=${before}`;
+    const after = before === undefined ? '' : `&after=${before}`;
+    const query = `${link.query}${wait}${link.overlaps ? `&batch=${id}${stop}` : ''}${after}`;
     const isConditional = before !== undefined;
     this.#flights.push(
-      new Flight(this.sequencers, batch, { url: link.url, path, id, isConditional, timing: this.#timing }),
+      new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing }),
     );
     const { call, to } = batch.parts.at(-1)!;
     if (to < call.items.length || batch.parts.length < this.#calls.size) this.#overlapLater();

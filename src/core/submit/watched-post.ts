@@ -5,6 +5,7 @@
 import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
 import type { Probed } from '../nodes/probes.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
+import { CLIENT_ROUTES } from '../nodes/sequencer-routes.js';
 import { STATUS_MS, type Sequencers } from './sequencers.js';
 import { isLost } from './turns.js';
 
@@ -21,10 +22,11 @@ export interface PostTiming {
 
 export interface Post {
   url: string;
-  path: string;
+  route: 'submit' | 'submitAfter' | 'query';
+  /** Encoded, with its question mark. */
+  query: string;
   body: Buffer;
   contentType: string;
-  maxReplyBytes: number;
   timing: PostTiming;
 }
 
@@ -96,7 +98,8 @@ export class WatchedPost {
 
   async #send(): Promise<HttpAnswer> {
     const { uplink, probes, access } = this.sequencers;
-    const { url, path, body, contentType, maxReplyBytes, timing } = this.post;
+    const { url, route, query, body, contentType, timing } = this.post;
+    const { method, path, maxReplyBytes } = CLIENT_ROUTES[route];
     const { confirmations, stretch } = uplink;
     const headers: Record<string, string> = { 'content-type': contentType };
     // The body does not wait for the confirmation.
@@ -113,8 +116,8 @@ export class WatchedPost {
       tls: access.tls,
       agents: access.agents,
       url,
-      path,
-      method: 'POST',
+      path: path + query,
+      method,
       body,
       headers,
       limitMs: stretch * (timing.attemptMs + transferMs(uplink.bytes)),

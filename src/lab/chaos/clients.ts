@@ -2,7 +2,8 @@
 // that answers, until it is committed. The unkeyed client sends each item once and accepts the answer. Each client has
 // one request at a time, so its items have an order.
 import { itemDigest } from '../../core/format/items.js';
-import { httpCall, type HttpAnswer } from '../../core/base/http-call.js';
+import type { HttpAnswer } from '../../core/base/http-call.js';
+import { sendToRoute } from '../../core/nodes/call-route.js';
 import type { Prng } from './prng.js';
 import type { ItemFate } from './history.js';
 import type { Recorder } from './recorder.js';
@@ -167,15 +168,13 @@ export class Client {
   private async post(items: Pending[], body: Buffer, headers: { [name: string]: string }): Promise<HttpAnswer> {
     const { urls, limitMs, giveUp } = this.options;
     for (const item of items) item.attempts++;
-    return httpCall({
+    return sendToRoute('submit', {
       url: urls[this.at]!,
-      path: this.options.results ? '/v1/submit?wait=result' : '/v1/submit',
-      method: 'POST',
+      query: { wait: this.options.results ? 'result' : undefined },
       body,
       headers,
-      limitMs,
+      timeoutMs: limitMs,
       connectMs: 1000,
-      maxReplyBytes: 1024 * 1024,
       signal: giveUp,
     });
   }

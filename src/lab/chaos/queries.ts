@@ -1,6 +1,6 @@
 // Reads the children's state during the whole run, at every sequencer. Reads overlap: a leader that wakes from a pause
 // must find some that began after its successor's commits, because only those can show a stale answer.
-import { httpCall } from '../../core/base/http-call.js';
+import { sendToRoute } from '../../core/nodes/call-route.js';
 import type { Prng } from './prng.js';
 import { rest } from './readers.js';
 import type { Recorder } from './recorder.js';
@@ -28,22 +28,21 @@ async function readOnce({ sequencers, limitMs, prng, record, signal }: QueryRead
   const { name: who, url } = prng.pick(sequencers);
   const kind = prng.pick(['query', 'query', 'query', 'after', 'sync'] as const);
   const after = kind === 'after' ? record.highest : null;
-  const path = kind === 'sync' ? '/v1/sync' : `/v1/query${after === null ? '' : `?after=${after}`}`;
+  const route = kind === 'sync' ? 'sync' : 'query';
+  const body = kind === 'sync' ? undefined : Buffer.from('null');
   const from = record.now();
-  const reply = await httpCall({
+  const reply = await sendToRoute(route, {
     url,
-    path,
-    limitMs,
+    query: { after: after ?? undefined },
+    body,
+    timeoutMs: limitMs,
     signal,
-    connectMs: limitMs,
-    maxReplyBytes: 64 * 1024,
-    ...(kind !== 'sync' && { method: 'POST', body: Buffer.from('null') }),
   });
   if (reply.outcome !== 'answered' || reply.status === 503) return;
   const text = reply.body.toString('utf8');
   if (reply.status !== 200) {
     if (!/"code":"LANE_(NOT_FOUND|MOVED)"/.test(text))
-      record.trouble(who, 'answer', `${path} was answered with ${reply.status}: ${text.slice(0, 300)}`);
+      record.trouble(who, 'answer', `a read (${kind}) was answered with ${reply.status}: ${text.slice(0, 300)}`);
     return;
   }
   const { height, hash, answer } = JSON.parse(text) as { height: number; hash: string; answer: unknown };

@@ -97,7 +97,7 @@ export async function readHeads(
 
 export async function askHead({ name, url }: Asked, record: Recorder, signal: AbortSignal): Promise<void> {
   const from = record.now();
-  const body = await getJson(url, '/v1/head', ASK_LIMIT_MS, signal);
+  const body = await getJson(url, 'getHead', ASK_LIMIT_MS, signal);
   if (body !== undefined) record.add({ is: 'head', from, t: record.now(), who: name, ...headOf(body) });
 }
 
@@ -111,7 +111,7 @@ export async function readStatus(of: Asked, everyMs: number, record: Recorder, s
 /** Returns the height of its store. Null without an answer. */
 export async function askStatus({ name, url }: Asked, record: Recorder, signal: AbortSignal): Promise<number | null> {
   const from = record.now();
-  const body = await getJson(url, '/v1/status', ASK_LIMIT_MS, signal);
+  const body = await getJson(url, 'getStatus', ASK_LIMIT_MS, signal);
   if (body === undefined) return null;
   const status = { ...headOf(body), role: String(body['role']), leaseMs: Number(body['leaseMs']) };
   record.status({ is: 'status', from, t: record.now(), who: name, ...status });

@@ -53,7 +53,7 @@ export function sharesOf(leaders: Leaders): { name: string; lanes: number }[] {
 
 /** Empty when the sequencer does not answer. */
 async function rolesAt(port: number): Promise<Map<string, LaneRole>> {
-  const lanes = ((await getJson(port, '/v1/lanes', ASK_MS))?.['lanes'] ?? []) as LaneRole[];
+  const lanes = ((await getJson(port, 'listLanes', ASK_MS))?.['lanes'] ?? []) as LaneRole[];
   return new Map(lanes.map((one) => [one.lane, one]));
 }
 

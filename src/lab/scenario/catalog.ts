@@ -237,7 +237,7 @@ async function stageQuorumLoss(lab: RunningLab): Promise<Staged> {
       everyMs: 100,
       signal: lab.signal,
     },
-    async () => (await getJson(port, '/v1/status', CALL_TIMEOUT_MS))?.['role'] === 'follower' || undefined,
+    async () => (await getJson(port, 'getStatus', CALL_TIMEOUT_MS))?.['role'] === 'follower' || undefined,
   );
   return {
     headline: `${nodes.length - frozen.length} of ${nodes.length} nodes can respond, and a commit needs ${quorum}.`,

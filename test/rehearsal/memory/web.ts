@@ -1,8 +1,8 @@
 // HTTP between the machines of a story. The shipped callers ask, and the routes that they read are answered here from
 // the lanes of the shipped host. No request leaves this process.
 import { EventEmitter } from 'node:events';
-import http from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
+import net from 'node:net';
 import type { FastifyRequest } from 'fastify';
 import { envelope, failureFrom, unavailable } from '../../../src/core/routing/envelope.js';
 import { blockLine } from '../../../src/core/adapters/serve/feed.js';
@@ -24,9 +24,7 @@ export class Web {
 
   /** From here on, the requests of this process go to the listeners of this web. */
   constructor(private readonly clock: Clock) {
-    Object.assign(http, {
-      request: ({ host, port, path }: http.RequestOptions) => this.request(new URL(`http://${host}:${port}${path}`)),
-    });
+    Object.assign(net, { connect: ({ host, port }: net.TcpNetConnectOpts) => this.connect(`${host}:${port}`) });
     syncBuiltinESMExports();
   }
 
@@ -43,28 +41,23 @@ export class Web {
     return listener?.life.isOver ? undefined : listener;
   }
 
-  private request(target: URL) {
-    const request = new EventEmitter();
-    const fail = (error: Error) => request.emit('error', error);
-    const arrive = async () => {
-      const listener = this.at(target.host);
-      if (listener === undefined) return void fail(new Error(`connect ECONNREFUSED ${target.host}`));
-      const forget = listener.life.onEnd(() => fail(new Error('read ECONNRESET')));
-      const { statusCode, body } = await answer(listener.lanes, target);
+  /** A socket that carries one request. */
+  private connect(address: string): EventEmitter {
+    const socket = new EventEmitter();
+    const fail = (message: string) => socket.emit('error', new Error(message));
+    const write = async (request: Buffer): Promise<void> => {
+      const { life, lanes } = this.at(address)!;
+      const forget = life.onEnd(() => fail('read ECONNRESET'));
+      const { statusCode, body } = await answer(lanes, new URL(`http://${address}${request.toString().split(' ')[1]}`));
       forget();
-      const response = Object.assign(new EventEmitter(), {
-        statusCode,
-        headers: {},
-        async *[Symbol.asyncIterator]() {
-          yield body;
-        },
-      });
-      request.emit('response', response);
-      response.emit('data', body);
-      response.emit('end');
+      socket.emit('data', Buffer.concat([Buffer.from(`HTTP/1.1 ${statusCode} \r\n\r\n`), body]));
+      socket.emit('end');
     };
-    const end = () => this.clock.after(LATENCY_MS, () => void arrive());
-    return Object.assign(request, { end, destroy: (error?: Error) => error && fail(error) });
+    this.clock.after(LATENCY_MS, () =>
+      this.at(address) ? socket.emit('connect') : fail(`connect ECONNREFUSED ${address}`),
+    );
+    const ignore = (): void => undefined;
+    return Object.assign(socket, { write, setNoDelay: ignore, pause: ignore, resume: ignore, destroy: ignore });
   }
 }
 

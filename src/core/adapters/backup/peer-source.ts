@@ -3,8 +3,7 @@ import { advice } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { familyOf, generationOf } from '../../format/generation.js';
-import { parseObject } from '../../base/http-answer.js';
-import { httpCall } from '../../base/http-call.js';
+import { callRoute } from '../../nodes/call-route.js';
 import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { peerArchive } from '../../read/tail-peer.js';
@@ -12,21 +11,19 @@ import { peerSnapshots } from '../snapshot/peer.js';
 import type { BackupSource, SourceChain } from '../../backup/source.js';
 
 const LIMIT_MS = 10_000;
-const MOST_LIST_BYTES = 16 * 1024 ** 2;
 
 /** Every lane that the process runs. Throws NO_SEQUENCER (69). */
 export async function peerSource(address: string, access: SequencerAccess, signal: AbortSignal): Promise<BackupSource> {
   const url = address.replace(/\/+$/, '');
   const own = await chainAt(url, access, signal);
   if (typeof own !== 'string') return { chains: [own], registry: undefined };
-  const limits = { limitMs: LIMIT_MS, connectMs: LIMIT_MS, sliding: true, maxReplyBytes: MOST_LIST_BYTES };
-  const answer = await httpCall({ url, path: '/v1/lanes', ...access, ...limits, signal });
-  const { lanes, wanted } = (answer.outcome === 'answered' && parseObject(answer.body)) || {};
-  if (!Array.isArray(lanes)) throw unanswered(url, own);
-  if (Number(wanted) > lanes.length)
-    throw unanswered(url, `the sequencer runs only ${lanes.length} of its ${Number(wanted)} lanes`);
+  const reply = await callRoute('listLanes', { url, ...access, timeoutMs: LIMIT_MS, sliding: true, signal });
+  if (reply.outcome !== 'accepted') throw unanswered(url, own);
+  const { running, wanted } = reply.value;
+  if (wanted > running.length)
+    throw unanswered(url, `the sequencer runs only ${running.length} of its ${wanted} lanes`);
   const chains: SourceChain[] = [];
-  for (const name of [HELD_LANE, ...lanes.map((one: { lane?: unknown }) => String(one.lane))]) {
+  for (const name of [HELD_LANE, ...running]) {
     const chain = await chainAt(`${url}/lanes/${encodeURIComponent(name)}`, access, signal);
     if (typeof chain !== 'string') chains.push(chain);
     // Only some processes of a fleet hold the default lane.

@@ -2,13 +2,12 @@
 // Requests for the head change nothing, so they share keep-alive connections.
 import { limitsByOrigin } from '../../base/growing-limit.js';
 import type { HttpAnswer } from '../../base/http-answer.js';
-import { Agents, httpCall, transferMs } from '../../base/http-call.js';
+import { transferMs } from '../../base/http-call.js';
+import { Agents } from '../../base/http-pool.js';
+import { sendToRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { HOP_HEADER, type ForwardRequest, type HeadRequest, type LeaderPort } from '../../routing/leader-port.js';
 
-/** The receipts of a full batch are far smaller. A larger answer does not come from a sequencer. */
-const MAX_RECEIPTS_BYTES = 16 * 1024 * 1024;
-const MAX_HEAD_BYTES = 64 * 1024;
 /** Connections on which the reads of all lanes ask one leader for its head. */
 const HEAD_CONNECTIONS = 64;
 /** The minimum timeout on a keep-alive connection. A longer silence suggests that a firewall has dropped it. */
@@ -31,17 +30,15 @@ export class HttpLeaders implements LeaderPort {
     const connectMs = connectTimeout.ms;
     const beganAt = performance.now();
     let isConnected = false;
-    const answer = await httpCall({
+    const answer = await sendToRoute('submit', {
       ...this.access(),
       url,
-      path: `/v1/submit?chain=${encodeURIComponent(chain)}`,
-      method: 'POST',
+      query: { chain },
       body,
       headers: { ...headers, [HOP_HEADER]: '1' },
-      limitMs: timeoutMs + transferMs(body.length),
+      timeoutMs: timeoutMs + transferMs(body.length),
       connectMs,
       sliding: true,
-      maxReplyBytes: MAX_RECEIPTS_BYTES,
       signal,
       onStep(step) {
         if (step === 'connecting' || isConnected) return;
@@ -67,21 +64,20 @@ export class HttpLeaders implements LeaderPort {
       this.agents.dropIdle();
       cancel.abort(`no data arrived on the connection to the leader for ${Math.round(keepAliveMs)} ms`);
     };
-    const answer = await httpCall({
+    const answer = await sendToRoute('getHead', {
       ...this.access(),
       url,
       // The reader waits for its own store anyway.
-      path: `/v1/head?synced=false&chain=${encodeURIComponent(chain)}`,
+      query: { synced: false, chain },
       headers: { [HOP_HEADER]: '1' },
       agents: this.agents,
       signal: cancel.signal,
       onStep(step) {
         if (step === 'reused') keepAliveTimer = setTimeout(dropConnections, keepAliveMs);
       },
-      limitMs: Math.max(timeoutMs, connectMs),
+      timeoutMs: Math.max(timeoutMs, connectMs),
       connectMs,
       sliding: true,
-      maxReplyBytes: MAX_HEAD_BYTES,
     });
     signal.removeEventListener('abort', onAbort);
     clearTimeout(keepAliveTimer);

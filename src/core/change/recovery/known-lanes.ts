@@ -15,8 +15,7 @@ import { clusterIdOf } from '../../format/generation.js';
 import { parseStoredHeads } from '../../format/roster-text.js';
 import type { Head } from '../../protocol/roster.js';
 import type { NodeView } from '../../protocol/types.js';
-import { parseObject } from '../../base/http-answer.js';
-import { httpCall } from '../../base/http-call.js';
+import { callRoute } from '../../nodes/call-route.js';
 import { bounded } from '../../nodes/ask-all.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { withoutStore, type Retention, type StoreEvidence } from './evidence.js';
@@ -78,8 +77,6 @@ const NO_KNOWN_LANES: KnownLanes = {
 };
 
 const HTTP_MS = 2000;
-/** Enough for the rows of 10,000 lanes. */
-const MAX_LIST_BYTES = 8 * 1024 * 1024;
 const LANE_NAME = /^[a-z0-9-]{1,32}$/;
 
 /** Reads only. `cluster`: of the default lane; '' when nobody has named it yet. */
@@ -210,16 +207,9 @@ interface ProcessLanes {
 
 /** Null: no process of many lanes answers at this address. */
 async function lanesOf(url: string, { http, signal }: LaneSearch): Promise<ProcessLanes | null> {
-  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: MAX_LIST_BYTES };
-  const answer = await httpCall({ url, path: '/v1/lanes', ...http, ...limits, signal });
-  if (answer.outcome !== 'answered' || answer.status !== 200) return null;
-  const { lanes, stored } = (parseObject(answer.body) ?? {}) as {
-    lanes?: ({ lane?: unknown } | null)[];
-    stored?: unknown;
-  };
-  if (!Array.isArray(lanes)) return null;
-  const running = new Set(lanes.flatMap((row) => (typeof row?.lane === 'string' ? row.lane : [])));
-  return { running, stored: parseStoredHeads(stored) };
+  const reply = await callRoute('listLanes', { url, ...http, timeoutMs: HTTP_MS, sliding: true, signal });
+  if (reply.outcome !== 'accepted') return null;
+  return { running: new Set(reply.value.running), stored: parseStoredHeads(reply.value.stored) };
 }
 
 /** Gives each store of a fleet the heads that its process has shown, unless it has posted them. */

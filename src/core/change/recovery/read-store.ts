@@ -4,7 +4,7 @@ import type { TombstoneReader } from '../../base/tombstones.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
 import type { SequencerError } from '../../base/http-answer.js';
-import { httpCall } from '../../base/http-call.js';
+import { sendToRoute } from '../../nodes/call-route.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { blockHash } from '../../format/block.js';
@@ -120,8 +120,8 @@ export async function storeEvidence(
 
 /** A leader answers only after a quorum of its own nodes has confirmed its term. Its disk may hang. */
 async function confirmsHead(url: string, access: SequencerAccess, signal: AbortSignal): Promise<boolean> {
-  const limits = { limitMs: HTTP_MS, connectMs: HTTP_MS, sliding: true, maxReplyBytes: 65_536 };
-  const answer = await httpCall({ url, path: '/v1/head?synced=false', ...access, ...limits, signal });
+  const call = { url, ...access, query: { synced: false }, timeoutMs: HTTP_MS, sliding: true, signal };
+  const answer = await sendToRoute('getHead', call);
   return answer.outcome === 'answered' && answer.status === 200;
 }
 

@@ -4,8 +4,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { given } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
-import { parseObject } from '../../base/http-answer.js';
-import { httpCall } from '../../base/http-call.js';
+import { callRoute } from '../../nodes/call-route.js';
 import type { Random } from '../../base/ports.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
@@ -20,7 +19,7 @@ import { applyRecovery, planRecovery, type RecoveryRequest } from './recovery.js
 import { blockAt, type StoreAtHand, type FolderAtHand } from './read-store.js';
 
 const COMMAND = given('cluster recover');
-const HTTP_LIMITS = { limitMs: 2000, connectMs: 2000, sliding: true, maxReplyBytes: 65_536 };
+const HTTP_MS = 2000;
 
 export interface VouchedOptions {
   /** Its id. */
@@ -124,8 +123,9 @@ export async function peersToAsk(
   const { peers, lanes, http, signal } = options;
   if (lanes.length === 1) return peers;
   const kept = peers.map(async (url) => {
-    const answer = await httpCall({ url, path: '/leader', ...http, ...HTTP_LIMITS, signal });
-    return answer.outcome === 'answered' && parseObject(answer.body)?.['leader'] !== false ? [url] : [];
+    const reply = await callRoute('isLeader', { url, ...http, timeoutMs: HTTP_MS, sliding: true, signal });
+    const mayLead = reply.outcome === 'accepted' ? reply.value : 'response' in reply;
+    return mayLead ? [url] : [];
   });
   return (await Promise.all(kept)).flat();
 }

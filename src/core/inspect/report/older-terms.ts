@@ -1,13 +1,11 @@
 // The terms below the nodes' retained range, as the sequencers' stores show them. Every sequencer is asked, and
 // the answer that covers the most blocks counts. The others may know a leader that it does not.
-import { parseObject } from '../../base/http-answer.js';
-import { httpCall } from '../../base/http-call.js';
+import { callRoute } from '../../nodes/call-route.js';
 import type { StoredTerm } from '../../base/ports.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { Height } from '../../protocol/types.js';
 
-const LIMITS = { limitMs: 2000, connectMs: 2000, sliding: true, maxReplyBytes: 1024 * 1024 };
-const NUMBERS = ['epoch', 'heightFrom', 'heightTo', 'firstAt', 'lastAt'] as const;
+const TIMEOUT_MS = 2000;
 
 export interface Wanted {
   below: Height;
@@ -32,18 +30,13 @@ export async function olderTerms(urls: readonly string[], wanted: Wanted): Promi
 async function termsAt(url: string, { below, limit, access, signal }: Wanted): Promise<StoredTerm[] | null> {
   const terms: StoredTerm[] = [];
   while (terms.length < limit && below > 1) {
-    const path = `/v1/terms?below=${below}&limit=${Math.min(1000, limit - terms.length)}`;
-    const answer = await httpCall({ url, path, ...access, ...LIMITS, ...(signal && { signal }) });
-    const page = answer.outcome === 'answered' && answer.status === 200 && parseObject(answer.body)?.['terms'];
-    if (!Array.isArray(page) || !page.every(isTerm)) return terms.length === 0 ? null : terms;
+    const query = { below, limit: Math.min(1000, limit - terms.length) };
+    const reply = await callRoute('listTerms', { url, query, ...access, timeoutMs: TIMEOUT_MS, sliding: true, signal });
+    if (reply.outcome !== 'accepted') return terms.length === 0 ? null : terms;
+    const page = reply.value;
     if (!(page.at(-1) && page.at(-1)!.heightFrom < below)) break;
     terms.push(...page);
     below = page.at(-1)!.heightFrom;
   }
   return terms;
-}
-
-function isTerm(value: unknown): value is StoredTerm {
-  const term = value as Partial<StoredTerm> | null;
-  return typeof term?.leader === 'string' && NUMBERS.every((name) => Number.isSafeInteger(term[name]));
 }

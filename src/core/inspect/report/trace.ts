@@ -2,8 +2,7 @@
 // reports times by its own clock. The offset from this machine's clock is estimated from the request's round trip,
 // corrected for, and reported.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { sequencerErrorOf, describeForeignAnswer, parseObject } from '../../base/http-answer.js';
-import { httpCall } from '../../base/http-call.js';
+import { callRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { TraceAnswer, WantedItem } from '../../format/trace.js';
 
@@ -51,7 +50,6 @@ export interface ItemTrace {
   silent: { url: string; why: string }[];
 }
 
-const MAX_ANSWER_BYTES = 64 * 1024;
 /** Steps with the same timestamp are sorted in this causal order. */
 const ORDER: TraceStep['what'][] = ['received', 'forwarded', 'proposed', 'committed', 'synced', 'answered'];
 
@@ -92,26 +90,17 @@ interface Heard {
 
 async function ask(url: string, options: TraceOptions): Promise<Heard | { url: string; why: string }> {
   const { access, wanted, lane, limitMs, wall, signal } = options;
-  const query = new URLSearchParams(
-    'key' in wanted ? { key: wanted.key } : { height: String(wanted.height), index: String(wanted.index) },
-  );
+  const query = 'key' in wanted ? { key: wanted.key } : { height: wanted.height, index: wanted.index };
   const before = wall();
-  const answer = await httpCall({
-    ...access,
-    url,
-    path: `/v1/trace?${query.toString()}`,
-    limitMs,
-    connectMs: limitMs,
-    maxReplyBytes: MAX_ANSWER_BYTES,
-    signal,
-  });
+  const reply = await callRoute('trace', { ...access, url, query, timeoutMs: limitMs, signal });
   const after = wall();
-  if (answer.outcome !== 'answered') return { url, why: answer.why };
-  const said = parseObject(answer.body);
-  const error = sequencerErrorOf(said);
-  if (error?.code === 'NO_ROUTE') return { url, why: "the sequencer's release is too old to keep traces" };
-  if (error) return { url, why: `it answered ${answer.status} ${error.code}: ${error.message}` };
-  if (answer.status !== 200 || !isTold(said)) return { url, why: describeForeignAnswer(answer) };
+  if (reply.outcome === 'refused') {
+    const { code, message } = reply.error;
+    if (code === 'NO_ROUTE') return { url, why: "the sequencer's release is too old to keep traces" };
+    return { url, why: `it answered ${reply.response.status} ${code}: ${message}` };
+  }
+  if (reply.outcome !== 'accepted') return { url, why: reply.why };
+  const said = reply.value;
   if (lane !== null && said.lane !== lane)
     return {
       url,
@@ -120,11 +109,6 @@ async function ask(url: string, options: TraceOptions): Promise<Heard | { url: s
   const errorMs = Math.ceil((after - before) / 2);
   const aheadMs = Math.round(said.nowMs - (before + after) / 2);
   return { url, told: said, aheadMs, errorMs };
-}
-
-function isTold(said: unknown): said is TraceAnswer {
-  const { id, lane, nowMs, submissions } = (said ?? {}) as Partial<TraceAnswer>;
-  return typeof id === 'string' && typeof lane === 'string' && typeof nowMs === 'number' && Array.isArray(submissions);
 }
 
 /** A difference within the exchange's own length is no difference. */

@@ -1,0 +1,131 @@
+// The routes of a sequencer as its callers see them: the method, the path, the largest reply, and how a reply is
+// recognised. A decoder accepts the replies of every release, so it checks only the fields that all of them send.
+import type { HttpRequest } from '../base/http-request.js';
+import type { SequencerStatus, StoredTerm } from '../base/ports.js';
+import { isSnapshotId, MOST_MANIFEST_BYTES } from '../format/snapshot.js';
+import type { TraceAnswer } from '../format/trace.js';
+
+type Json = Record<string, unknown>;
+
+export interface ClientRoute<Value = unknown> {
+  method: NonNullable<HttpRequest['method']>;
+  /** `:id` stands for the `id` of a call. */
+  path: string;
+  maxReplyBytes: number;
+  /** The statuses that carry a value. The default is 200 alone. */
+  statuses?: readonly number[];
+  /** `json` is empty if the body is no JSON object. Returns undefined for a reply that is not this route's. */
+  decode(json: Json, body: Buffer): Value | undefined;
+}
+
+/** The answer of `/v1/status`: what the sequencer says about itself, and the limits of its HTTP server. */
+export type RemoteStatus = SequencerStatus & {
+  limits: {
+    maxBlockBytes: number;
+    maxItemBytes: number;
+    maxKeyBytes: number;
+    maxBatchItems: number;
+    maxBodyBytes: number;
+  };
+  /** What its submit route knows beyond the first two releases (docs/HTTP.md). */
+  features?: string[];
+};
+
+interface LaneList {
+  running: string[];
+  /** How many lanes should run. */
+  wanted: number;
+  /** For `parseStoredHeads`. */
+  stored: unknown;
+}
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const TERM_NUMBERS = ['epoch', 'heightFrom', 'heightTo', 'firstAt', 'lastAt'] as const;
+
+export const CLIENT_ROUTES = {
+  submit: { method: 'POST', path: '/v1/submit', maxReplyBytes: 32 * MIB, statuses: [200, 207], decode: rawBody },
+  submitAfter: {
+    method: 'POST',
+    path: '/v1/submit/after',
+    maxReplyBytes: 32 * MIB,
+    statuses: [200, 207],
+    decode: rawBody,
+  },
+  query: { method: 'POST', path: '/v1/query', maxReplyBytes: 5 * MIB, decode: rawBody },
+  sync: { method: 'GET', path: '/v1/sync', maxReplyBytes: 64 * KIB, decode: rawBody },
+  getBlock: { method: 'GET', path: '/v1/blocks/:id', maxReplyBytes: 32 * MIB, decode: decodeParent },
+  getHead: { method: 'GET', path: '/v1/head', maxReplyBytes: 64 * KIB, decode: decodeHead },
+  getStatus: { method: 'GET', path: '/v1/status', maxReplyBytes: 256 * KIB, decode: decodeStatus },
+  listTerms: { method: 'GET', path: '/v1/terms', maxReplyBytes: MIB, decode: decodeTerms },
+  trace: { method: 'GET', path: '/v1/trace', maxReplyBytes: 256 * KIB, decode: decodeTrace },
+  listSnapshots: { method: 'GET', path: '/v1/snapshots', maxReplyBytes: MIB, decode: decodeSnapshotIds },
+  takeSnapshot: { method: 'POST', path: '/v1/snapshots', maxReplyBytes: MIB, decode: decodeSnapshot },
+  getManifest: { method: 'GET', path: '/v1/snapshots/:id', maxReplyBytes: MOST_MANIFEST_BYTES, decode: rawBody },
+  listLanes: { method: 'GET', path: '/v1/lanes', maxReplyBytes: 16 * MIB, decode: decodeLanes },
+  isLive: { method: 'GET', path: '/livez', maxReplyBytes: 64 * KIB, decode: rawBody },
+  isLeader: { method: 'GET', path: '/leader', maxReplyBytes: 64 * KIB, statuses: [200, 503], decode: decodeLeader },
+} as const satisfies Record<string, ClientRoute>;
+
+/** Each name is also the route's `operationId` in the OpenAPI document. */
+export type RouteName = keyof typeof CLIENT_ROUTES;
+export type RouteValue<Name extends RouteName> = NonNullable<ReturnType<(typeof CLIENT_ROUTES)[Name]['decode']>>;
+
+/** For replies whose exact bytes matter, or that have a line for each item. */
+function rawBody(_json: Json, body: Buffer): Buffer {
+  return body;
+}
+
+function decodeParent(json: Json): { parent: string } | undefined {
+  const { data } = json;
+  const { parent } = typeof data === 'object' && data !== null ? (data as Json) : json;
+  return typeof parent === 'string' ? { parent } : undefined;
+}
+
+function decodeHead({ height, hash, epoch }: Json): { height: number; hash: string; epoch: number } | undefined {
+  const isHash = typeof hash === 'string' && /^[0-9a-f]{64}$/.test(hash);
+  return isHash && isInteger(height) && isInteger(epoch) ? { height, hash, epoch } : undefined;
+}
+
+function decodeStatus(json: object): RemoteStatus | undefined {
+  const { id, cluster, height, limits } = json as Partial<RemoteStatus>;
+  const isNamed = typeof id === 'string' && typeof cluster === 'string';
+  const isValid = isNamed && typeof height === 'number' && typeof limits?.maxItemBytes === 'number';
+  return isValid ? (json as RemoteStatus) : undefined;
+}
+
+function decodeTerms({ terms }: Json): StoredTerm[] | undefined {
+  const isTerm = (term: Json | null): boolean =>
+    typeof term?.['leader'] === 'string' && TERM_NUMBERS.every((name) => isInteger(term[name]));
+  return Array.isArray(terms) && terms.every(isTerm) ? (terms as StoredTerm[]) : undefined;
+}
+
+function decodeTrace(json: object): TraceAnswer | undefined {
+  const { id, lane, nowMs, submissions } = json as Json;
+  const isNamed = typeof id === 'string' && typeof lane === 'string';
+  return isNamed && typeof nowMs === 'number' && Array.isArray(submissions) ? (json as TraceAnswer) : undefined;
+}
+
+function decodeSnapshotIds({ snapshots }: Json): string[] {
+  return Array.isArray(snapshots) ? snapshots.map((one: Json | null) => one?.['id']).filter(isSnapshotId) : [];
+}
+
+function decodeSnapshot(json: Json): { id: string; files: number; bytes: number; version?: string } | undefined {
+  const { id, files, bytes, version } = json;
+  if (!isSnapshotId(id)) return undefined;
+  return { id, ...(typeof version === 'string' && { version }), files: Number(files), bytes: Number(bytes) };
+}
+
+function decodeLanes({ lanes, wanted, stored }: Json): LaneList | undefined {
+  if (!Array.isArray(lanes)) return undefined;
+  const running = lanes.map((row: Json | null) => row?.['lane']).filter((lane) => typeof lane === 'string');
+  return { running, wanted: isInteger(wanted) ? wanted : running.length, stored };
+}
+
+function decodeLeader({ leader }: Json): boolean | undefined {
+  return typeof leader === 'boolean' ? leader : undefined;
+}
+
+function isInteger(value: unknown): value is number {
+  return Number.isSafeInteger(value);
+}
