@@ -54,7 +54,14 @@ export function useVirtualTime(clock: Clock, random: Random): void {
   });
   Object.assign(systemRandom, { hex: (bytes: number) => random.hex(bytes), unit: () => random.unit() });
   Object.assign(globalThis, {
-    setTimeout: (run: () => void, ms = 0) => timer(clock.after(ms, run)),
+    setTimeout: (run: () => void, ms = 0) => {
+      let cancel = clock.after(ms, run);
+      const refresh = (): void => {
+        cancel();
+        cancel = clock.after(ms, run);
+      };
+      return { ...timer(() => cancel()), refresh };
+    },
     // Only the free space of a disk is measured so, and that would go on after the end of its process.
     setInterval: () => timer(() => undefined),
     setImmediate: (run: () => void) => timer(clock.after(0, run)),
