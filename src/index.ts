@@ -13,6 +13,7 @@ export type {
   NewItem,
   QueryAnswer,
   QueryOptions,
+  RemoveLaneOptions,
   SequencerAnswer,
   SequencerLimits,
   SubmitEachOptions,
@@ -23,4 +24,5 @@ export { isErrorCode } from './core/base/error-codes.js';
 export type { ErrorCode } from './core/base/error-codes.js';
 export { SeqError } from './core/base/errors.js';
 export type { CommittedBlock, SequencerStatus } from './core/base/public-types.js';
+export type { AddedLane, RemovedLane } from './core/format/lane-change.js';
 export type { Epoch, Hash, Height } from './core/protocol/types.js';

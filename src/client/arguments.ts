@@ -133,6 +133,17 @@ export function wishesOf(options: unknown): Wishes {
   };
 }
 
+export function laneNameOf(name: unknown): string {
+  if (typeof name === 'string' && /^[a-z0-9-]{1,32}$/.test(name)) return name;
+  throw usage('the lane name is not valid', 'pass 1 to 32 characters from a-z, 0-9 and -');
+}
+
+export function purgeOf(options: unknown): boolean {
+  const purge = fieldsOf(options, '{ purge: true }')['purge'] ?? false;
+  if (typeof purge === 'boolean') return purge;
+  throw usage('purge is not a boolean', '{ purge: true }');
+}
+
 export function queryOf(query: unknown, options: unknown): { json: string; after: string | undefined } {
   const example = "query({ book: 'BTC' })";
   let json: string | undefined;
@@ -256,9 +267,10 @@ function tokenOf(given: unknown): string | undefined {
   const lines = (textOf(given, 'token') ?? '').split('\n').map((line) => line.trim());
   const line = lines.find((one) => one !== '' && (lines.length === 1 || !one.startsWith('#')));
   if (line === undefined) return undefined;
-  const token = /^([\x21-\x7e]+)(\s+(submit|read|metrics|,)+)?$/.exec(line)?.[1];
+  const [, token, scopes = ''] = /^([\x21-\x7e]+)(?:\s+(\S+))?$/.exec(line) ?? [];
+  const isScope = (word: string): boolean => /^((submit|read|metrics)*|(submit|read|lanes):.+)$/.test(word);
   // The message does not quote it: it is a secret.
-  if (token === undefined)
+  if (token === undefined || !scopes.split(',').every(isScope))
     throw usage('token is not one word of printable ASCII', "token: readFileSync(TOKEN_FILE, 'utf8')");
   return token;
 }

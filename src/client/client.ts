@@ -5,6 +5,7 @@ import { isErrorCode } from '../core/base/error-codes.js';
 import { GrowingLimit } from '../core/base/growing-limit.js';
 import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/public-types.js';
+import type { AddedLane, RemovedLane } from '../core/format/lane-change.js';
 import { onAbort } from '../core/submit/on-abort.js';
 import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';
@@ -13,7 +14,9 @@ import {
   blockRangeOf,
   isIterable,
   itemRangeOf,
+  laneNameOf,
   onReceiptOf,
+  purgeOf,
   queryOf,
   settingsOf,
   signalOf,
@@ -24,6 +27,7 @@ import { forPrograms, withClientAdvice, usage } from './errors.js';
 import { followBlocks } from './follow.js';
 import { Heads } from './head.js';
 import { itemsOf } from './items.js';
+import { LaneChanger } from './lanes.js';
 import { Submitter } from './submit.js';
 import type {
   CallOptions,
@@ -36,6 +40,7 @@ import type {
   NewItem,
   QueryAnswer,
   QueryOptions,
+  RemoveLaneOptions,
   SequencerAnswer,
   SubmitEachOptions,
   SubmitOptions,
@@ -60,6 +65,7 @@ export class SequencerClient {
   readonly #submitter: Submitter;
   readonly #heads: Heads;
   readonly #querier: Querier;
+  readonly #lanes: LaneChanger;
   readonly #statusLimit = new GrowingLimit(SLOW_STATUS_MS);
   /** The calls that `close` ends, besides those of the session. */
   readonly #running = new Set<AbortController>();
@@ -80,6 +86,7 @@ export class SequencerClient {
     this.#session = new Session(this.#sequencers, { giveUpMs });
     this.#submitter = new Submitter(this.#session);
     this.#querier = new Querier(this.#sequencers, giveUpMs);
+    this.#lanes = new LaneChanger(urls, this.#sequencers, giveUpMs);
     this.#heads = new Heads(this.#sequencers, giveUpMs);
   }
 
@@ -184,6 +191,30 @@ export class SequencerClient {
     );
   }
 
+  /**
+   * Creates a lane in a fleet, unless it exists. The lane accepts items as soon as this resolves. It need not be the
+   * client's own lane. The token needs the scope `lanes:PATTERN`.
+   *
+   * Rejects with TOKEN_SCOPE, LANE_NOT_SERVED (no process would run it), LANE_REMOVED, LANE_LIMIT, OUTCOME_UNKNOWN,
+   * NO_PROGRESS or NO_SEQUENCER (gave up), WRONG_CLUSTER, TOKEN_NEEDED, USAGE, INTERRUPTED. It is safe to repeat.
+   */
+  async addLane(name: string, options?: CallOptions): Promise<AddedLane> {
+    const id = laneNameOf(name);
+    return this.#closable(options, (signal) => this.#lanes.change('addLane', { id, signal }));
+  }
+
+  /**
+   * Removes a lane permanently. Its name cannot be used again. Its data is kept unless `purge` is set, which also works
+   * for a lane that is already removed.
+   *
+   * Rejects as `addLane` does, with LANE_NOT_FOUND, and with FORMAT_TOO_LOW for a purge before `seq cluster upgrade`.
+   */
+  async removeLane(name: string, options?: RemoveLaneOptions): Promise<RemovedLane> {
+    const id = laneNameOf(name);
+    const query = { purge: purgeOf(options) };
+    return this.#closable(options, (signal) => this.#lanes.change('removeLane', { id, query, signal }));
+  }
+
   /** What each address answers now. An address that gives no answer says why, and is no error. */
   async status(options?: CallOptions): Promise<SequencerAnswer[]> {
     const beganAt = performance.now();
@@ -203,8 +234,8 @@ export class SequencerClient {
   }
 
   /**
-   * Ends the connections. Calls of `submit`, `submitEach`, `query` and `head` that wait reject with INTERRUPTED. A
-   * `follow` goes on, and a later call connects again.
+   * Ends the connections. Calls of `submit`, `submitEach`, `query`, `head`, `addLane` and `removeLane` that wait
+   * reject with INTERRUPTED. A `follow` goes on, and a later call connects again.
    */
   close(): void {
     const reason = new Error('the client was closed');

@@ -31,6 +31,11 @@ export interface CallOptions {
   signal?: AbortSignal;
 }
 
+export interface RemoveLaneOptions extends CallOptions {
+  /** Also deletes the lane's data from every store, and from backups at their next prune. It cannot be undone. */
+  purge?: boolean;
+}
+
 export interface NewItem {
   /** 1 to 256 bytes of printable text. An item that is submitted again under its key is sequenced once. */
   key: string;

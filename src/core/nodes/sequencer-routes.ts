@@ -2,6 +2,7 @@
 // recognised. A decoder accepts the replies of every release, so it checks only the fields that all of them send.
 import type { HttpRequest } from '../base/http-request.js';
 import type { SequencerStatus, StoredTerm } from '../base/ports.js';
+import type { AddedLane, RemovedLane } from '../format/lane-change.js';
 import { isSnapshotId, MOST_MANIFEST_BYTES } from '../format/snapshot.js';
 import type { TraceAnswer } from '../format/trace.js';
 
@@ -63,6 +64,8 @@ export const CLIENT_ROUTES = {
   takeSnapshot: { method: 'POST', path: '/v1/snapshots', maxReplyBytes: MIB, decode: decodeSnapshot },
   getManifest: { method: 'GET', path: '/v1/snapshots/:id', maxReplyBytes: MOST_MANIFEST_BYTES, decode: rawBody },
   listLanes: { method: 'GET', path: '/v1/lanes', maxReplyBytes: 16 * MIB, decode: decodeLanes },
+  addLane: { method: 'PUT', path: '/v1/lanes/:id', maxReplyBytes: MIB, statuses: [200, 201], decode: decodeAdded },
+  removeLane: { method: 'DELETE', path: '/v1/lanes/:id', maxReplyBytes: MIB, decode: decodeRemoved },
   isLive: { method: 'GET', path: '/livez', maxReplyBytes: 64 * KIB, decode: rawBody },
   isLeader: { method: 'GET', path: '/leader', maxReplyBytes: 64 * KIB, statuses: [200, 503], decode: decodeLeader },
 } as const satisfies Record<string, ClientRoute>;
@@ -122,10 +125,25 @@ function decodeLanes({ lanes, wanted, stored }: Json): LaneList | undefined {
   return { running, wanted: isInteger(wanted) ? wanted : running.length, stored };
 }
 
+function decodeAdded({ lane, created, warnings }: Json): AddedLane | undefined {
+  if (typeof lane !== 'string' || typeof created !== 'boolean') return undefined;
+  return { lane, created, warnings: stringsIn(warnings) };
+}
+
+function decodeRemoved({ lane, changed, pendingStores, warnings }: Json): RemovedLane | undefined {
+  if (typeof lane !== 'string' || typeof changed !== 'boolean') return undefined;
+  const removed = { lane, changed, warnings: stringsIn(warnings) };
+  return pendingStores === undefined ? removed : { ...removed, pendingStores: stringsIn(pendingStores) };
+}
+
 function decodeLeader({ leader }: Json): boolean | undefined {
   return typeof leader === 'boolean' ? leader : undefined;
 }
 
 function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value);
+}
+
+function stringsIn(list: unknown): string[] {
+  return Array.isArray(list) ? list.filter((value) => typeof value === 'string') : [];
 }

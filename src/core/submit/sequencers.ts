@@ -85,6 +85,11 @@ export class Sequencers {
     return { token, tls, agents: this.#agents, lane: this.options.wanted?.lane };
   }
 
+  /** The cluster that the caller has named, or that the first answer has pinned. */
+  get cluster(): string | undefined {
+    return this.#wanted.cluster;
+  }
+
   get onlyThese(): boolean {
     return this.options.onlyThese ?? false;
   }

@@ -1,8 +1,10 @@
 // `PUT` and `DELETE /v1/lanes/LANE`. The process that gets the request makes the change on the nodes itself. Nothing is
 // forwarded, so the sequencers' own token never needs the scope `lanes`.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { EXIT, SeqError } from '../../base/errors.js';
-import { familyOf } from '../../format/generation.js';
+import { continues } from '../../format/generation.js';
+import type { AddedLane, RemovedLane } from '../../format/lane-change.js';
 import type { LaneActor, LaneAdmin, LaneDirectory } from '../../host/directory.js';
 import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from '../../routing/envelope.js';
 import { laneInPath } from './lanes.js';
@@ -47,9 +49,9 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
   app.put<LaneRequest>(LANE_PREFIX, async (request, reply) => {
     const { lane } = request.params;
     const { created, warnings } = await change(request, (admin, actor) => admin.add(lane, actor));
-    return reply.code(created ? 201 : 200).send({ lane, created, warnings });
+    return reply.code(created ? 201 : 200).send({ lane, created, warnings } satisfies AddedLane);
   });
-  app.delete<LaneRequest>(LANE_PREFIX, async (request) => {
+  app.delete<LaneRequest>(LANE_PREFIX, async (request): Promise<RemovedLane> => {
     const { lane } = request.params;
     const purge = parsePurge(request.query['purge']);
     const removal = await change(request, (admin, actor) => admin.remove(lane, actor, { purge }));
@@ -79,14 +81,16 @@ function parsePurge(value: unknown): boolean {
   ]);
 }
 
-/** Lanes are recovered one by one, so their generations say nothing about the cluster's. */
+/** The generation counts, because a drill has production's cluster id. A client may have it from any of the lanes. */
 function requireCluster(directory: LaneDirectory, expected: unknown): void {
   const { id, cluster } = directory.status();
-  if (expected === undefined || (typeof expected === 'string' && familyOf(expected) === familyOf(cluster))) return;
+  if (expected === undefined || expected === cluster) return;
+  const lanes = [directory.get(DEFAULT_LANE), ...directory.list().map(({ api }) => api)];
+  if (typeof expected === 'string' && lanes.some((api) => api && continues(api.status(), expected))) return;
   throw new HttpError({
     status: 421,
     code: 'WRONG_CLUSTER',
-    message: 'the request is for another cluster',
+    message: 'the request is for another cluster or generation',
     why: `${id} belongs to cluster ${cluster}`,
     next: ['send the request to a process of the intended cluster'],
     retryable: false,

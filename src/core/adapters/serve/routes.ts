@@ -80,7 +80,7 @@ const SUBMISSION: Pick<Route, 'method' | 'ofLane' | 'needs' | 'body' | 'answers'
 };
 const LANE_PARAMETERS = {
   lane: text('1 to 32 characters from a-z, 0-9 and -.'),
-  '?cluster': text('The expected cluster id. A process of another cluster responds with 421 WRONG_CLUSTER.'),
+  '?cluster': text('The expected ID.GENERATION. A process of another cluster responds with 421 WRONG_CLUSTER.'),
 };
 const laneErrors = (conflicts: string): Route['answers'] => ({
   409: { description: `LANE_NOT_SERVED, ${conflicts}, or a fault that needs an operator.`, content: json('Error') },

@@ -47,7 +47,7 @@ export class TokenAccess {
     });
   };
 
-  /** The line of the token file that lets the request add or remove its lane. Throws 401 or 403, also without tokens. */
+  /** The line of the token file that lets the request add or remove its lane. Throws 401 or 403. */
   lanesLineOf(request: FastifyRequest): number | undefined {
     const lines = this.tokens ? this.#linesOf(request, this.tokens()) : [];
     const granting = lines.find((line) => allows(line, 'lanes', laneInPath(request) ?? ''));
