@@ -31,6 +31,7 @@ export const LONG = {
   'test/sim/broken.test.ts': SEARCH,
   'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
   'test/integration/check-scope.test.ts': COMMANDS,
+  'test/integration/client-lanes.test.ts': COMMANDS,
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
   'test/integration/lock.test.ts': LEASES,
