@@ -95,20 +95,35 @@ test('purge: the lane is still open, and the process is killed → neither the j
   }
 });
 
-test('purge: the store closes after every transaction → each start continues', async () => {
+test('purge: the store closes between two transactions → each start continues', async () => {
   let stores = await open();
   await fill(stores, 'm-10');
   await (await fill(stores, 'm-1', { blocks: 1500 })).close();
   await stores.keepRegistry(REGISTRY, [MARK]);
   const steps: string[] = [];
-  while (stores.erasing().length > 0 && steps.length < 10) {
+  for (let starts = 0; starts < 2; starts++) {
     opened.delete(stores);
     await stores.close();
     steps.push((await remainsOf('m-1')).join());
     stores = await open();
     expect(stores.folder().lanes).toEqual(['m-10']);
   }
-  expect(steps).toEqual(['headers,keys,meta,snapshots', 'keys,meta,snapshots', 'snapshots', '']);
+  await erased(stores);
+  expect([...steps, await remainsOf('m-1')]).toEqual(['headers,keys,meta,snapshots', 'keys,meta,snapshots', []]);
+});
+
+test('purge: eight small lanes → one transaction for their marks, and one for their records', async () => {
+  const stores = await open();
+  const lanes = Array.from({ length: 8 }, (_, at) => `m-${at}`);
+  await Promise.all(lanes.map(async (lane) => (await fill(stores, lane)).close()));
+  await stores.keepRegistry(REGISTRY);
+  const before = stores.transactions;
+  await stores.keepRegistry(
+    REGISTRY,
+    lanes.map((lane) => tombstoneOf(lane, 'c1')),
+  );
+  await erased(stores);
+  expect([stores.transactions - before, await remainsOf('m-7')]).toEqual([2, []]);
 });
 
 test('tombstones: 2,500 → less than 1 KB each, none in the copy, and a reader resumes at a position', async () => {

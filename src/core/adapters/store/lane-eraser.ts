@@ -10,7 +10,7 @@ import { decodeHeader } from './records.js';
 import type { RegistryRecords } from './registry-records.js';
 
 /** The limits of one transaction. A commit of a live lane may have to wait for it. */
-const MAX_BATCH = { records: 2000, bytes: 32 * 1024 * 1024 };
+const MAX_BATCH = { lanes: 16, records: 2000, bytes: 32 * 1024 * 1024 };
 const RETRY_MS = 10_000;
 
 export interface EraseWatcher {
@@ -32,6 +32,8 @@ interface EraserOptions {
 export class LaneEraser {
   /** The purged lanes whose data has not been deleted yet. */
   readonly pending: Set<string> = new Set();
+  /** Those of them that wait for the next retry. */
+  private readonly failed = new Set<string>();
   private running: Promise<void> = Promise.resolve();
   private retry: NodeJS.Timeout | undefined;
   private isStopped = false;
@@ -49,7 +51,7 @@ export class LaneEraser {
     if (this.isStopped) return;
     const found = lanes.filter((lane) => this.pending.has(lane) || this.hasPurgedData(lane));
     for (const lane of found) this.pending.add(lane);
-    if (found.length > 0) this.running = this.running.then(() => this.eraseAll(found));
+    if (found.length > 0) this.running = this.running.then(() => this.eraseAll());
   }
 
   /** Call it when a lane may no longer be in use. */
@@ -71,37 +73,56 @@ export class LaneEraser {
     return (hasRecords && registry.isPurged(lane)) || existsSync(this.snapshotsOf(lane));
   }
 
-  private async eraseAll(lanes: readonly string[]): Promise<void> {
-    const { watcher, isInUse } = this.options;
-    for (const lane of lanes) {
-      if (this.isStopped || !this.pending.has(lane) || isInUse(lane)) continue;
+  private async eraseAll(): Promise<void> {
+    for (let lanes = this.nextLanes(); lanes.length > 0; lanes = this.nextLanes()) {
       try {
-        await this.erase(lane);
+        await this.removeRecords(lanes);
       } catch (error) {
-        watcher.eraseFailed?.(lane, error as Error);
-        clearTimeout(this.retry);
-        this.retry = setTimeout(() => this.check([...this.pending]), RETRY_MS).unref();
+        for (const lane of lanes) this.retryLater(lane, error as Error);
+        continue;
       }
+      if (this.isStopped) return;
+      await Promise.all(lanes.map((lane) => this.finish(lane).catch((error: Error) => this.retryLater(lane, error))));
     }
   }
 
-  private async erase(lane: string): Promise<void> {
-    const { dir, environment, registry, watcher } = this.options;
-    const file = laneFile(environment, lane);
-    while (registry.isPurged(lane)) {
-      const removals = nextRemovals(file);
-      if (removals.length === 0) break;
-      await written(
-        dir,
-        file.root.batch(() => removals.forEach((remove) => void remove())),
-      );
-      if (this.isStopped) return;
+  /** Small lanes share a transaction, so that deletion keeps up with many purges a second. */
+  private nextLanes(): string[] {
+    const lanes: string[] = [];
+    for (const lane of this.pending) {
+      if (this.isStopped || lanes.length === MAX_BATCH.lanes) break;
+      if (!this.failed.has(lane) && !this.options.isInUse(lane)) lanes.push(lane);
     }
+    return lanes;
+  }
+
+  private async removeRecords(lanes: readonly string[]): Promise<void> {
+    const { dir, environment, registry } = this.options;
+    const files = lanes.filter((lane) => registry.isPurged(lane)).map((lane) => laneFile(environment, lane));
+    while (!this.isStopped) {
+      const removals = nextRemovals(files);
+      if (removals.length === 0) return;
+      const transaction = environment.root.batch(() => removals.forEach((remove) => void remove()));
+      await written(dir, transaction);
+    }
+  }
+
+  private async finish(lane: string): Promise<void> {
     const snapshots = this.snapshotsOf(lane);
     // A child may still be writing a snapshot that it was asked for before the lane closed.
     if (existsSync(snapshots)) await rm(snapshots, { recursive: true, force: true, maxRetries: 3 });
     this.pending.delete(lane);
-    watcher.erased?.(lane);
+    this.options.watcher.erased?.(lane);
+  }
+
+  private retryLater(lane: string, error: Error): void {
+    this.failed.add(lane);
+    this.options.watcher.eraseFailed?.(lane, error);
+    this.retry ??= setTimeout(() => {
+      this.retry = undefined;
+      this.failed.clear();
+      this.check([...this.pending]);
+    }, RETRY_MS).unref();
   }
 
   private snapshotsOf(lane: string): string {
@@ -111,16 +132,17 @@ export class LaneEraser {
 }
 
 /** The table `meta` comes last, because a start finds a lane by its records there. */
-function nextRemovals({ blocks, headers, keys, meta }: ChainFile): (() => Promise<boolean>)[] {
+function nextRemovals(files: readonly ChainFile[]): (() => Promise<boolean>)[] {
   const removals: (() => Promise<boolean>)[] = [];
   let bytes = 0;
-  for (const table of [blocks, headers, keys, meta])
-    for (const key of table.firstKeys(MAX_BATCH.records - removals.length)) {
-      removals.push(() => table.remove(key));
-      const header = table === blocks ? headers.get(key) : undefined;
-      bytes += (header && decodeHeader(0, header)?.size) ?? 0;
-      if (removals.length >= MAX_BATCH.records || bytes >= MAX_BATCH.bytes) return removals;
-    }
+  for (const { blocks, headers, keys, meta } of files)
+    for (const table of [blocks, headers, keys, meta])
+      for (const key of table.firstKeys(MAX_BATCH.records - removals.length)) {
+        removals.push(() => table.remove(key));
+        const header = table === blocks ? headers.get(key) : undefined;
+        bytes += (header && decodeHeader(0, header)?.size) ?? 0;
+        if (removals.length >= MAX_BATCH.records || bytes >= MAX_BATCH.bytes) return removals;
+      }
   return removals;
 }
 
