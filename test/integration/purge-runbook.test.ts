@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { openStoreFolder } from '../../src/core/adapters/store/lmdb-reader.js';
 import { shellWords } from '../support/command-lines.js';
 import { afterTest, endAllAfterEach, flagsOf, redis } from '../support/live-sequencers.js';
-import { until } from '../support/patience.js';
+import { eventually, until } from '../support/patience.js';
 import { diskPages } from '../support/runbooks.js';
 import { filesContaining } from '../support/search-files.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
@@ -76,7 +76,8 @@ test('runbook: erase the remaining bytes → no file has the purged item, and th
   for (const id of IDS) {
     await running.get(id)!.stop();
     await follow(rewrite, id);
-    await follow(forget, id);
+    await eventually(() => follow(forget!.slice(0, 1), id));
+    await follow(forget!.slice(1), id);
   }
   await follow(prune);
   for (const place of ['stores', 'backup']) expect(filesContaining(join(home, place), 'secret-item')).toEqual([]);
