@@ -57,6 +57,8 @@ export interface Schedule {
   isStandby(views: readonly NodeView[]): boolean;
   /** True when the process of this id is known to have ended. */
   isGone(id: string): boolean;
+  /** The lane's address at another process, which may not have sent its first heartbeat for the lane yet. */
+  urlOf?(id: string): string | undefined;
 
   /** The id under which the presence record of sequencer `id` is written to these nodes. */
   recordId(id: string, nodes: readonly NodePort[]): string;
