@@ -1,6 +1,7 @@
 // `seq run`: builds the adapters (Redis, store, producers, HTTP, service manager) and hands them to the host
 // (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
 // (core/host/start).
+import { SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { HostFacts } from '../../core/format/presence.js';
 import { announceForeignStore } from '../../core/host/announce-refusal.js';
@@ -24,6 +25,7 @@ import { retryStart } from '../run/retry-start.js';
 import { RunningBackup } from '../run/running-backup.js';
 import type { RunMachine } from './run-machine.js';
 import { producersOf } from './run-producers.js';
+import { deletePurgedLane } from './run-purged-lane.js';
 import { startRotation, type Rotation } from './run-rotation.js';
 import type { RunSettings } from '../run/settings.js';
 import { snapshotsOf } from './run-snapshots.js';
@@ -78,7 +80,17 @@ async function runOnce(
       { ...settings, adoptProducer },
       await startPorts(machine, around, settings, log, signal),
       signal,
-    );
+    ).catch(async (error: unknown) => {
+      if (error instanceof SeqError && error.code === 'LANE_REMOVED')
+        await deletePurgedLane({ around, settings, machine, log, signal }).catch((failure: unknown) => {
+          if (!(failure instanceof SeqError)) throw failure;
+          if (failure.code !== 'STORE_NOT_FOUND')
+            log.line('warn', `if the lane was purged, this store may still hold it: ${failure.message}`, {
+              event: 'store',
+            });
+        });
+      throw error;
+    });
     if (!found) return;
     const { cluster, agreed } = found;
     closers.push(() => cluster.close());

@@ -19,7 +19,7 @@ export default class LaneRm extends ChangeCommand {
     'Closes the lanes and waits up to --timeout (30s) for their sequencers to stop. It then retires the lanes, ' +
       'so that they can never have a leader again, and deletes their data from the nodes. If the command is ' +
       'interrupted, run it again to continue.',
-    "To keep a copy of the nodes' blocks, run seq stream export first. Without --purge, the sequencers' stores " +
+    "To keep a copy of the nodes' blocks, run seq stream export first. By default, the sequencers' stores " +
       'are not changed. The name of a removed lane cannot be reused.',
     "With --purge, every store also deletes the lanes' blocks, keys, history and snapshots, and backups drop them " +
       'at the next prune. This also works for lanes that are already removed. It needs format level 4 and a ' +

@@ -18,7 +18,7 @@ import type { Life } from './time.js';
 const DOWN = { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED' } as const;
 const FULL = { outcome: 'refused', reason: 'OOM', detail: { message: "OOM used memory > 'maxmemory'" } } as const;
 /** A full server refuses only these (docs/PROTOCOL.md section 4). */
-const NEED_ROOM = ['backfill', 'note_lanes', 'raise_format', 'retire_node'];
+const NEED_ROOM = ['backfill', 'note_lanes', 'raise_format'];
 
 type Keys = Map<string, MemoryNodeState>;
 
@@ -250,7 +250,9 @@ export class ServerPort implements NodePort {
   }
 
   private run<C extends NodeCall>(server: Server, call: C): ReplyTo<C> {
-    if (NEED_ROOM.includes(call.script) && server.isFull()) return FULL as ReplyTo<C>;
+    const endsLanes =
+      call.script === 'note_lanes' && !call.fills && !call.entries.some(({ text }) => / open /.test(text));
+    if (NEED_ROOM.includes(call.script) && !endsLanes && server.isFull()) return FULL as ReplyTo<C>;
     const id = call.script === 'inspect' && this.options.guessed ? '' : this.id;
     const reply = server.lane(this.lane).apply(call, this.identity, id);
     if (call.script === 'inspect' && reply.outcome === 'accepted') (reply.value as NodeView).info = server.info();

@@ -156,6 +156,17 @@ const STORIES: PurgeStory[] = [
     },
   ],
   [
+    'a sequencer of that lane alone returns, and is refused',
+    { autoRecover: false, sequencers: [FLEET, { lane: 'gone' }] },
+    async (site) => {
+      await site.end(site.services[1]!, 'SIGTERM');
+      assert.deepEqual(await site.purge(), ['b']);
+      site.startAll();
+      await site.expectPurged();
+      assert.equal(site.services[1]!.last?.code, 'LANE_REMOVED');
+    },
+  ],
+  [
     'no sequencer runs, so the purge is not reported as done',
     {},
     async (site) => {

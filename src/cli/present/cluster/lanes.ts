@@ -67,7 +67,7 @@ export function removeEffect({ lanes, purge }: RemovePlan): string[] {
 }
 
 function purgeFacts(pendingStores: readonly string[]): [string, string][] {
-  const pending = `not deleted yet by ${pendingStores.join(', ')}; each store deletes the lanes while its sequencer runs`;
+  const pending = `not deleted yet by ${pendingStores.join(', ')}; repeat this command to check again`;
   return [
     ['stores', pendingStores.length === 0 ? 'deleted by every known store' : pending],
     ['backups', 'the next prune drops the lanes'],

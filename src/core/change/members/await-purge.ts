@@ -19,6 +19,8 @@ const MAX_POLL_MS = 250;
 
 export interface AwaitPurgeOptions extends RosterAt, Waiter, Pick<LaneAccess, 'openLaneNode'> {
   names: readonly string[];
+  /** The ids that the nodes remembered in these lanes before the removal. */
+  sequencers: readonly string[];
   timeoutMs: number;
   command: GivenStep;
 }
@@ -80,7 +82,7 @@ async function syncedReports(
   return new Map(reached.filter(([id]) => reached.filter(([other]) => other === id).length >= quorum));
 }
 
-/** Without a roster, the nodes know only the fleet's processes. Undefined if the roster cannot be read. */
+/** Without a roster, the nodes know only recent sequencers. Undefined if the roster cannot be read. */
 async function expectedStores(
   options: AwaitPurgeOptions,
 ): Promise<{ hasRoster: boolean; stores: ExpectedStore[] } | undefined> {
@@ -98,7 +100,13 @@ async function expectedStores(
   const views = memberViews(await findLane(options, PROCESS_LANE));
   const running = liveProcesses(views).map(({ id }) => id);
   const known = [...newestRecords(views), ...views.flatMap(({ absent = [] }) => absent.filter((one) => !isOrder(one)))];
-  return { hasRoster: false, stores: known.map(({ id }) => ({ sequencer: id, isRunning: running.includes(id) })) };
+  return {
+    hasRoster: false,
+    stores: [...known.map(({ id }) => id), ...options.sequencers].map((id) => ({
+      sequencer: id,
+      isRunning: running.includes(id),
+    })),
+  };
 }
 
 function notSynced({ names, nodes, command }: AwaitPurgeOptions): SeqError {

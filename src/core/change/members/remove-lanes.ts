@@ -84,7 +84,9 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   const done = { plan, removed: [...names], changed, warnings };
   if (!purge) return done;
   options.step('waiting for the stores to delete the lanes');
-  return { ...done, pendingStores: await awaitPurge(options, purge.deletionMs) };
+  const seen = probes.flatMap(memberViews).flatMap(({ sequencers, absent = [] }) => [...sequencers, ...absent]);
+  const sequencers = [...new Set(seen.map(({ id }) => id))];
+  return { ...done, pendingStores: await awaitPurge({ ...options, sequencers }, purge.deletionMs) };
 }
 
 /** Nodes that were emptied after the removal no longer know the lane's cluster id. */
