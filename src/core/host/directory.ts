@@ -40,6 +40,8 @@ export interface LaneDirectory {
   readonly admin?: LaneAdmin | undefined;
   /** Starts a lane that was added a moment ago. The wait is bounded, and never rejects. Call it when `get` fails. */
   awaitLane?(lane: string): Promise<void>;
+  /** As `awaitLane`, and also waits for a new lane's first leader. Undefined if there is nothing to wait for. */
+  awaitFirstLeader?(lane: string): Promise<void> | undefined;
   status(): HostStatus;
   /** The lane of a process without --lanes. Paths without a lane, health and metrics answer for it. */
   readonly only?: SequencerApi | undefined;

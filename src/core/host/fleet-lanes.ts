@@ -12,7 +12,7 @@ import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
 import { describeDuplicate } from '../nodes/duplicate-id.js';
-import { poll } from '../nodes/pause.js';
+import { pause, poll } from '../nodes/pause.js';
 import type { NodePort } from '../base/ports.js';
 import type { Presence } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
@@ -29,8 +29,8 @@ import { keepAndTell } from './registry-turns.js';
 import { requireMade } from './require-made.js';
 
 /** The minimum time between two readings that hints or requests cause. A reading costs more with more lanes. */
-const REREAD_GAP = { minMs: 20, perLaneMs: 0.2 };
-const NEW_LANE_POLL_MS = 5;
+const REREAD_GAP = { minMs: 50, perLaneMs: 0.2 };
+const NEW_LANE_POLL_MS = 10;
 const NEW_LANE_TIMEOUT_MS = 5000;
 
 export class FleetLanes implements LaneSource {
@@ -43,6 +43,8 @@ export class FleetLanes implements LaneSource {
   /** Null until the registry was asked for. */
   private listed: Lanes | null = null;
   private knowsLanes = false;
+  /** For each lane that was added a moment ago, the time until which submissions wait for its first leader. */
+  private readonly newUntil = new Map<string, number>();
   private readonly readings = { begun: 0, ended: 0, nextAt: 0, isRequested: false };
 
   constructor(private readonly host: HostParts) {
@@ -83,7 +85,7 @@ export class FleetLanes implements LaneSource {
     });
     this.drain = new Drain(host, this.process);
     this.admin = new FleetAdmin({
-      pattern: settings.lanes,
+      settings,
       random: ports.random,
       home: () => ({ ...this.home.now, cluster: this.home.cluster }),
       listed: () => this.listed ?? new Map(),
@@ -116,6 +118,19 @@ export class FleetLanes implements LaneSource {
     await poll(ports, limits, async () => (isKnown() && !lanes.isStarting(lane)) || undefined);
   }
 
+  awaitFirstLeader(lane: string): Promise<void> | undefined {
+    const { lanes, ports } = this.host;
+    const isElecting = (): boolean => {
+      if (ports.clock.now() >= (this.newUntil.get(lane) ?? 0) || this.isClosed(lane)) return false;
+      const status = lanes.get(lane)?.sequencer.status();
+      return status?.role === 'promoting' || (status?.role === 'follower' && !status.leader?.url);
+    };
+    if (lanes.get(lane) !== undefined && !isElecting()) return undefined;
+    return this.awaitLane(lane).then(async () => {
+      while (isElecting()) await pause(ports.clock, NEW_LANE_POLL_MS);
+    });
+  }
+
   processUrl(id: string): string | undefined {
     return this.process.urlOf(id);
   }
@@ -142,6 +157,8 @@ export class FleetLanes implements LaneSource {
   }
 
   log(lane: string, event: SeqEvent): void {
+    // The nodes of a lane that is being removed look foreign to its sequencer.
+    if (event.type === 'node' && this.isClosed(lane)) return;
     this.host.ports.log.laneEvent(lane, event);
   }
 
@@ -206,6 +223,10 @@ export class FleetLanes implements LaneSource {
           code: 'FORMAT_NEWER',
           lane: name,
         });
+    const now = this.host.ports.clock.now();
+    for (const [name, until] of this.newUntil) if (until <= now) this.newUntil.delete(name);
+    for (const { name, state } of listed === this.listed ? [] : listed.values())
+      if (state === 'open' && this.listed?.has(name) === false) this.newUntil.set(name, now + NEW_LANE_TIMEOUT_MS);
     this.listed = listed;
     this.process.takeLanes(listed);
     wantListed(this.host.lanes, listed, (lane) => (lane === DEFAULT_LANE ? holdsDefault : this.fits(lane)));

@@ -284,6 +284,7 @@ export class Host {
       failedLanes: () => lanes.failedLanes,
       admin: source.admin,
       awaitLane: async (name) => source.awaitLane?.(name),
+      awaitFirstLeader: (name) => source.awaitFirstLeader?.(name),
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),
       processUrl: (other) => source.processUrl?.(other),

@@ -14,8 +14,8 @@ import { sleep, type Waiter } from '../../nodes/pause.js';
 import { isOn } from '../../protocol/roster.js';
 import { readRoster, type RosterAt } from '../edit-roster.js';
 
-const FIRST_POLL_MS = 20;
-const MAX_POLL_MS = 250;
+const FIRST_POLL_MS = 150;
+const MAX_POLL_MS = 500;
 
 export interface AwaitPurgeOptions extends RosterAt, Waiter, Pick<LaneAccess, 'openLaneNode'> {
   names: readonly string[];
@@ -41,7 +41,6 @@ export async function awaitPurge(options: AwaitPurgeOptions, deletionMs: number)
   const startedAt = clock.now();
   const targets = new Map<string, string>();
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
-    await sleep(options, pollMs);
     const synced = await syncedReports(options, targets);
     const expected = synced.size > 0 ? await expectedStores(options) : undefined;
     const waitedMs = clock.now() - startedAt;
@@ -54,6 +53,7 @@ export async function awaitPurge(options: AwaitPurgeOptions, deletionMs: number)
       if (waitedMs >= Math.min(deletionMs, timeoutMs) || !pending.some(({ isRunning }) => isRunning))
         return [...new Set(pending.map(({ sequencer }) => sequencer))].sort();
     } else if (waitedMs >= timeoutMs) throw notSynced(options);
+    await sleep(options, pollMs);
   }
 }
 

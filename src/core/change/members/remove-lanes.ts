@@ -47,7 +47,7 @@ export interface RemoveLanesDone {
 }
 
 const AT_ONCE = 16;
-const FIRST_POLL_MS = 25;
+const FIRST_POLL_MS = 100;
 const MAX_POLL_MS = 250;
 
 export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLanesDone> {

@@ -11,7 +11,10 @@ import type { RegistryNodes } from '../../fleet/registry.js';
 import { levelOf } from '../../format/level.js';
 import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js';
 import { pause } from '../../nodes/pause.js';
+import { withSettings } from '../../protocol/configuration.js';
+import { closing } from '../../protocol/open-settings.js';
 import type { LaneActor, LaneAdmin, LaneRemoval } from '../directory.js';
+import type { HostSettings } from '../ports.js';
 
 /** Applications cannot add lanes beyond this number. `seq lane add` has no limit. */
 export const MAX_OPEN_LANES = 5000;
@@ -28,8 +31,7 @@ const RACE_CODES: ReadonlySet<string> = new Set([
 ]);
 
 interface AdminParts {
-  /** Of `--lanes`. */
-  pattern: string;
+  settings: Pick<HostSettings, 'lanes' | 'producer' | 'chosen'>;
   random: Random;
   /** The members and the name of the default lane. */
   home(): LaneAccess & RegistryNodes & { cluster: string };
@@ -89,9 +91,13 @@ export class FleetAdmin implements LaneAdmin {
         next: [seq('status')],
         retryable: true,
       });
+    const { settings, roster } = await newLaneDefaults(options, home.configuration, memberViews(home));
+    const { chosen, producer } = this.parts.settings;
     const { lanes, warnings } = await addLanes({
       ...options,
-      ...(await newLaneDefaults(options, home.configuration, memberViews(home))),
+      roster,
+      // The first leader would record these, and would need a second term for that.
+      settings: withSettings(settings, { ...closing(settings, chosen), producer }),
       command: given('lane add', lane),
       listWasLost: false,
       refusesClosed: true,
@@ -122,7 +128,7 @@ export class FleetAdmin implements LaneAdmin {
   }
 
   private requireServed(lane: string): void {
-    const { pattern } = this.parts;
+    const pattern = this.parts.settings.lanes;
     if (!isLaneName(lane) || lane.startsWith('-'))
       throw refusal(
         'BAD_LANE',

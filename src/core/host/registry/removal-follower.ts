@@ -21,6 +21,8 @@ const IDLE_MS = 2000;
 const ERASING_MS = 100;
 /** Leaves the event loop and the disk to the lanes between two pages. */
 const PAGE_GAP_MS = 10;
+/** While applications remove lanes, one reading and one sync cover all the removals of this time. */
+const BATCH_MS = 100;
 const RESTORE_PAGE_SIZE = 256;
 
 interface FollowerParts {
@@ -57,6 +59,7 @@ export class RemovalFollower {
       const hasMore = isNeeded() && (await this.step(over));
       const waitMs = hasMore ? PAGE_GAP_MS : store.erasing().length > 0 ? ERASING_MS : IDLE_MS;
       await pause(ports.clock, waitMs, over, this.waker.signal);
+      if (this.waker.signal.aborted) await pause(ports.clock, BATCH_MS, over);
     }
     await this.disconnect();
   }
