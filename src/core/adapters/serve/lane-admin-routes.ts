@@ -64,9 +64,11 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
 function awaitNewLanes(app: FastifyInstance, directory: LaneDirectory): void {
   app.addHook('onRequest', (request, reply, done) => {
     const lane = laneInPath(request);
-    const isMissing = lane && directory.get(lane) === undefined && !directory.isClosed(lane);
-    if (!isMissing || !routeOf(request)?.ofLane || directory.awaitLane === undefined) return done();
-    void directory.awaitLane(lane).then(() => {
+    if (!lane || !routeOf(request)?.ofLane || directory.isClosed(lane)) return done();
+    const electing = request.method === 'POST' ? directory.awaitFirstLeader?.(lane) : undefined;
+    const waiting = electing ?? (directory.get(lane) === undefined ? directory.awaitLane?.(lane) : undefined);
+    if (waiting === undefined) return done();
+    void waiting.then(() => {
       if (request.raw.socket.destroyed) reply.hijack();
       done();
     });
