@@ -32,6 +32,8 @@ export class OwnWire implements Wire {
   private first = 0;
   private lost: Error | null = null;
   private gathering = false;
+  /** The commands of `together`. A corked socket would still handle each one as a write of its own. */
+  private group: Piece[] | null = null;
 
   onMessage: ((channel: string, message: string) => void) | null = null;
 
@@ -53,8 +55,7 @@ export class OwnWire implements Wire {
         return;
       }
       this.waiting.push({ resolve, reject, answers: null, count: 1, expected: null });
-      this.gather(socket);
-      write(socket, encoded(name, args));
+      this.emit(socket, encoded(name, args));
     });
   }
 
@@ -72,19 +73,29 @@ export class OwnWire implements Wire {
         return;
       }
       this.waiting.push({ resolve: resolve as (reply: unknown) => void, reject, answers: [], count, expected });
-      this.gather(socket);
-      write(socket, pieces.length === 1 ? pieces : joined(pieces));
+      this.emit(socket, pieces.length === 1 ? pieces : joined(pieces));
     });
   }
 
   together<T>(work: () => T): T {
+    if (this.group !== null) return work();
     const socket = this.socket ?? this.takeOver();
-    socket.cork();
+    const group: Piece[] = (this.group = []);
     try {
       return work();
     } finally {
-      socket.uncork();
+      this.group = null;
+      if (group.length > 0) this.emit(socket, joined(group));
     }
+  }
+
+  private emit(socket: Socket, pieces: readonly Piece[]): void {
+    if (this.group !== null) {
+      for (const piece of pieces) this.group.push(piece);
+      return;
+    }
+    this.gather(socket);
+    write(socket, pieces);
   }
 
   private gather(socket: Socket): void {
