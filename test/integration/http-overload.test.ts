@@ -1,5 +1,6 @@
 // What the submit route adds to the inbox's refusals. test/scenarios/overload.test.ts has the refusals themselves.
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Item } from '../../src/core/base/ports.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { startHttpServer } from '../support/http-server.js';
 
@@ -28,4 +29,14 @@ test.each([
   };
   const { status, headers } = await fetch(`${await serve(api)}/v1/submit`, BATCH);
   expect([status, headers.get('retry-after')]).toEqual([207, expected]);
+});
+
+test('?stop=set-aside at a follower → the leader gets the condition', async () => {
+  const leader = new FakeSequencer('a');
+  const submitInOrder = vi.fn((items: Item[]) => leader.submit(items));
+  const url = await serve(Object.assign(leader, { submitInOrder }));
+  const follower = new FakeSequencer('b');
+  follower.state = { role: 'follower', leader: { id: 'a', epoch: 7, url } };
+  const { status } = await fetch(`${await serve(follower)}/v1/submit?batch=1&stop=set-aside`, BATCH);
+  expect([status, submitInOrder.mock.calls]).toEqual([200, [[leader.calls[0], { stopsAtSetAside: true }]]]);
 });
