@@ -50,6 +50,19 @@ test('continue: a quick receipt → it arrives together with its confirmation', 
   expect(chunks[0]).toContain(`${CONTINUE}HTTP/1.1 200`);
 });
 
+test('continue: another submission arrives meanwhile → the confirmation still comes with the receipt', async () => {
+  const { api, server, socket, chunks, received } = await start({ fakeTimers: true });
+  let commit = (): void => {};
+  api.intercept = (items) => new Promise((resolve) => (commit = () => resolve(api.commit(items))));
+  socket.write(`${headOf('POST /v1/submit')}item`);
+  await until('the submission', () => api.calls.length === 1);
+  api.intercept = () => undefined;
+  await (await fetch(`${server.url}/v1/submit`, { method: 'POST', body: 'other' })).text();
+  commit();
+  await received(2);
+  expect(chunks[0]).toContain(`${CONTINUE}HTTP/1.1 200`);
+});
+
 test('continue: a client that waits with its body → it is confirmed without the delay', async () => {
   const { socket, statuses, received } = await start({ fakeTimers: true });
   socket.write(headOf('POST /v1/submit'));

@@ -2,13 +2,13 @@
 // bound it: one connection can carry thousands of pipelined requests, and a caller may never read its answers.
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, onRequestHookHandler } from 'fastify';
 import { MIB } from '../../base/config.js';
 import { paceChunks } from './body.js';
 import { unavailable } from '../../routing/envelope.js';
 import { laneInPath } from './lanes.js';
 import type { Pace } from './pace.js';
-import { routeOf } from './routes.js';
+import { routeAt } from './routes.js';
 
 /** Requests that wait behind another one on their connection. Their refusals make Node stop reading from it. */
 const MOST_PIPELINED = 4096;
@@ -62,13 +62,17 @@ export function limitPipelining(app: FastifyInstance): void {
 }
 
 export function paceCostlyRoutes(app: FastifyInstance, pace: Pace): void {
-  app.addHook('onRequest', (request, reply, done) => {
-    const turn = routeOf(request)?.kind === 'costly' ? pace.turn() : undefined;
+  const awaitTurn: onRequestHookHandler = (request, reply, done) => {
+    const turn = pace.turn();
     if (turn === undefined) return done();
     void turn.then(() => {
       if (request.raw.socket.destroyed) reply.hijack();
       done();
     });
+  };
+  app.addHook('onRoute', (route) => {
+    const isCostly = [route.method].flat().some((method) => routeAt(method, route.url)?.kind === 'costly');
+    if (isCostly) route.onRequest = [route.onRequest ?? [], awaitTurn].flat();
   });
 }
 

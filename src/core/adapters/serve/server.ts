@@ -295,7 +295,7 @@ function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
       route,
       method: route === 'none' ? '' : method,
       status: reply.raw.statusCode,
-      ms: routeOf(request)?.kind === 'feed' && method === 'GET' ? null : reply.elapsedTime,
+      ms: method === 'GET' && routeAt(method, route)?.kind === 'feed' ? null : reply.elapsedTime,
     });
     done();
   });

@@ -56,15 +56,16 @@ export function checkSize(item: Item, at: string, limits: HttpLimits, facts?: Re
  * Header bytes reach a program as Latin-1. A key is UTF-8 wherever it is given, so that one key in a header and in a
  * line of NDJSON is one key. The first release kept the Latin-1 text: an item that it sequenced keeps its receipt.
  */
-function keyOfHeader(value: string, data: Buffer, receipts?: Receipts): Pick<Item, 'key' | 'formerKey'> {
+function keyedItem(value: string, data: Buffer, receipts?: Receipts): Item {
+  if (Buffer.byteLength(value) === value.length) return { key: checkKey(value, 'Idempotency-Key'), data };
   const bytes = Buffer.from(value, 'latin1');
   const mayBeFormer = (): boolean => keyProblem(value) === null;
   if (isUtf8(bytes)) {
     const key = checkKey(bytes.toString('utf8'), 'Idempotency-Key');
-    return key !== value && mayBeFormer() ? { key, formerKey: value } : { key };
+    return key !== value && mayBeFormer() ? { key, formerKey: value, data } : { key, data };
   }
   const known = mayBeFormer() ? receipts?.receipt(value) : undefined;
-  if (known === 'unproven' || known?.digest === itemDigest(data)) return { key: value };
+  if (known === 'unproven' || known?.digest === itemDigest(data)) return { key: value, data };
   throw malformed('Idempotency-Key: invalid key', 'the key is not valid UTF-8', [
     'send the key as UTF-8, or the item as NDJSON: {"key": …, "data": …}',
   ]);
@@ -108,7 +109,7 @@ function isBatch(body: Buffer, type: string): boolean {
 export function parseSingle(body: Buffer, keys: readonly string[], limits: HttpLimits, receipts?: Receipts): Item {
   if (keys.length > 1)
     throw malformed('there is more than one Idempotency-Key header', 'an item can have only one idempotency key');
-  const item: Item = keys[0] === undefined ? { data: body } : { ...keyOfHeader(keys[0], body, receipts), data: body };
+  const item: Item = keys[0] === undefined ? { data: body } : keyedItem(keys[0], body, receipts);
   checkSize(item, 'the item', limits);
   return item;
 }

@@ -5,6 +5,7 @@
 // accepted. An item that was sequenced before gets its first receipt; `seq-duplicates` counts such items. A follower
 // forwards the request once, or keeps it until somebody leads (submission-routing.ts). Unknown is answered 504
 // OUTCOME_UNKNOWN, never as a failure.
+import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
 import type { LoadApi } from '../../base/load.js';
@@ -125,11 +126,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           'too many submissions are waiting',
           'pending submissions use all HTTP connections that this process allows for the lane',
         );
-      const caller = new AbortController();
-      const gone = () => {
-        if (!reply.raw.writableFinished) caller.abort();
-      };
-      reply.raw.on('close', gone);
+      const caller = new Caller(reply.raw);
       const record = recent.begin(routing.lane, items, hopped);
       submissions.shares.add(routing.lane, 1);
       submissions.items.add(routing.lane, count);
@@ -163,7 +160,6 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         submissions.items.add(routing.lane, -count);
         endSubmission?.();
         if (!hopped) submissions.answeredAt = performance.now();
-        reply.raw.off('close', gone);
       }
     };
     try {
@@ -184,8 +180,33 @@ function* parseBody(
   api: SequencerApi,
 ): Interruptible<ParsedBatch> {
   if (isBatch) return yield* parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits);
-  const item = parseSingle(sent, request.raw.headersDistinct['idempotency-key'] ?? [], limits, api);
+  const item = parseSingle(sent, readKeyHeaders(request), limits, api);
   return { items: [item], body: sent, keysInHeader: false };
+}
+
+/** Node joins repeated headers with commas, so only a value with a comma needs the costly list of all headers. */
+function readKeyHeaders({ raw }: FastifyRequest): string[] {
+  const joined = raw.headers['idempotency-key'];
+  if (joined === undefined) return [];
+  return typeof joined === 'string' && !joined.includes(',') ? [joined] : raw.headersDistinct['idempotency-key']!;
+}
+
+/** Only a submission that is held or forwarded watches its caller, so the signal is made on first use. */
+class Caller {
+  #controller: AbortController | undefined;
+
+  constructor(private readonly response: ServerResponse) {}
+
+  get signal(): AbortSignal {
+    if (this.#controller !== undefined) return this.#controller.signal;
+    const { response } = this;
+    const controller = (this.#controller = new AbortController());
+    if (response.req.socket.destroyed) controller.abort();
+    response.on('close', () => {
+      if (!response.writableFinished) controller.abort();
+    });
+    return controller.signal;
+  }
 }
 
 function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {

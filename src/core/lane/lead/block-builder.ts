@@ -87,7 +87,7 @@ export class BlockBuilder {
 
   constructor(private readonly options: BlockBuilderOptions) {
     options.inbox.onWork(() => {
-      if ((options.eager || this.resting) && this.wanted && !this.making) this.schedule();
+      if ((options.eager || this.resting) && this.wanted && !this.making && !this.isCollecting) this.schedule();
     });
   }
 
@@ -145,6 +145,13 @@ export class BlockBuilder {
     this.options.producer.machine?.pace?.cancelTurns();
     this.cancelTimer();
     this.endWait();
+  }
+
+  /** The next block waits for a sync or for more submissions anyway, so its timer stays as it is. */
+  private get isCollecting(): boolean {
+    const { inbox, maxItemsBytes } = this.options;
+    if (this.resting || inbox.queuedBytes >= maxItemsBytes) return false;
+    return this.gathering || inbox.submissionsOf() < this.awaited;
   }
 
   private schedule(): void {
