@@ -1,6 +1,7 @@
 // One process of a fleet (docs/decisions/0015): what its lanes share, and what it does for all of them. Once a poll it
 // reads who else lives, renews its own presence record, and hands over the lanes that belong elsewhere.
 import { FORMAT_LEVEL } from '../../format/level.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Timing } from '../../base/config.js';
 import { presenceRecord, type ProcessFacts } from '../../format/presence.js';
 import { BY_PROCESS } from '../../format/process-lane.js';
@@ -132,6 +133,10 @@ export class FleetProcess {
       restBeat: this.restBeats.next(),
       isStandby: (views) => this.known.isStandby(lane, views),
       turnMs: (views) => this.waitMs(this.known.turns(lane, views)),
+      urlOf: (id) => {
+        const url = lane !== DEFAULT_LANE && this.known.member(id)?.runs(lane) ? this.urlOf(id) : undefined;
+        return url && `${url.replace(/\/+$/, '')}/lanes/${lane}`;
+      },
       ...this.shared,
     };
   }
