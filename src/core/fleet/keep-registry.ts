@@ -15,6 +15,9 @@ import {
 } from './registry.js';
 import { removedNames } from './removed-pages.js';
 
+/** Copying more removed names than this takes too long for a caller that is adding or starting a lane. */
+export const MAX_URGENT_COPY = 1000;
+
 export interface Kept {
   registry: Registry;
   /** How many entries were written, by node. A node that remembers again may have lacked none. */
@@ -23,12 +26,14 @@ export interface Kept {
 
 /**
  * Reads the registry, and gives each member what it lacks. `own`: what this process has read before. An entry is never
- * taken back, so what the nodes lack of it was deleted by hand.
+ * taken back, so what the nodes lack of it was deleted by hand. With `isUrgent`, a member that needs many
+ * removed names is left to the sequencers' background work (host/registry/removal-follower.ts).
  */
 export async function keepRegistry(
   at: RegistryNodes,
   own: Lanes = new Map(),
   scope: RegistryScope = { part: 'active', names: [...own.keys()] },
+  { isUrgent = false } = {},
 ): Promise<Kept> {
   const first = await readRegistry(at, scope);
   if (allRemember(first)) return { registry: first, written: await give(at, [], first, own) };
@@ -38,7 +43,8 @@ export async function keepRegistry(
   let targets = [...registry.answers.values()].filter(
     ({ port, remembers, incarnation }) => !remembers && first.answers.get(port.id)?.incarnation === incarnation,
   );
-  if (scope.part !== 'all')
+  if (isUrgent && votersOf(registry).some(({ size, lanes }) => size - lanes.size > MAX_URGENT_COPY)) targets = [];
+  else if (scope.part !== 'all')
     targets = await copyRemoved(at, votersOf(registry), targets, (page) => requireQuorum(page).possible).catch(
       (error: unknown) => {
         // The reading itself is valid, and the next one fills the member.

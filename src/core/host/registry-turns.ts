@@ -46,7 +46,7 @@ export async function keepAndTell(
   try {
     // The RemovalFollower restores removed names, by stricter rules.
     const own = stored.usesTombstones ? new Map([...known].filter(([, { state }]) => state !== 'removed')) : known;
-    const { registry, written } = await keepRegistry(at, own, stored.scope(known));
+    const { registry, written } = await keepRegistry(at, own, stored.scope(known), { isUrgent: true });
     stored.noteReading(registry, at.cluster);
     // The locks of `seq lock` count by the same incarnations, and so need the same care at the same moments.
     await keepLocks(

@@ -142,7 +142,7 @@ async function registryFor(options: AddLanesOptions): Promise<Registry> {
   const scope = { part: 'named', names: options.names } as const;
   if (dryRun) return readRegistry(options, scope);
   if (!listWasLost || !isForgotten(await surveyRegistry(options, scope)))
-    return (await keepRegistry(options, new Map(), scope)).registry;
+    return (await keepRegistry(options, new Map(), scope, { isUrgent: true })).registry;
   options.changing('unknown', []);
   const mark = lostListEntry({ writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) });
   await adoptRegistry(options, [mark]);

@@ -125,7 +125,7 @@ async function setState(
   marks: ReadonlyMap<string, string> = new Map(),
 ): Promise<boolean> {
   const { names, random, operator, clock, command } = options;
-  const { registry } = await keepRegistry(options, new Map(), { part: 'named', names });
+  const { registry } = await keepRegistry(options, new Map(), { part: 'named', names }, { isUrgent: true });
   const stamp = { writer: random.hex(8), by: operator.by, atMs: Math.floor(clock.wall()) };
   const entries = names.flatMap((name): LaneEntry[] => {
     const known = registry.lanes.get(name);

@@ -6,6 +6,7 @@ import { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Tombstone } from '../../base/tombstones.js';
 import { entryText, parseEntry, type LaneEntry } from '../../fleet/entries.js';
+import { keepRegistry, MAX_URGENT_COPY } from '../../fleet/keep-registry.js';
 import { chainToDelete, entryToRestore } from '../../fleet/purge-mark.js';
 import { changeLanes, readRegistry, votersOf, type Registry, type RegistryNodes } from '../../fleet/registry.js';
 import { hasRemovalsAfter, readRemovedPage } from '../../fleet/removed-pages.js';
@@ -41,6 +42,7 @@ export class RemovalFollower {
   private cluster = '';
   /** The members or the generation may have changed. */
   private mustReconnect = true;
+  private isFilling = false;
 
   constructor(private readonly parts: FollowerParts) {
     const { clock, cluster } = parts.ports;
@@ -68,7 +70,7 @@ export class RemovalFollower {
   private async step(over: AbortSignal): Promise<boolean> {
     const { stored, ports } = this.parts;
     try {
-      if (this.mustReconnect && !(await this.connect())) return false;
+      if (this.mustReconnect && !this.isFilling && !(await this.connect())) return false;
       const isFirst = stored.usesTombstones && !stored.hasRead;
       const registry = await (isFirst ? readRegistry(this.at, stored.scope()) : this.lookUp([]));
       this.mustReconnect = registry.silent.length > 0;
@@ -76,6 +78,7 @@ export class RemovalFollower {
       if (isFirst) stored.noteReading(registry, this.cluster);
       else stored.noteLevel(registry);
       if (!stored.usesTombstones || !stored.hasRead) return stored.usesTombstones;
+      this.fillMembers(registry);
       const hasMore = await this.copyPage(registry, over);
       if (!over.aborted) await this.report(registry);
       return hasMore;
@@ -87,6 +90,20 @@ export class RemovalFollower {
       ports.log.line('debug', `cannot read the removed lanes: ${error.message}`, { code: error.code }, 'removed lanes');
       return false;
     }
+  }
+
+  /** Gives a large registry to the members that have lost it. Purges do not wait for this. */
+  private fillMembers(registry: Registry): void {
+    const voters = votersOf(registry);
+    const isLarge = voters.some(({ size }) => size > MAX_URGENT_COPY);
+    if (this.isFilling || !isLarge || voters.length === registry.answers.size) return;
+    this.isFilling = true;
+    void keepRegistry(this.at)
+      .catch((error: unknown) => {
+        // The next step tries again.
+        if (!(error instanceof SeqError)) throw error;
+      })
+      .finally(() => (this.isFilling = false));
   }
 
   private get at(): RegistryNodes {
