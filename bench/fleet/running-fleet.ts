@@ -135,7 +135,7 @@ export class RunningFleet {
   }
 }
 
-function linesOf(log: string): LogLine[] {
+export function linesOf(log: string): LogLine[] {
   return readFileSync(log, 'utf8')
     .split('\n')
     .slice(0, -1)

@@ -43,6 +43,7 @@ const ORDER = [
   'startup',
   'lanes',
   'fleet',
+  'churn',
   'state',
   'rent',
 ];
