@@ -50,6 +50,7 @@ export interface StatusParts {
 export function statusOf(options: SequencerOptions, parts: StatusParts): SequencerStatus {
   const { id, url, identity, store, inbox, schedule } = options;
   const { role, clusterState, eligibility } = parts;
+  const seen = clusterState.leader;
   const { height, hash } = parts.commits.pipeline;
   const term = role.current === 'leader' ? parts.leadership.driver : null;
   const { keysWholeAt = 0, proof } = store;
@@ -66,7 +67,9 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
     keysFrom: store.keysFrom(),
     epoch: term?.state.epoch ?? 0,
     leaseMs: term?.leaseMs() ?? 0,
-    leader: term ? { id, epoch: term.state.epoch, url } : clusterState.leader,
+    leader: term
+      ? { id, epoch: term.state.epoch, url }
+      : seen && { ...seen, url: seen.url || (schedule.urlOf?.(seen.id) ?? '') },
     seenHeight: Math.max(clusterState.height, store.head().height),
     ready: term ? stalled === '' : eligibility.ready,
     why: term ? stalled : eligibility.why,
