@@ -32,6 +32,7 @@ test('removed lanes: no cost for lane add, copied to an emptied node, and purged
   for (const client of clients) await client.hset('seq:lanes', ...REMOVED.flat());
   expect(await bytesToAdd('second')).toBeLessThan(1.5 * withoutRemoved);
 
+  await clients[1]!.acl('SETUSER', 'default', '-hscan');
   const fleet = startSequencer(home, [
     '--id',
     'a',

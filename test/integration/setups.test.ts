@@ -173,7 +173,8 @@ describe('setups: an ACL user', () => {
       for (const [, command] of code.matchAll(/(?:redis\.p?call|must)\('([A-Z]+)'/g)) used.add(command!.toLowerCase());
       for (const [, command] of code.matchAll(/look\(\w+, '([A-Z]+)'/g)) used.add(command!.toLowerCase());
     }
-    expect([...used].filter((command) => !granted.has(command))).toEqual([]);
+    // read_lanes does without HSCAN where it is denied (lanes-removed.test.ts), so that released rules stay valid.
+    expect([...used].filter((command) => !granted.has(command))).toEqual(['hscan']);
   });
 });
 

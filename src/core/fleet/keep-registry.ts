@@ -129,7 +129,7 @@ async function give(
  * `more`: entries that none of them has. Throws as `readRegistry` does while fewer than q answer.
  */
 export async function adoptRegistry(at: RegistryNodes, more: readonly LaneEntry[] = []): Promise<void> {
-  const found = await surveyRegistry(at);
+  const found = await surveyRegistry(at, { part: 'active', buildsIndex: true });
   const { answers, version } = found;
   const heldIn = (registry: Registry): Lanes[] => [...registry.answers.values()].map(({ lanes }) => lanes);
   const held = heldIn(found);

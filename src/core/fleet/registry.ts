@@ -5,11 +5,10 @@ import { advice, seq, type NextStep } from '../base/steps.js';
 import { quorumOf } from '../base/config.js';
 import { SeqError } from '../base/errors.js';
 import { LIST_WAS_LOST, PROCESS_LANE } from '../format/process-lane.js';
-import { askAll } from '../nodes/ask-all.js';
 import type { Clock, NodePort } from '../base/ports.js';
 import { incarnationNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
-import type { CallResult, LanesFill, NodeCall, NodeReply } from '../protocol/types.js';
+import type { CallResult, LanesFill, NodeReply } from '../protocol/types.js';
 import {
   entriesOf,
   entryText,
@@ -21,6 +20,7 @@ import {
   type Lanes,
 } from './entries.js';
 import { orderCall, REREAD } from './processes.js';
+import { readLanesOn, type ReadCall } from './read-lanes.js';
 import { HOST_TIMES } from '../base/times.js';
 
 export interface RegistryNodes {
@@ -40,6 +40,8 @@ export interface RegistryNodes {
 export interface RegistryScope {
   part: 'all' | 'active' | 'named';
   names?: readonly string[];
+  /** For `active`: a node without an index builds one, instead of filtering all its entries at every reading. */
+  buildsIndex?: boolean;
 }
 
 /** What one member has. */
@@ -72,7 +74,6 @@ export interface Registry extends Judged {
 }
 
 type Reply = NodeReply<CallResult['read_lanes']>;
-type ReadCall = Extract<NodeCall, { script: 'read_lanes' }>;
 
 /** Entries that one call carries (lua/note_lanes.lua). */
 const BATCH = 128;
@@ -86,7 +87,7 @@ export async function surveyRegistry(at: RegistryNodes, scope: RegistryScope = {
   const call: ReadCall =
     part === 'named'
       ? namedCall([LIST_WAS_LOST, ...names])
-      : { script: 'read_lanes', ...(part === 'active' && { part }) };
+      : { script: 'read_lanes', ...(part === 'active' && { part, selector: scope.buildsIndex ? 'indexed' : '' }) };
   const asked = new Map<string, { port: NodePort; reply: Reply }>();
   await ask(at, at.nodes, asked, call);
   let configuration: Configuration | null = null;
@@ -119,13 +120,12 @@ export async function surveyRegistry(at: RegistryNodes, scope: RegistryScope = {
 }
 
 async function ask(
-  { limitMs, clock }: RegistryNodes,
+  at: RegistryNodes,
   ports: readonly NodePort[],
   asked: Map<string, { port: NodePort; reply: Reply }>,
   call: ReadCall,
 ): Promise<void> {
-  const limit = Math.max(limitMs, HOST_TIMES.registryLimitMs);
-  const replies = await askAll(ports, (port) => port.call(call, limit), { limitMs: limit, clock });
+  const replies = await Promise.all(ports.map((port) => readLanesOn(port, call, at)));
   ports.forEach((port, i) => asked.set(port.id, { port, reply: replies[i]! }));
 }
 

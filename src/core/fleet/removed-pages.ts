@@ -1,11 +1,10 @@
 // Reads the names of removed lanes in pages, so that no call and no turn of the event loop grows with their number.
 import { SeqError } from '../base/errors.js';
 import { seq } from '../base/steps.js';
-import { HOST_TIMES } from '../base/times.js';
 import { hasReached } from '../format/purge-report.js';
-import { bounded } from '../nodes/ask-all.js';
 import { describeReply } from '../protocol/describe.js';
 import type { LaneText } from '../protocol/types.js';
+import { readLanesOn } from './read-lanes.js';
 import type { NodeLanes, RegistryNodes } from './registry.js';
 
 export interface RemovedPage {
@@ -17,13 +16,10 @@ export interface RemovedPage {
 /** The removals of one node after `cursor`. A cursor of another index begins at the first. Throws NODE_UNREACHABLE. */
 export async function readRemovedPage(
   at: RegistryNodes,
-  { port, incarnation, last }: NodeLanes,
+  { port, incarnation }: NodeLanes,
   cursor: string,
 ): Promise<RemovedPage> {
-  // Without an index, the node first builds one from all its entries.
-  const limitMs = Math.max(at.limitMs, HOST_TIMES.registryLimitMs * (last === '' ? 5 : 1));
-  const call = { script: 'read_lanes', part: 'removed', selector: cursor } as const;
-  const reply = await bounded(port.call(call, limitMs), limitMs, at.clock);
+  const reply = await readLanesOn(port, { script: 'read_lanes', part: 'removed', selector: cursor }, at);
   if (reply.outcome === 'accepted' && reply.incarnation === incarnation) {
     const { entries, next } = reply.value;
     return { entries, next, isLast: next === reply.value.last };

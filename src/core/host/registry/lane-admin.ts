@@ -17,7 +17,7 @@ import type { LaneActor, LaneAdmin, LaneRemoval } from '../directory.js';
 import type { HostSettings } from '../ports.js';
 
 /** Applications cannot add lanes beyond this number. `seq lane add` has no limit. */
-export const MAX_OPEN_LANES = 5000;
+const MAX_OPEN_LANES = 5000;
 /** For the sequencers to stop, and again for a store to sync a purge. */
 const REMOVE_TIMEOUT_MS = 10_000;
 const ADD_ATTEMPTS = 4;

@@ -137,7 +137,6 @@ export class RemovalFollower {
     let { restoredTo } = stored.progress;
     const names = new Set<string>();
     const advanced: string[] = [];
-    // One node at a time, so that rebuilding their indexes never blocks a quorum.
     for (const node of votersOf(registry)) {
       const { id } = node.port;
       const cursor = cursors[id] ?? '';

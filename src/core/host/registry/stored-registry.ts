@@ -69,7 +69,7 @@ export class StoredRegistry {
   scope(known: Lanes = new Map()): RegistryScope {
     if (!this.usesTombstones) return { part: 'all' };
     const active = [...this.lanes.values(), ...known.values()].filter(({ state }) => state !== 'removed');
-    return { part: 'active', names: active.map(({ name }) => name) };
+    return { part: 'active', names: active.map(({ name }) => name), buildsIndex: true };
   }
 
   noteLevel({ level, lanes }: Registry): void {
