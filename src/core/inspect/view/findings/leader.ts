@@ -346,7 +346,10 @@ export function waitOrHelp(unready: readonly SequencerRow[], lane: string): Next
   });
   if (stuck.length > 0) return helpUnready(stuck, lane);
   const ids = unready.map(({ id }) => id).join(', ');
-  return advice(`wait, because ${ids} ${unready.length === 1 ? 'is' : 'are'} still loading the application's state`);
+  return advice(
+    `wait, because ${ids} ${unready.length === 1 ? 'is' : 'are'} still loading the application's state ` +
+      'or applying earlier blocks',
+  );
 }
 
 /** Does the leader do what a leader does: renew its lease with every block, and announce itself? */
