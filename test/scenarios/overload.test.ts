@@ -167,7 +167,7 @@ test.each([
   { ids: 'a', terms: 2 },
   { ids: 'ab', terms: 3 },
 ])('a producer needs five leases for one item %j → set aside', async ({ ids, terms }) => {
-  const { clock, submit, termEnds } = await start({ kind: 'exec', ids, itemMs: 0, slowMs: 5 * ttlMs });
+  const { clock, submit, termEnds, sequencerOf } = await start({ kind: 'exec', ids, itemMs: 0, slowMs: 5 * ttlMs });
   let request = submit(keyed('slow'));
   for (let tick = 0; tick < 300; tick++) {
     await clock.advance(100);
@@ -175,6 +175,7 @@ test.each([
   }
   const failures = termEnds().filter((code) => code !== 'REQUESTED');
   expect([request.outcomes.map(nameOf), failures.length]).toEqual([['set-aside'], terms]);
+  expect(sequencerOf('busy', 'a').machine!.replica!.report().failure?.why).toContain('it was making block');
 });
 
 test('a block hangs both children at every attempt → another lane waits only for its stepdown', async () => {
@@ -241,6 +242,22 @@ describe('a failing signer', () => {
       if (outage === 'unavailable') expect([...children.values()].map(({ starts }) => starts)).toEqual([1, 1]);
     },
   );
+
+  test('one poison item among 500, without --eager → the trials neither throttle the lane nor refuse others', async () => {
+    const site = await start({ kind: 'exec', itemMs: 0, fixedMs: 10, poison: 'p', eager: false, maxQueueMs: 2000 });
+    const items = keyed(...Array.from({ length: 500 }, (_, at) => (at === 200 ? 'p' : `k${at}`)));
+    const others = [];
+    let request = site.submit(items);
+    for (let tick = 0; tick < 60; tick++) {
+      await site.clock.advance(250);
+      if (request.outcomes.map(nameOf).includes('not-leader')) request = site.submit(items);
+      others.push(site.submit(keyed(`other${tick}`)));
+    }
+    expect(request.outcomes.map(nameOf)).toEqual(items.map(({ key }) => (key === 'p' ? 'set-aside' : 'committed')));
+    expect(others.flatMap(({ outcomes }) => outcomes.map(nameOf))).not.toContain('busy');
+    const later = request.outcomes.slice(201).map((one) => one.outcome === 'committed' && one.receipt.height);
+    expect(new Set(later).size).toBeLessThan(10);
+  });
 
   test('a request that stops at a set-aside item → its retry keeps the order', async () => {
     const { clock, child, sequencerOf } = await start({ kind: 'exec', itemMs: 0, poison: 'p' });

@@ -303,6 +303,8 @@ export interface Produced {
   taken: number;
   /** Those of them that it has left out of the block: the reason, by the index among the offered items. */
   refused?: ReadonlyMap<number, string>;
+  /** The block is small only because the producer is searching for an item that makes it fail. */
+  isTrial?: true;
 }
 
 /**

@@ -28,8 +28,9 @@ export function workOf({ open, query, block, applied, produce, snapshot, digest 
   if (snapshot !== undefined && snapshot === applied) return { at: 'snapshot', height: snapshot };
   if (digest) return { at: 'digest' };
   if (query) return { at: 'query' };
-  if (block !== undefined) return { at: 'apply', height: block };
+  // A `produce` is sent when its parent is applied, so a block of the next leader waits behind it.
   if (produce !== undefined) return { at: 'produce', height: produce };
+  if (block !== undefined) return { at: 'apply', height: block };
   return snapshot === undefined ? { at: 'nothing' } : { at: 'snapshot', height: snapshot };
 }
 

@@ -164,10 +164,11 @@ class ExecProducer implements Producer {
       );
     build.cancelDeadline();
     this.build = null;
+    const isTrial = taken > 0 && taken < request.items.length && taken === this.suspects.offerable(request.items);
     this.suspects.passed(offered, taken);
     machine.pace.built(height, offered.length, taken, workMs);
     machine.worked();
-    build.resolve({ data, taken, ...(refused && { refused }) });
+    build.resolve({ data, taken, ...(refused && { refused }), ...(isTrial && { isTrial }) });
   }
 
   /** Takes items from the front, as many as leave at least half of a block for the child's own data. */

@@ -63,6 +63,8 @@ export class Suspects {
     if (this.isSuspect(alone)) {
       const trials = (this.aside.get(alone)?.trials ?? 0) + 1;
       this.failures.delete(alone);
+      // This item explains the failures. Many further trials would cost more than one failure at a second culprit.
+      if (this.failures.size > FEW_ITEMS) for (const name of this.failures.keys()) this.failures.set(name, SUSPECT - 1);
       return keep(this.aside, alone, { why, trials, until: now + backoffMs(TRIAL_PAUSE, trials) }, MOST_SET_ASIDE);
     }
     const weight = isTimeout && offered.length <= FEW_ITEMS ? SUSPECT : 1;

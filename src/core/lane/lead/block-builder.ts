@@ -58,7 +58,7 @@ export class BlockBuilder {
   private making = false;
   private gathering = false;
   private awaitsChild = false;
-  /** The last block left items behind only because of the child's time. */
+  /** The last block left items behind only because of the child's time, or of a suspect item. */
   private isSplit = false;
   /** From the first part of a split block to the last. The block time counts from the first. */
   private splitMs = 0;
@@ -284,7 +284,7 @@ export class BlockBuilder {
       );
       if (this.wanted !== wanted) return;
       this.declined = items.length > 0 && made.taken === 0;
-      this.isSplit = isLimited && made.taken === childItems;
+      this.isSplit = made.isTrial ?? (isLimited && made.taken === childItems);
       this.propose(wanted, made);
     } catch (error) {
       if (this.wanted === wanted) {
@@ -370,7 +370,7 @@ export class BlockBuilder {
     this.begun = driver;
     this.endWait();
     this.lastTaken = inbox.submissionsOf(taken);
-    if (!inbox.propose(block, taken, refused)) return;
+    if (!inbox.propose(block, taken, refused, made.isTrial)) return;
     this.options.producer.machine?.pace?.proposed(height, taken);
     this.options.onProposed(block, taken - (refused?.size ?? 0));
     driver.propose(block);

@@ -201,7 +201,12 @@ export class Inbox {
    * The first `taken` items of the last `peek`, except the refused ones, are in the block that is about to be written.
    * If the term was abandoned since, this marks nothing and returns false: the caller must not write that block.
    */
-  propose(block: { height: Height; hash: Hash }, taken: number, refused?: ReadonlyMap<number, string>): boolean {
+  propose(
+    block: { height: Height; hash: Hash },
+    taken: number,
+    refused?: ReadonlyMap<number, string>,
+    isTrial = false,
+  ): boolean {
     if (this.term.closed !== null) return false;
     invariant(taken <= this.peeked, `I2: block ${block.height} takes ${taken} items of ${this.peeked} offered`);
     const { offeredAt, isFull } = this.lastPeek;
@@ -213,7 +218,7 @@ export class Inbox {
       offeredAt,
       isFull: isFull && taken === this.peeked,
     });
-    const isAtCapacity = taken > 0 && (isFull || taken < this.peeked);
+    const isAtCapacity = !isTrial && taken > 0 && (isFull || taken < this.peeked);
     const bytesBefore = this.queueBytes;
     this.peeked = 0;
     if (taken > 0) {
