@@ -43,6 +43,8 @@ export class BelowBackup extends BlockTrimmed {
 
 /** One lane's blocks in the backup of `seq run --backup`. Reads throw BACKUP_UNREACHABLE or BACKUP_DAMAGED. */
 export interface BackedBlocks {
+  /** When the process began to use the backup, by the wall clock. A fleet opens many of its lanes much later. */
+  readonly startedAtMs?: number;
   /** This process has seen that the backup holds its chain up to here. */
   savedTo(): Height;
   /** The lowest height from which the backup holds every block up to `to`. Undefined when it lacks `to`. */

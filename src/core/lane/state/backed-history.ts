@@ -12,7 +12,7 @@ const READ_LIMIT_MS = 10_000;
 export interface BackedHistoryOptions {
   store: Pick<ChainStore, 'head' | 'header'>;
   history: StateHistory;
-  backup: Pick<BackedBlocks, 'records'>;
+  backup: Pick<BackedBlocks, 'records' | 'startedAtMs'>;
   clock: Clock;
   warn(text: string): void;
 }
@@ -26,7 +26,7 @@ export class BackedHistory {
 
   constructor(private readonly options: BackedHistoryOptions) {
     this.doneUpTo = options.history.mark().agreed;
-    this.startedAtMs = options.clock.wall();
+    this.startedAtMs = options.backup.startedAtMs ?? options.clock.wall();
   }
 
   /** Whether the child must wait for `fetch` before it gets this block of the store. */
@@ -35,7 +35,7 @@ export class BackedHistory {
     const { store, history } = this.options;
     const header = store.header(height);
     if (header === undefined) return false;
-    // No backup has a record of a block that is newer than this process.
+    // The running replicas compare blocks that are newer than this process, so a new lane needs no survey.
     if (header.timestamp > this.startedAtMs) this.finish();
     return height > this.doneUpTo && history.get(height) === undefined;
   }
