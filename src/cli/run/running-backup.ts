@@ -58,6 +58,7 @@ interface BackupHost {
 
 /** Keeps `backupLagMs` and `backupBehind` up to date in the facts of the presence records. */
 export class RunningBackup {
+  private readonly startedAtMs = systemClock.wall();
   private child: ChildProcess | undefined;
   /** The backup has everything that the store had at this time. Before the first success: the start. */
   private asOfMs = systemClock.wall();
@@ -93,7 +94,8 @@ export class RunningBackup {
   }
 
   blocksOf(identity: ClusterIdentity): BackedBlocks {
-    return { ...this.reader.lane(identity), savedTo: () => this.saved.get(identity.lane) ?? 0 };
+    const { startedAtMs } = this;
+    return { ...this.reader.lane(identity), startedAtMs, savedTo: () => this.saved.get(identity.lane) ?? 0 };
   }
 
   private start(): void {
