@@ -275,6 +275,12 @@ describe('submitting', () => {
     expect(texts(api).slice(2)).toEqual(['a', 'b']);
   });
 
+  test('submit: a repeated run fails after duplicates alone → it has changed nothing', async () => {
+    const { url } = await serve(new FakeSequencer());
+    await submit([url], chunks('a\nb\n'));
+    await expect(submit([url], chunks('a\nc\n'))).rejects.toMatchObject({ code: 'KEY_CONFLICT', changed: 'nothing' });
+  });
+
   test('submit: receipts out of order → said, never passed over', async () => {
     const api = new FakeSequencer();
     api.intercept = (items) =>

@@ -49,6 +49,8 @@ export interface CallOptions {
   noun?: 'item' | 'line' | 'frame';
   /** How many items earlier calls of the same run have sequenced. */
   sequenced?: number;
+  /** Whether the run may have added an item so far. Without it, every receipt counts as a change. */
+  hasChanged?(): boolean;
   wantsResults?: boolean | undefined;
   /** What it throws ends this call, and no other. */
   onReceipts?(progress: Progress): void;
@@ -138,7 +140,7 @@ export class Call {
 
   errorOf(fault: Fault): SeqError {
     const unknown = this.doubt !== '' || this.sent > this.done;
-    const some = this.hasLaterReceipt || this.sequenced > 0;
+    const some = this.hasLaterReceipt || (this.caller.hasChanged?.() ?? this.sequenced > 0);
     return new SeqError({ ...fault, changed: unknown ? 'unknown' : some ? 'some' : 'nothing' });
   }
 }

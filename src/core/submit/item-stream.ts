@@ -40,7 +40,7 @@ export async function submitStream<Item extends Outgoing>(
       await between?.();
       const items = signal?.aborted ? [] : await queue.next(session.batchSize(limits));
       if (signal?.aborted) {
-        const changed = done.items > 0 ? 'some' : 'nothing';
+        const changed = (options.hasChanged?.() ?? done.items > 0) ? 'some' : 'nothing';
         throw new SeqError({ ...interruptedFault(lastNumber, signal.reason), changed });
       }
       if (items.length === 0) return done;

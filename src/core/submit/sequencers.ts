@@ -266,7 +266,9 @@ export function whyNobody(answers: readonly StatusAnswer[]): string {
   return [...new Set(clauses)].join('; ');
 }
 
-function describe({ id, role, leader }: RemoteStatus): string {
-  if (leader === null || leader.id === id) return `${id} is ${role}${role === 'leader' ? '' : ' and sees no leader'}`;
+function describe({ id, role, leader, ready, why }: RemoteStatus): string {
+  const reason = !ready && typeof why === 'string' && why ? ` (${why.slice(0, 300).replace(/\p{C}/gu, ' ')})` : '';
+  if (leader === null || leader.id === id)
+    return role === 'leader' ? `${id} is leader` : `${id} is ${role} and sees no leader${reason}`;
   return leader.url === '' ? `the leader ${leader.id} advertises no HTTP address (--http)` : `${id} is ${role}`;
 }

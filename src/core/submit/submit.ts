@@ -106,11 +106,13 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
   const done = new Checkpoints(plan.binary);
   const tell = (waiting = ''): void => report(waiting, done.current, done.resumed);
   const input = plan.from && plan.from.items > 0 ? done.skip(plan.input, plan.from, tell) : plan.input;
+  let hasNewItems = false;
   const { retries } = await submitStream(session, keyed(input, plan, status.limits), {
     signal,
     limits: status.limits,
     noun: plan.binary ? 'frame' : 'line',
     onSetback: tell,
+    hasChanged: () => hasNewItems,
     onSending: () => options.onSending?.(),
     wantsResults: options.wantsResults,
     between: async () => options.between?.(),
@@ -128,6 +130,7 @@ async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Pr
       // A block that existed when this run began holds nothing of this run, however often a batch was sent.
       const older = receipts.filter(({ height }) => height <= status.height).length;
       known.duplicates += older;
+      hasNewItems ||= older < receipts.length;
       known[resent ? 'resent' : 'duplicates'] += Math.max(0, Math.min(duplicates, receipts.length) - older);
       options.onReceipts?.(items, receipts);
       options.onSettled?.(items, sequenced);
