@@ -141,7 +141,8 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     const { verdict, reasonCode, next } = harm ?? whole;
     const reason = harm ? `${harm.name}: ${harm.reason}` : whole.reason;
     const state = own === 'OK' ? 'is healthy' : 'commits';
-    const why = `the default lane ${state}, but the other lanes are ${verdict}; ${reason}`;
+    const which = whole.counts.OK > 0 && verdict === 'WARN' ? 'some' : 'the';
+    const why = `the default lane ${state}, but ${which} other lanes are ${verdict}; ${reason}`;
     const judgement = { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] };
     if (isSlight) return { survey, finding: null, warning: judgement };
     return { survey, finding: isWorse({ verdict }, { verdict: own }) ? judgement : null };
