@@ -165,6 +165,16 @@ test.each<[string, Site[], Site, boolean]>([
   expect(found).toEqual(isAccepted ? [true, 1, 0] : [false, 2, 1]);
 });
 
+test.each([
+  [5, 0],
+  [90, 1],
+])('purge: a store still holds the lane %d s later → it is not saved, with %d warnings', async (seconds, count) => {
+  const { lanes, target, writer } = await saved();
+  await writer.save(target, storeWith(lanes, [MARK]), watcher);
+  const round = await newWriter().save(target, lanes.source(), watcher, (100 + seconds) * 1000);
+  expect([round.lanes.map(({ lane }) => lane), round.warnings.length]).toEqual([['live'], count]);
+});
+
 test('tombstones: their file is lost → verify reports it, and the running writer puts it back', async () => {
   const { lanes, target, writer } = await saved();
   await writer.save(target, storeWith(lanes, [MARK]), watcher);

@@ -3,6 +3,7 @@
 import { SeqError } from '../base/errors.js';
 import { namesText } from '../base/names-text.js';
 import type { Clock } from '../base/ports.js';
+import { parseEntry } from '../fleet/entries.js';
 import type { Height } from '../protocol/types.js';
 import { eachAhead } from './ahead.js';
 import { isNewerNote } from './chain-state.js';
@@ -55,6 +56,8 @@ const FEW_LANES = 8;
 const SNAPSHOTS_AT_ONCE = 4;
 /** The rounds of two writers are not in step, so one round without the other's shows nothing. */
 const ROUNDS_UNTIL_ALONE = 3;
+/** Stores learn of a purge at different moments. */
+const PURGE_GRACE_MS = 60_000;
 
 /** How a round left a chain. */
 interface Left {
@@ -96,6 +99,7 @@ export class BackupWriter {
   ): Promise<SavedRound> {
     try {
       const { draft, isSurveyed, warnings } = await this.lookout.look(target, source);
+      warnings.push(...describeUndeleted(draft, source, sourceAtMs));
       const round = new Round(draft, source, watcher);
       const onlyGaps = this.isFresh(draft, round.sound());
       this.roundsAlone = draft.catalog.log?.newest === this.newestRound ? this.roundsAlone + 1 : 0;
@@ -135,6 +139,15 @@ export class BackupWriter {
   }
 }
 
+function describeUndeleted({ catalog: { tombstones } }: Draft, { chains }: BackupSource, nowMs: number): string[] {
+  const lanes = chains
+    .filter(({ note }) => tombstones.isPurged(chainFolder(note)))
+    .filter(({ note }) => nowMs - (parseEntry(tombstones.get(note.lane)!)?.atMs ?? 0) > PURGE_GRACE_MS)
+    .map(({ note }) => laneName(note.lane));
+  if (lanes.length === 0) return [];
+  return [`the backup leaves out purged lanes that the source still holds: ${namesText(lanes)}`];
+}
+
 function leftOf({ source, chain }: Pair): Left {
   const agreed = Math.min(source.head, source.history?.mark().agreed ?? 0);
   return { head: source.head, agreed, last: headOf(chain), note: source.note };
@@ -152,13 +165,8 @@ class Round {
     private readonly source: BackupSource,
     private readonly watcher: Watcher & { ofSnapshot?: Watcher['progress'] },
   ) {
-    const purged = new Set(source.chains.filter(({ note }) => draft.catalog.tombstones.isPurged(chainFolder(note))));
-    if (purged.size > 0) {
-      const lanes = namesText([...purged].map(({ note }) => laneName(note.lane)));
-      this.warnings.push(`the backup leaves out purged lanes that the source still holds: ${lanes}`);
-    }
     this.pairs = source.chains
-      .filter((one) => !purged.has(one))
+      .filter(({ note }) => !draft.catalog.tombstones.isPurged(chainFolder(note)))
       .map((one) => ({ source: one, chain: draft.chain(chainFolder(one.note)) }));
     for (const pair of this.pairs) if (pair.source.unreadable) this.fail(pair, pair.source.unreadable);
   }
