@@ -9,6 +9,7 @@ import { BACKUP_EVERY_MS, MatchFleet, TIMEOUT_MS } from './churn/match-fleet.js'
 import { removedNames } from './churn/removed-names.js';
 import { DATA, nextKey, using } from './client/product.js';
 import { nowAndThen } from './harness/progress.js';
+import { digits } from './harness/report.js';
 import { interleave, timed } from './harness/rounds.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
 import { runSeq } from './support/program.js';
@@ -16,7 +17,8 @@ import { runSeq } from './support/program.js';
 const OPEN_LANES = 50;
 const CONCURRENT_CHANGES = 10;
 const LANES_PER_SNAPSHOT = 10;
-const WARM_UP_SHARE = 0.2;
+/** Each stage ends with a prune. The first one is the warm-up. */
+const STAGES = 5;
 
 async function firstReceipt(on: Measuring, fleet: MatchFleet): Promise<void> {
   const work = (lane = fleet.nextLane()): Promise<number> =>
@@ -84,17 +86,22 @@ async function sizesAfterPrune(fleet: MatchFleet): Promise<Record<string, number
 
 async function churn(on: Measuring, fleet: MatchFleet): Promise<void> {
   const total = Number(process.env['BENCH_LANES'] ?? on.pick(5000, 500));
-  const measured = Math.round(total * (1 - WARM_UP_SHARE));
+  const perStage = Math.ceil(total / STAGES);
   let failures = 0;
-  const play = async (count: number) => (failures += await playMatches(on, fleet, count));
+  const playStage = async (stage: number): Promise<Record<string, number[]>> => {
+    const ms = await timed(async () => (failures += await playMatches(on, fleet, perStage)));
+    const sizes = await sizesAfterPrune(fleet);
+    const text = `${stage * perStage} lanes, ${digits((1000 * perStage) / ms)} a second. Bytes: ${JSON.stringify(sizes)}`;
+    on.say(text);
+    on.note(text);
+    return sizes;
+  };
   const startedAt = Date.now();
   const live = await fleet.watchLiveLane(async () => {
-    await play(total - measured);
-    const before = await sizesAfterPrune(fleet);
-    const ms = await timed(() => play(measured));
-    on.figure({ what: `${total} lanes: created, used and purged`, value: (1000 * measured) / ms, unit: '1/s' });
-    for (const [part, sizes] of Object.entries(await sizesAfterPrune(fleet))) {
-      on.note(`Bytes of ${part}: ${before[part]!.join(', ')} after the warm-up, and ${sizes.join(', ')} at the end.`);
+    const before = await playStage(1);
+    for (let stage = 2; stage < STAGES; stage += 1) await playStage(stage);
+    const measured = (STAGES - 1) * perStage;
+    for (const [part, sizes] of Object.entries(await playStage(STAGES))) {
       const value = Math.max(...sizes.map((bytes, at) => bytes - before[part]![at]!)) / measured / 1000;
       on.figure({ what: `growth of ${part} for each purged lane`, value, unit: 'KB', goal: atMost(1) });
     }
@@ -109,7 +116,7 @@ async function churn(on: Measuring, fleet: MatchFleet): Promise<void> {
 
 export const bench: Bench = {
   title: 'lanes that are created and purged',
-  limitS: 400,
+  limitS: 600,
   async run(on) {
     if (on.wants('create') || on.wants('purge'))
       await using(MatchFleet.start(), async (fleet) => {
