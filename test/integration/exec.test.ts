@@ -245,7 +245,12 @@ describe('exec: failures end the term with a reason; the child is started again'
     expect(producer.ready()).toMatchObject({ ready: false, why: expect.stringMatching(why) as string });
     expect(failures).toHaveLength(1);
     await ready(producer);
-    expect((await ask(producer, 1, keyed('a', 'b'))).taken).toBe(2);
+    // One timeout makes suspects of a few items, so an empty block comes first, and then one for each item.
+    const waiting = keyed('a', 'b');
+    for (const taken of mode === 'silent' ? [0, 1, 1] : [2]) {
+      expect((await ask(producer, 1, waiting)).taken).toBe(taken);
+      waiting.splice(0, taken);
+    }
     expect(heard().filter((line) => line.startsWith('start'))).toHaveLength(2);
   });
 
