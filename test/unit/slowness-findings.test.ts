@@ -124,3 +124,11 @@ test('the load line shows results that come long after their receipts', () => {
     /results 7(\.0)?s/,
   );
 });
+
+test.each([
+  [HEALTHY, true],
+  [BUSY_LANE, false],
+])('a lost leader is asked to step down only if it gets no items %#', (leader, stepsDown) => {
+  const [step] = evaluate(leader, { ...HEALTHY, lostLeaders: ['a'] })[0]!.next;
+  expect(stepLine(step!).text === 'seq stepdown --to b').toBe(stepsDown);
+});

@@ -86,3 +86,8 @@ describe('wrap', () => {
     expect(error.split('\n').filter((line) => line.length > 40)).toEqual([]);
   });
 });
+
+test('a command that reads its password from a file stays on one line', () => {
+  const command = 'REDISCLI_AUTH="$(cat /etc/seq/password)" redis-cli -u redis://127.0.0.1:7103 ping';
+  expect(wrapTo(60)('next: ', command)).toEqual([`next: ${command}`]);
+});

@@ -238,14 +238,22 @@ function people(result: Result, style: TextStyle, warnings: readonly string[]): 
   const head = [...verdictLines(result.verdict, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
   const body = bodyLines(result, style, true);
   // The prompt takes a line of its own.
-  const fits = (shown: readonly string[]): boolean =>
-    rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...body], style.width) < height;
+  const fits = (shown: readonly string[], rest = body): boolean =>
+    rowsOf([...head, ...shown.flatMap((one) => wrap('warning: ', flat(one))), ...rest], style.width) < height;
   if (fits(warnings)) return { head, warnings, body };
   if (result.isSummary && result.tables?.some(({ isRoutine }) => isRoutine))
     return people({ ...result, tables: result.tables.filter(({ isRoutine }) => !isRoutine) }, style, warnings);
   for (let kept = warnings.length - 1; result.isSummary && kept >= MIN_WARNINGS; kept -= 1) {
     const shown = [...warnings.slice(0, kept), `${warnings.length - kept} more (-o wide shows all)`];
     if (fits(shown)) return { head, warnings: shown, body };
+  }
+  // The findings already name the rows that need attention.
+  for (let kept = (result.tables?.length ?? 0) - 1; result.isSummary && kept >= 0; kept -= 1) {
+    const rest = [
+      ...bodyLines({ ...result, tables: result.tables!.slice(0, kept) }, style, true),
+      '(-o wide shows all tables)',
+    ];
+    if (fits(warnings, rest)) return { head, warnings, body: rest };
   }
   return { head, warnings, body: head.length + 1 < height ? [...body, '', ...head] : body };
 }

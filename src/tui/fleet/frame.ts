@@ -5,13 +5,14 @@ import { stepLines, type StepLine } from '../../core/base/step-lines.js';
 import { ACTION_HINT } from '../action.js';
 import { loadLine, loadPanelHeight } from '../panels/load.js';
 import { sizeClass } from '../size.js';
+import { restartCaveat } from '../restart-caveat.js';
 import { noQuorumText } from '../margin.js';
 import { badgeTone } from '../panels/banner.js';
 import { beside, box, ends, line, type Span } from '../panels/box.js';
 import { age, clean, clockOf, cut, widthOf } from '../text.js';
 import { paint, type Theme } from '../theme.js';
 import { laneMap } from './map.js';
-import { fleetAction, shownReading, stepsOf, type FleetState, type Reading } from './model.js';
+import { fleetAction, shownReading, stepsOf, suggestedSteps, type FleetState, type Reading } from './model.js';
 import { eventBox, keyBox, laneBox, laneLines, loadBox, nodeBox, sequencerBox, type Room } from './panels.js';
 
 const KEYS = ['Enter opens  / filter  s sort  q quit  ? help ', 'Enter opens  ? help ', ''];
@@ -111,8 +112,11 @@ function headline(reading: Reading | null): Span {
 function footer(state: FleetState, theme: Theme): string {
   const { columns } = state.size;
   const [step] = stepsOf(state);
+  const caveat = restartCaveat(suggestedSteps(state));
   const hint = state.allowsActions && 'do' in fleetAction(state) ? ACTION_HINT : '';
-  const text = state.typing ? `filter: ${state.filter}_` : state.told || (state.reading ? stepText(step, hint) : '');
+  const text = state.typing
+    ? `filter: ${state.filter}_`
+    : state.told || (state.reading ? stepText(step, caveat + hint) : '');
   const choices = state.typing ? ['Enter apply  Esc clear '] : KEYS;
   const keys = choices.find((one) => widthOf(text) + one.length + 3 <= columns) ?? '';
   return ends(theme, [{ text: ` ${text}`, tone: 'accent' }], [{ text: keys, tone: 'dim' }], columns);

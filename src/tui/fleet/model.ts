@@ -118,7 +118,7 @@ export function listed(state: FleetState): { rows: LaneRow[]; cursor: number } {
 }
 
 /** The steps for the lane under the cursor if it is in trouble, else those for the whole. */
-function suggestedSteps(state: FleetState): readonly NextStep[] {
+export function suggestedSteps(state: FleetState): readonly NextStep[] {
   const { rows, cursor } = listed(state);
   const own = rows[cursor]?.next ?? [];
   return own.length > 0 ? own : (shownReading(state)?.survey.whole.next ?? []);

@@ -3,6 +3,7 @@
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { voterCount } from '../../core/inspect/view/write-refusal.js';
 import { ACTION_HINT } from '../action.js';
+import { restartCaveat } from '../restart-caveat.js';
 import { noQuorumText } from '../margin.js';
 import { age, clean, clockOf, cut, widthOf, wrap } from '../text.js';
 import type { Theme, Tone } from '../theme.js';
@@ -146,7 +147,8 @@ export function nextLine(state: WatchState, theme: Theme, width: number): string
   const [first, ...others] = stepLines(view?.next ?? [], state.options.aim);
   const next = view === null ? '' : (first?.text ?? 'nothing to do');
   const more = others.length > 0 ? `  (+${others.length})` : '';
-  const label = ` ${first?.label ?? 'next'}${'do' in actionOf(state) ? ACTION_HINT : ''}: `;
+  const caveat = restartCaveat(view?.next ?? []);
+  const label = ` ${first?.label ?? 'next'}${caveat}${'do' in actionOf(state) ? ACTION_HINT : ''}: `;
   const left: Span[] = [
     { text: label, tone: 'bold' },
     { text: next, tone: first === undefined ? 'dim' : 'accent' },

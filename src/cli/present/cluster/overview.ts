@@ -58,7 +58,10 @@ export function fleetStatusResult(survey: Overview, brief: boolean, home: Cluste
     data: { ...(result.data as object), findings, notices: survey.notices, powerCut },
     warnings: [...(result.warnings ?? []), ...untold.map(troubleText)],
     facts: [
-      ['nodes', nodes.map((node) => `${node.id} ${statesText(node)}`).join('; ')],
+      [
+        'nodes',
+        nodes.map((node) => `${node.id} ${brief && node.atClientLimit ? 'REFUSED' : statesText(node)}`).join('; '),
+      ],
       ['margin', margin === null ? null : margin < 0 && whole.verdict === 'UNKNOWN' ? 'unknown' : marginText(margin)],
       ['load', fleetLoadText(openLanes(survey))],
       ...delayFacts([...findDelays(home), ...(survey.delays ?? [])]),

@@ -47,6 +47,8 @@ interface Share {
 export interface NodeShare {
   id: string;
   states: Partial<Record<NodeState, number>>;
+  /** Its state is DOWN, but the server runs and is at `maxclients`. */
+  atClientLimit?: true;
 }
 
 type LaneNotice = Notice & Pick<Trouble, 'name' | 'lanes'>;
@@ -203,9 +205,10 @@ class Tally {
         share.storeFreeBytes = storeFreeBytes;
       if (alive && ready && role !== 'stopping' && id !== view.leader?.id) share.standby += 1;
     }
-    for (const { id, state } of view.nodes) {
+    for (const { id, state, error } of view.nodes) {
       const node = this.nodes.get(id) ?? { id, states: {} };
       node.states[state] = (node.states[state] ?? 0) + 1;
+      if (error?.atClientLimit) node.atClientLimit = true;
       this.nodes.set(id, node);
     }
   }

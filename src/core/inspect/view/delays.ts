@@ -13,6 +13,8 @@ export interface Delay {
 const MIN_DELAY_MS = 50;
 /** The event loop reports its worst delay, and not the median. */
 const MIN_STALL_MS = 150;
+/** On a busy host, a sync on a healthy disk also waits for the CPU. */
+const MIN_SYNC_MS = 150;
 /** A shorter window is that of a process that has just started. */
 const MIN_WINDOW_MS = 5000;
 const MAX_SHOWN = 2;
@@ -52,7 +54,7 @@ function stages({ id, load }: SequencerRow, leader: SequencerRow | undefined): D
   const delays = [
     {
       what: `disk sync of ${id} up to`,
-      ms: sustained.disk || syncMs < Math.max(MIN_DELAY_MS, stallMs) ? 0 : latency.sync!.p99Ms,
+      ms: sustained.disk || syncMs < Math.max(MIN_SYNC_MS, stallMs) ? 0 : latency.sync!.p99Ms,
     },
     // A follower's results also wait for its links and its disk.
     { what: `child process of ${id}`, ms: sustained.child || id !== leader?.id ? 0 : childMs },

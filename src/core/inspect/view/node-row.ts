@@ -162,9 +162,11 @@ export function isInConflict({ id, head }: NodeRow, conflicts: readonly Conflict
   return conflicts.some(({ height, nodes }) => nodes.includes(id) && height <= (head ?? 0));
 }
 
-function whyNotAdmitted({ admission, admissionWhy, strayConfig }: NodeView): string {
+function whyNotAdmitted({ admission, admissionWhy, strayConfig, info }: NodeView): string {
   if (admission === 'damaged' && strayConfig !== undefined)
     return `${admissionWhy}; that field was written by hand and must be deleted`;
+  // A replica has this state too, without any restart.
+  if (admission === 'restarted' && info['role'] === 'slave') return 'it holds the data of another server';
   return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
 }
 

@@ -166,7 +166,7 @@ function slownessFindings(facts: Facts): Observation[] {
     // A leader renews its lease with each block, so a leader that rarely runs renews it late.
     ...ofLeader.map((one): Observation => (one.code === 'CPU_STARVED' ? { ...one, explains: ['LEASE_CLOSING'] } : one)),
     ...backlog(leader),
-    ...standbys.flatMap((one) => [...standbyFindings(one, running), ...forwarding(one, leader)]),
+    ...standbys.flatMap((one) => [...standbyFindings(one, running), ...forwarding(one, leader, handOver)]),
     ...running.flatMap(failingSubmissions),
   ];
 }
@@ -301,13 +301,22 @@ function failingSubmissions({ id, load }: SequencerRow): Observation[] {
   return found;
 }
 
-function forwarding({ id, load, lostLeaders, outOfDescriptors }: SequencerRow, leader: SequencerRow): Observation[] {
+function forwarding(
+  { id, load, lostLeaders, outOfDescriptors }: SequencerRow,
+  leader: SequencerRow,
+  handOver: readonly NextStep[],
+): Observation[] {
   // The link is not at fault then.
   if (outOfDescriptors || leader.outOfDescriptors) return [];
   const checkLink = `check the connection from ${id} to ${leader.url || leader.id}`;
   if (lostLeaders?.includes(leader.id)) {
     const reason = `${id} can no longer forward submissions to the leader ${leader.id}`;
-    return [observed('FORWARDING_DEGRADED', reason, [], [advice(`${checkLink}; the log of ${id} has the error`)])];
+    const check = advice(`${checkLink}; the log of ${id} has the error`);
+    const own = leader.load;
+    if (own === undefined || own.itemsPerSecond + own.waitingItems + own.refused > 0)
+      return [observed('FORWARDING_DEGRADED', reason, [], [check])];
+    const isolated = `${reason}; ${leader.id} gets no items from anyone, so its HTTP address may be unreachable`;
+    return [observed('FORWARDING_DEGRADED', isolated, [], [...handOver, check])];
   }
   if (load?.sustained.unknown && load.unknown > 0 && leader.load?.unknown === 0 && !hasProblem(leader)) {
     const reason = `${id} gets no answer to submissions that it forwards to the leader ${leader.id}`;
