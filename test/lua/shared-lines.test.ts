@@ -67,6 +67,16 @@ test('shared lines: each lane reads its own stream, with its own record', async 
   });
 });
 
+test("shared lines: closing a port ends its own tail, and no other port's", async () => {
+  const { node } = await led('a', 1);
+  const first = node.tail('0-0', 600_000, 10);
+  await laneNode('a').close();
+  expect((await first).outcome).toBe('accepted');
+  const second = node.tail('1-1', 600_000, 10);
+  await node.close();
+  expect((await second).outcome).toBe('unknown');
+});
+
 test('shared lines: the server cuts answers of more than two blocks → every lane gets its blocks', async () => {
   const all = await Promise.all(['a', 'b', 'c', 'd', 'e'].map((lane) => led(lane, 4, 100_000)));
   await redis.config('SET', 'client-output-buffer-limit', 'normal 250000 0 0');

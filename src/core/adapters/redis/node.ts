@@ -442,6 +442,7 @@ export class RedisNode implements NodePort {
   }
 
   async close(): Promise<void> {
+    this.reader.close();
     closeLines(this.lines);
   }
 

@@ -27,6 +27,7 @@ const SECOND_READ_MS = 2000;
 export class StreamReader {
   /** Bytes that have come of the tail's answer that is under way. */
   private tailed = () => 0;
+  private lastQuestion: TailQuestion | undefined;
   private readonly tailSize = new ReadSize();
 
   /** `lines` is asked for each read, because a node's address may change. */
@@ -58,7 +59,13 @@ export class StreamReader {
     // BLOCK 0 waits for ever.
     const question = { stream, admission, after, count: limit, waitMs: Math.max(1, Math.floor(waitMs)) };
     const { shared } = this.lines();
+    this.lastQuestion = question;
     return shared?.tail.read(question, (answer) => this.sharedTailReply(answer, limit)) ?? this.tailAlone(question);
+  }
+
+  /** A shared connection stays open, so its tail would keep a stopped lane in memory for the whole wait. */
+  close(): void {
+    if (this.lastQuestion) this.lines().shared?.tail.cancel(this.lastQuestion);
   }
 
   private async tailAlone({ stream, after, count: limit, waitMs: blockMs }: TailQuestion): Promise<Read> {

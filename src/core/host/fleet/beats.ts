@@ -48,7 +48,7 @@ export class Beats {
   private at(tick: number, run: () => void): () => void {
     const timer = this.due.get(tick) ?? {
       waiting: new Set(),
-      cancel: this.clock.after(Math.max(0, tick * this.tickMs - this.clock.now()), () => this.fire(tick)),
+      cancel: this.startTimer(tick),
     };
     const one = { run };
     this.due.set(tick, timer);
@@ -58,6 +58,11 @@ export class Beats {
       timer.cancel();
       this.due.delete(tick);
     };
+  }
+
+  /** A closure made in `at` would share its scope, so every lane of the tick would keep the first one in memory. */
+  private startTimer(tick: number): () => void {
+    return this.clock.after(Math.max(0, tick * this.tickMs - this.clock.now()), () => this.fire(tick));
   }
 
   private fire(tick: number): void {

@@ -106,6 +106,13 @@ export class SharedTail {
     });
   }
 
+  /** Ends this question as unknown, if it still waits. A later question for the same stream is not affected. */
+  cancel(question: TailQuestion): void {
+    const one = this.busy.waiting.get(question.stream) ?? this.quiet.waiting.get(question.stream);
+    if (one?.question !== question) return;
+    this.settle(one, { answered: false, reply: unknown('call', 'the lane has stopped reading', question.waitMs) });
+  }
+
   private async run(reader: Reader): Promise<void> {
     if (reader.running) return;
     reader.running = true;
