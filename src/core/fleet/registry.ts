@@ -266,6 +266,7 @@ interface NoteOptions {
   fills?: string;
   /** More of that copy follows. */
   isPartial?: boolean;
+  onReply?: (reply: NodeReply<unknown>) => void;
   limitMs: number;
 }
 
@@ -273,7 +274,7 @@ interface NoteOptions {
 export async function noteOn(
   port: NodePort,
   entries: readonly LaneEntry[],
-  { version, fills, limitMs, isPartial = false }: NoteOptions,
+  { version, fills, limitMs, isPartial = false, onReply }: NoteOptions,
 ): Promise<string> {
   const texts = entries
     .filter(({ state }) => state !== 'newer')
@@ -284,10 +285,14 @@ export async function noteOn(
       fills === undefined ? {} : { fills: { incarnation: fills, marks: !isPartial && at + BATCH >= texts.length } };
     const call = { script: 'note_lanes', version, entries: texts.slice(at, at + BATCH), ...fill } as const;
     const reply: NodeReply<unknown> = await port.call(call, limit);
+    onReply?.(reply);
     if (reply.outcome !== 'accepted') return describeReply(reply);
   }
   return '';
 }
+
+/** Every node has refused the change for lack of memory, so none has stored any of it. */
+export class NodesFullError extends SeqError {}
 
 /** Which nodes have stored all of the entries, and why the others have not. */
 export interface Noted {
@@ -298,12 +303,12 @@ export interface Noted {
 async function noteLanes(
   { answers, silent, version }: Registry,
   entries: readonly LaneEntry[],
-  limitMs: number,
+  options: Pick<NoteOptions, 'limitMs' | 'onReply'>,
 ): Promise<Noted> {
   const named = await Promise.all(
     [...answers].map(async ([node, { port, remembers }]) => {
       const why = remembers
-        ? await noteOn(port, entries, { version, limitMs })
+        ? await noteOn(port, entries, { version, ...options })
         : 'the node does not have the lane registry yet';
       return { node, why };
     }),
@@ -329,11 +334,13 @@ export async function changeLanes(
     given,
     entries.map(({ name }) => name),
   );
+  const replies: NodeReply<unknown>[] = [];
+  const options = { limitMs: at.limitMs, onReply: (reply: NodeReply<unknown>) => void replies.push(reply) };
   let registry = given;
-  let noted = await noteLanes(registry, entries, at.limitMs);
+  let noted = await noteLanes(registry, entries, options);
   for (let attempt = 1; attempt < ATTEMPTS && !isEnough(noted, registry); attempt += 1) {
     registry = await surveyRegistry(at, { part: 'named' });
-    noted = await noteLanes(registry, entries, at.limitMs);
+    noted = await noteLanes(registry, entries, options);
   }
   if (isEnough(noted, registry)) {
     const ports = [...registry.answers.values()].map(({ port }) => port);
@@ -341,7 +348,8 @@ export async function changeLanes(
     return noted;
   }
   const some = noted.stored.length > 0;
-  throw new SeqError({
+  const isFull = replies.length > 0 && replies.every((one) => one.outcome === 'refused' && one.reason === 'OOM');
+  throw new (isFull ? NodesFullError : SeqError)({
     code: some ? 'PARTIAL' : 'OUTCOME_UNKNOWN',
     message:
       `the lane change was stored on only ${noted.stored.length} of ${registry.members} nodes, but ` +

@@ -1,4 +1,4 @@
-// Purges with the shipped commands and hosts in virtual time: `npm run rehearse -- --purges [TEXT] [--verbose]` plays
+// Purges and PUTs with the shipped commands and hosts in virtual time: `npm run rehearse -- --purges [TEXT] [--verbose]` plays
 // the stories whose names contain TEXT.
 import assert from 'node:assert/strict';
 import { writeSync } from 'node:fs';
@@ -29,7 +29,7 @@ const DEPLOYMENT: Deployment = {
 const SETTLE_MS = 8000;
 
 function statesOf({ stage }: PurgeSite, lane: string): MemoryNodeState[] {
-  return [...(stage as MemoryStage)['servers'].values()].map((server) => server.lane(lane).state);
+  return [...(stage as MemoryStage)['servers'].values()].flatMap((one) => (one.lanes ? one.lane(lane).state : []));
 }
 
 const listing = (site: PurgeSite, word: string): number =>
@@ -123,6 +123,60 @@ const eitherWay = [true, false].flatMap((autoRecover): PurgeStory[] => [
   ],
 ]);
 
+function put({ stage, services }: PurgeSite, at: number, lane: string): Promise<unknown> {
+  const { admin } = (stage as MemoryStage)['web'].at(services[at]!.address)!.lanes;
+  return admin!.add(lane, { by: 'token', host: '192.0.2.7', command: 'PUT' });
+}
+
+/** New lanes then get cluster ids and fences of their own. */
+async function recoverAndLoseNode(site: PurgeSite): Promise<void> {
+  await site.cutPower();
+  site.startAll();
+  await site.commit('live');
+  await site.stage.sleep(SETTLE_MS);
+  await site.killServer('r3');
+}
+
+const creations: PurgeStory[] = [
+  [
+    'a PUT is killed at its first write while a node is down',
+    {},
+    async (site) => {
+      await recoverAndLoseNode(site);
+      void put(site, 0, 'new');
+      await site.until('the first mark', () => statesOf(site, 'new').some(({ record }) => record !== null), 0.05);
+      await site.end(site.services[0]!, 'SIGKILL');
+      await put(site, 1, 'new');
+      await site.commit('new');
+      assert.match((await site.succeed('history')).text, /PUT from 192\.0\.2\.7/);
+    },
+  ],
+  [
+    'two PUTs race while a node is down',
+    {},
+    async (site) => {
+      await recoverAndLoseNode(site);
+      for (let delayMs = 0; delayMs < 12; delayMs++) {
+        const lane = `new-${delayMs}`;
+        await Promise.all([put(site, 0, lane), site.stage.sleep(delayMs).then(() => put(site, 1, lane))]);
+        assert.equal(new Set(statesOf(site, lane).map(({ record }) => record!.config)).size, 1);
+        await site.commit(lane);
+      }
+    },
+  ],
+  [
+    'a PUT on full nodes is refused, and succeeds later',
+    {},
+    async (site) => {
+      site.deployment.maxmemory = 1;
+      await assert.rejects(put(site, 0, 'new'), { code: 'NO_QUORUM', changed: 'nothing' });
+      delete site.deployment.maxmemory;
+      await put(site, 1, 'new');
+      await site.commit('new');
+    },
+  ],
+];
+
 const STORIES: PurgeStory[] = [
   ...interruptions,
   ...eitherWay,
@@ -135,7 +189,9 @@ const STORIES: PurgeStory[] = [
       site.startAll();
       await site.expectNameTaken();
       assert(site.services.every((one) => site.holds(one)));
-      assert.deepEqual(await site.purge(), []);
+      assert.match((await site.type(['lane', 'rm', 'gone', '--purge', '--dry-run'])).text, /removed\s+unknown/);
+      const { text } = await site.succeed(...(await site.confirmed('lane', 'rm', 'gone', '--purge')));
+      assert.deepEqual(JSON.parse(text).warnings, []);
       await site.expectPurged();
     },
   ],
@@ -209,6 +265,7 @@ const STORIES: PurgeStory[] = [
       await site.expectNameTaken('brief');
     },
   ],
+  ...creations,
 ];
 
 /** Returns the exit code. */

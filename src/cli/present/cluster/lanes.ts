@@ -98,7 +98,8 @@ export function removedResult({ plan, removed, pendingStores, warnings }: Remove
         rows: lanes.map(({ name, state, height, leader }) => ({
           lane: name,
           state: removed === null ? state : 'removed',
-          height,
+          // The nodes no longer know how many blocks the stores have of a removed lane.
+          height: purge && state === 'removed' ? 'unknown' : height,
           leader: leader ?? '-',
         })),
       },

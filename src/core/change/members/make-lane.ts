@@ -5,7 +5,7 @@ import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/generation.js';
-import { bootstrap } from '../operate/bootstrap.js';
+import { beganWithout, bootstrap } from '../operate/bootstrap.js';
 import { laneLost } from '../operate/bootstrap-refusals.js';
 import type { Random } from '../../base/ports.js';
 import { memberOf, type AgreedSettings } from '../../protocol/configuration.js';
@@ -76,7 +76,18 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
   try {
     const changing = (): void => options.changing('unknown', []);
     const left = found.members.filter((member) => !members.includes(member));
-    await bootstrap({ nodes, absent: left, cluster, limitMs, clock, random, settings, dryRun, changing });
+    await bootstrap({
+      nodes,
+      absent: left,
+      cluster,
+      limitMs,
+      clock,
+      random,
+      settings,
+      dryRun,
+      changing,
+      mayRace: true,
+    });
     return { how: 'made', isAnew, absent };
   } catch (error) {
     throw aboutLane(name, error, options.command);
@@ -105,11 +116,16 @@ function howToBegin({ lane, members }: FoundLane, registry: Registry, options: M
   return (options.settings.level ?? 1) >= ANEW_LEVEL ? { isAnew: true, absent } : { isAnew: false, absent: [] };
 }
 
-/** An earlier run was interrupted. Its configuration says which members it left out; without one, all must answer. */
-function howToFinish({ members, configuration }: FoundLane): Omit<MadeLane, 'how'> {
+/** An earlier run was interrupted. Its configuration, or else its marks, say which members it left out. */
+function howToFinish(found: FoundLane): Omit<MadeLane, 'how'> {
+  const { members, configuration } = found;
+  const marked = memberViews(found).filter(({ admission }) => admission !== 'pristine');
   const isLeftOut = (id: string): boolean =>
-    configuration?.version.epoch === 0 && memberOf(configuration, id)?.incarnation === '';
-  return { isAnew: false, absent: members.map(({ id }) => id).filter(isLeftOut) };
+    configuration === null
+      ? marked.length > 0 && marked.every((view) => beganWithout(view, id))
+      : configuration.version.epoch === 0 && memberOf(configuration, id)?.incarnation === '';
+  const absent = members.map(({ id }) => id).filter(isLeftOut);
+  return { isAnew: false, absent: members.length - absent.length >= quorumOf(members.length) ? absent : [] };
 }
 
 /** A bootstrap speaks of a cluster that is made. Here it is a lane, and the same command goes on. */
@@ -128,7 +144,8 @@ function aboutLane(name: string, error: unknown, command: GivenStep): unknown {
     cause: error,
     why:
       code === 'NODE_UNREACHABLE'
-        ? 'an unreachable node may hold the last copy of an earlier lane with this name'
+        ? 'an unreachable node may hold the last copy of an earlier lane with this name, or part of an interrupted ' +
+          'attempt to create this one; bring the node back, or choose another name'
         : why,
     message: `lane ${name}: ${message}`,
   });

@@ -75,7 +75,9 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   await inTurns(plan.lanes, AT_ONCE, async (lane) => {
     lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
   });
-  const left = await inTurns(names, AT_ONCE, (name) => retireLane(options, name));
+  const left = await inTurns(names, AT_ONCE, (name) =>
+    retireLane(options, name, { wasRemoved: lanes.get(name)!.state === 'removed' }),
+  );
   const marks = new Map(purge ? probes.map((found) => [found.lane, chainOf(found, options.cluster)]) : []);
   const changed = await setState(options, 'removed', marks);
   const outcome = purge ? 'purged' : 'removed';

@@ -13,7 +13,7 @@ import { findLane, type AskedNode, type FoundLane, type LaneAccess } from '../..
 type Options = LaneAccess & { cluster: string; command: GivenStep };
 
 /** Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: it could be led again. */
-export async function retireLane(options: Options, lane: string): Promise<string[]> {
+export async function retireLane(options: Options, lane: string, { wasRemoved = false } = {}): Promise<string[]> {
   const found = await findLane(options, lane);
   const { members } = found;
   const whyNot = await Promise.all(members.map((member) => retire(options, found, member)));
@@ -39,7 +39,7 @@ export async function retireLane(options: Options, lane: string): Promise<string
   const unseen =
     `no node had any data of lane ${lane}; if the lane uses other Redis servers, it was not removed ` +
     'from those servers';
-  return [...left.flat(), ...(found.cluster === '' ? [unseen] : [])];
+  return [...left.flat(), ...(found.cluster === '' && !wasRemoved ? [unseen] : [])];
 }
 
 /** Why this member may still vote in the lane. Undefined when it cannot. */

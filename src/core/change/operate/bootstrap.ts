@@ -5,6 +5,7 @@
 // phase 2 admits exactly that mark. A late call may arrive after the node was admitted, used and emptied. Its mark is
 // another one, so no repeated call of phase 2 can admit it. Once a quorum is admitted, a leader may exist and fill the
 // other nodes itself. A node that the leader has begun with no longer belongs to this bootstrap.
+import { createHash } from 'node:crypto';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { refuseUnsupported } from '../../base/unfit-server.js';
 import { nextForServer } from '../../inspect/view/no-answer.js';
@@ -30,6 +31,8 @@ export interface BootstrapOptions extends NewChain {
   /** Members that take no part: the leader admits them later. The caller knows that this is safe (make-lane.ts). */
   absent?: readonly { id: string; url: string }[];
   random: Random;
+  /** Other processes may be finishing the same bootstrap, as when applications add one lane at once. */
+  mayRace?: boolean;
   /** What every sequencer of the cluster shall do alike; the defaults when it is not given. */
   settings?: AgreedSettings;
   /** Do everything up to the first write. */
@@ -58,7 +61,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   requireNewName(options.lane ?? DEFAULT_LANE);
   const seen = await probeAll(options);
   const found = await nonceToFinish(seen, options, quorumIn(options));
-  const nonce = found ?? random.hex(8);
+  const nonce = found ?? random.hex(8) + (options.absent ?? []).map(({ id }) => absenceTag(id)).join('');
   const result: BootstrapResult = {
     cluster,
     nonce,
@@ -92,7 +95,13 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   if (gate) await prepare([gate], found === null ? 'gate' : []);
   await prepare(rest, gate ? [gate.port.id] : []);
   const prepared = await confirm(options, nonce, 'prepared');
-  const config = firstOf(prepared, nonce, options);
+  let config = firstOf(prepared, nonce, options);
+  if (options.mayRace && [...prepared.values()].every(({ admission }) => admission === 'bootstrap')) {
+    // Concurrent runs may propose different settings. The text that one node has stored decides for all of them.
+    const first = nodes.reduce((a, b) => (a.id < b.id ? a : b));
+    await phase(2, [first], [], (port) => commitOne(options, port, prepared.get(port.id)!, config));
+    config = firstOf(await confirm(options, nonce, 'prepared'), nonce, options);
+  }
   await phase(2, open, [], (port) => commitOne(options, port, prepared.get(port.id)!, config));
   await confirm(options, nonce, 'admitted');
   return result;
@@ -117,6 +126,16 @@ function firstOf(prepared: ReadonlyMap<string, NodeView>, nonce: string, options
       options.settings ?? { ...DEFAULT_AGREED, level: FORMAT_LEVEL },
     ),
   );
+}
+
+/** The nonce names the members that a bootstrap leaves out, so that another run can finish it on the same nodes. */
+function absenceTag(id: string): string {
+  return `x${createHash('sha256').update(id).digest('hex').slice(0, 6)}`;
+}
+
+/** Whether the bootstrap that has marked this node began without the member `id`. */
+export function beganWithout(view: NodeView, id: string): boolean {
+  return view.admission === 'bootstrap' && nonceOf(markOf(view)).includes(absenceTag(id));
 }
 
 function quorumIn({ nodes, absent = [] }: BootstrapOptions): number {

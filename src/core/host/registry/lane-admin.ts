@@ -7,7 +7,7 @@ import { addLanes, newLaneDefaults } from '../../change/members/add-lanes.js';
 import { removeLanes } from '../../change/members/remove-lanes.js';
 import { isLaneName, type Lanes } from '../../fleet/entries.js';
 import { lanePattern } from '../../fleet/pattern.js';
-import type { RegistryNodes } from '../../fleet/registry.js';
+import { NodesFullError, type RegistryNodes } from '../../fleet/registry.js';
 import { levelOf } from '../../format/level.js';
 import { findLane, memberViews, type LaneAccess } from '../../nodes/find-lane.js';
 import { pause } from '../../nodes/pause.js';
@@ -28,6 +28,7 @@ const RACE_CODES: ReadonlySet<string> = new Set([
   'BOOTSTRAP_MIXED',
   'ALREADY_INITIALISED',
   'NOT_PRISTINE',
+  'WRONG_CLUSTER',
 ]);
 
 interface AdminParts {
@@ -55,6 +56,7 @@ export class FleetAdmin implements LaneAdmin {
         try {
           return await this.addOnce(lane, actor);
         } catch (error) {
+          if (error instanceof NodesFullError) throw nodesFull(lane);
           // Another process may be creating the same lane. The next attempt finds that lane, or completes it.
           const mayBeRace = error instanceof SeqError && RACE_CODES.has(error.code);
           if (!mayBeRace || attempt === ADD_ATTEMPTS) throw error;
@@ -107,8 +109,10 @@ export class FleetAdmin implements LaneAdmin {
 
   private optionsFor(lane: string, operator: LaneActor) {
     const { home, random } = this.parts;
+    // `seq history` shows a record's reason, but neither its host nor its command.
+    const reason = `${operator.command} from ${operator.host}`;
     const ignore = (): void => undefined;
-    return { ...home(), names: [lane], random, operator, reason: '', dryRun: false, changing: ignore, step: ignore };
+    return { ...home(), names: [lane], random, operator, reason, dryRun: false, changing: ignore, step: ignore };
   }
 
   private async change<T>(lane: string, apply: () => Promise<T>): Promise<T> {
@@ -158,6 +162,17 @@ export class FleetAdmin implements LaneAdmin {
       );
     this.adding.add(lane);
   }
+}
+
+function nodesFull(lane: string): SeqError {
+  return new SeqError({
+    code: 'NO_QUORUM',
+    message: `lane ${lane} was not added, because the Redis nodes are out of memory`,
+    why: 'a node that has reached maxmemory registers no new lane; remove lanes, or raise maxmemory',
+    changed: 'nothing',
+    next: [seq('doctor')],
+    retryable: true,
+  });
 }
 
 function refusal(
