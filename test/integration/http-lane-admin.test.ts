@@ -54,6 +54,7 @@ test.each([
   ['lanes', '/v1/lanes/other', true, '403 TOKEN_SCOPE'],
   ['lanes', '/v1/lanes/_default', true, '403 TOKEN_SCOPE'],
   ['lanes', '/v1/lanes/m-1', false, '403 TOKEN_SCOPE'],
+  ['lanes', '/v1/lanes/m-1?prge=true', true, '400 MALFORMED'],
   ['lanes', '/v1/lanes/m-1?cluster=other.1', true, '421 WRONG_CLUSTER'],
 ])('token %s, %s, server has tokens: %s → %s, and nothing changes', async (token, path, hasTokens, expected) => {
   const { send, add, remove } = await serveFleet({}, hasTokens);
@@ -66,7 +67,7 @@ test('the scope lanes → changes that name their caller, and no access to items
   expect(await send('PUT', '/v1/lanes/m-1')).toBe('201 ok');
   add.mockResolvedValue({ created: false, warnings: [] });
   expect(await send('PUT', '/v1/lanes/m-1')).toBe('200 ok');
-  const actor = { by: 'token in line 2 at seq-a', host: '127.0.0.1', command: 'PUT /v1/lanes/m-1' };
+  const actor = { by: 'token in line 2 from 127.0.0.1 via seq-a', host: '127.0.0.1', command: 'PUT /v1/lanes/m-1' };
   expect(add).toHaveBeenCalledWith('m-1', actor);
   for (const query of ['', '?purge=false', '?purge=true']) await send('DELETE', `/v1/lanes/m-1${query}`);
   for (const query of ['?purge', '?purge=1', '?purge=true&purge=false'])
@@ -79,10 +80,19 @@ test('the scope lanes → changes that name their caller, and no access to items
 test.each([
   'token-first\ntoken-two lanes',
   'token-first\ntoken-two lanes:_default',
-  ' lanes:m-*',
+  ' lanes:m-1',
+  'lanes:m-*',
+  'lanes:a,lanes:b',
   'token-first lanes:*',
 ])('the token file %j → refused', (text) =>
   expect(() => loadTokens(text)).toThrow(expect.objectContaining({ code: 'HTTP_TOKEN_FILE' })),
+);
+
+test.each(['lanes:3f9a7c21d0', ' lanes:3f9a7c21d0 submit,read,metrics'])(
+  'the token file %j of 0.4.0 → valid',
+  (text) => {
+    expect(loadTokens(text).current()).toMatchObject([{ token: 'lanes:3f9a7c21d0', laneScopes: [] }]);
+  },
 );
 
 test.each([

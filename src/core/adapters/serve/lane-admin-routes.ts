@@ -29,7 +29,8 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
   ): Promise<Result> {
     const { method, params, query, ip } = request;
     // A server without tokens has no access check before this one.
-    const by = `token in line ${access.lanesLineOf(request)} at ${directory.status().id}`;
+    const by = `token in line ${access.lanesLineOf(request)} from ${ip} via ${directory.status().id}`;
+    rejectUnknownParameters(request);
     requireCluster(directory, query['cluster']);
     const admin = requireAdmin(directory);
     if (running >= MAX_CONCURRENT_CHANGES)
@@ -73,6 +74,18 @@ function awaitNewLanes(app: FastifyInstance, directory: LaneDirectory): void {
       done();
     });
   });
+}
+
+/** A misspelt `purge` would otherwise keep data that the caller believes to be deleted. */
+function rejectUnknownParameters(request: FastifyRequest<LaneRequest>): void {
+  const known = Object.keys(routeOf(request)?.parameters ?? {}).filter((name) => name.startsWith('?'));
+  const unknown = Object.keys(request.query).find((name) => !known.includes(`?${name}`));
+  if (unknown === undefined) return;
+  throw malformed(
+    `the query parameter ${JSON.stringify(unknown.slice(0, 40))} is unknown`,
+    `this route accepts only ${known.join(' and ')}`,
+    ['correct or remove the parameter'],
+  );
 }
 
 function parsePurge(value: unknown): boolean {

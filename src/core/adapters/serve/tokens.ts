@@ -117,11 +117,11 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
   }
   const [first, ...others] = text
     .split('\n')
-    .map((line, at) => ({ line: line.trim(), number: at + 1 }))
+    .map((line, at) => ({ raw: line, line: line.trim(), number: at + 1 }))
     .filter(({ line }) => line !== '' && !line.startsWith('#'))
-    .map(({ line, number }): HttpToken => {
+    .map(({ raw, line, number }): HttpToken => {
       const [token = '', words, ...rest] = line.split(/\s+/);
-      const missing = whyNoToken(token);
+      const missing = whyNoToken(token, raw);
       if (missing !== undefined) throw refuse(`line ${number} of the token file ${path} has no token`, missing);
       const named = words?.split(',') ?? SCOPES;
       const scopes = named.filter(isScope);
@@ -140,13 +140,19 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
 }
 
 /** A template that was rendered without its variable leaves text that anybody can guess. */
-function whyNoToken(word: string): string | undefined {
-  if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!) || laneScopeOf(part)))
+function whyNoToken(word: string, line: string): string | undefined {
+  if (word.split(',').some((part) => isScope(part.split(':', 1)[0]!)) || isLanesScopeAlone(line))
     return (
       "the line begins with scopes instead of a token, which happens when a template's variable for " +
       'the token is empty'
     );
   return isPlaceholder(word) ? 'the line begins with a template variable that was not expanded' : undefined;
+}
+
+/** Releases up to 0.4.0 accept a token such as `lanes:3f9a7c21d0`, so the prefix alone proves nothing. */
+function isLanesScopeAlone(line: string): boolean {
+  const parts = line.trim().split(',');
+  return /^\s|[*,]/.test(line) && parts.every((part) => laneScopeOf(part)?.scope === 'lanes');
 }
 
 function refusal(path: string, message: string, why: string, cause?: unknown): SeqError {
