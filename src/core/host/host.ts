@@ -7,6 +7,7 @@ import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
 import type { ChainStore } from '../base/ports.js';
 import { aborted } from '../nodes/pause.js';
 import type { Sequencer } from '../lane/sequencer.js';
+import { clearConfigurationCache } from '../protocol/configuration.js';
 import { HOST_TIMES } from '../base/times.js';
 import { announceRefusal } from './announce-refusal.js';
 import { watchChildren } from './child-census.js';
@@ -27,6 +28,8 @@ import { RemovalFollower } from './registry/removal-follower.js';
 import { StoredRegistry } from './registry/stored-registry.js';
 import { RegistryTurns } from './registry-turns.js';
 import { watchGrowth } from './store-growth.js';
+
+const DROPS_PER_CACHE_CLEAR = 128;
 
 export class Host {
   private readonly instance: string;
@@ -49,6 +52,7 @@ export class Host {
   private keeper: Keeper | undefined;
   /** Lanes start once the host knows its address. */
   private url: string | null = null;
+  private droppedLanes = 0;
   private loopRanAt = 0;
   private stopLoop = (): void => undefined;
 
@@ -69,6 +73,7 @@ export class Host {
       failed: (lane, error, retryMs) => this.tellFailed(lane, error, retryMs),
       dropped: (lane) => {
         if (this.source.isClosed(lane)) this.confirmed.delete(lane);
+        if (++this.droppedLanes % DROPS_PER_CACHE_CLEAR === 0) clearConfigurationCache();
       },
     });
     const stored = new StoredRegistry(ports);

@@ -151,6 +151,7 @@ export class PendingRequests {
       }
       if (request.mayBeAnswered) this.remove(request);
     }
+    if (this.byLane.get(lane)?.length === 0) this.byLane.delete(lane);
     this.update();
   }
 

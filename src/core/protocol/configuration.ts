@@ -65,6 +65,11 @@ const parsed = new Map<string, Configuration | null>();
 const PARSED_KEPT = 4096;
 const texts = new WeakMap<Configuration, string>();
 
+/** Frees the configurations of lanes that have ended. The others are parsed again when they are next seen. */
+export function clearConfigurationCache(): void {
+  parsed.clear();
+}
+
 /** True when every word has the form that this release writes, whether or not its value is a possible one. */
 export function hasKnownSyntax(text: string): boolean {
   const [version, ...words] = text.split(' ');
