@@ -49,6 +49,8 @@ export interface RemoveLanesDone {
 const AT_ONCE = 16;
 const FIRST_POLL_MS = 100;
 const MAX_POLL_MS = 250;
+/** A new lane's leader holds the lock before its first heartbeat. A lock that stays longer may be a dead leader's. */
+const LOCK_GRACE_MS = 2000;
 
 export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLanesDone> {
   const { names, purge } = options;
@@ -146,6 +148,7 @@ async function setState(
 async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
   const { names, clock, timeoutMs, command } = options;
   const endAt = clock.now() + timeoutMs;
+  const graceEndAt = Math.min(endAt, clock.now() + LOCK_GRACE_MS);
   let open = [...names];
   for (let pollMs = FIRST_POLL_MS; ; pollMs = Math.min(2 * pollMs, MAX_POLL_MS)) {
     options.step(`waiting for all sequencers to stop running ${namesText(open)}`);
@@ -153,11 +156,12 @@ async function untilNobodyIsThere(options: RemoveLanesOptions): Promise<void> {
       const views = memberViews(await findLane(options, name));
       // A sequencer that is stopping has released its lock, and does not lead again.
       const there = views.flatMap((view) => view.sequencers).filter(({ role }) => role !== 'stopping');
-      return { name, ids: [...new Set(there.map(({ id }) => id))] };
+      return { name, ids: [...new Set(there.map(({ id }) => id))], isLocked: views.some(({ lock }) => lock !== null) };
     });
-    const inUse = present.filter(({ ids }) => ids.length > 0);
+    const now = clock.now();
+    const inUse = present.filter(({ ids, isLocked }) => ids.length > 0 || (isLocked && now < graceEndAt));
     if (inUse.length === 0) return;
-    if (clock.now() >= endAt) {
+    if (now >= endAt) {
       const [{ name, ids }] = inUse as [(typeof inUse)[number]];
       throw new SeqError({
         code: 'LANE_IN_USE',
