@@ -12,10 +12,11 @@ import { DATA, nextKey } from '../client/product.js';
 import { SEQ_SETTINGS } from '../client/seq.js';
 import { linesOf } from '../fleet/running-fleet.js';
 
-export const TIMEOUT_MS = 120_000;
+export const TIMEOUT_MS = 300_000;
 export const BACKUP_EVERY_MS = 5000;
 const LIVE_LANE = laneNames(1)[0]!;
-const LIVE_ITEM_EVERY_MS = 1000;
+/** Rarely, because the blocks of the live lane count as growth too. */
+const LIVE_ITEM_EVERY_MS = 10_000;
 const PLANNED_ENDS = ['REQUESTED', 'SIGTERM', 'STOPPED'];
 const COUNTER = `import { serve } from '${pathToFileURL('dist/app.js').href}';
 serve({ version: '1', initial: () => ({ count: 0 }), apply: (state) => ++state.count });`;
@@ -71,11 +72,15 @@ export class MatchFleet {
   }
 
   /** Clients take turns at which process they list first. */
-  async withClient<T>(lane: string, work: (client: SequencerClient) => Promise<T>): Promise<T> {
+  async withClient<T>(
+    lane: string,
+    work: (client: SequencerClient) => Promise<T>,
+    options: { giveUpMs?: number } = {},
+  ): Promise<T> {
     const { names, cluster, token } = this;
     const first = this.clientsMade++;
     const urls = names.map((_, at) => cluster.url(names[(first + at) % names.length]!));
-    const client = new SequencerClient({ urls, lane, token });
+    const client = new SequencerClient({ urls, lane, token, ...options });
     return work(client).finally(() => client.close());
   }
 
@@ -89,12 +94,14 @@ export class MatchFleet {
   /** Purges one more lane, and waits until no store is pending. Stores apply purges in order. */
   async waitForStores(): Promise<string> {
     const lane = this.nextLane();
-    await this.withClient(lane, async (client) => {
+    const purge = async (client: SequencerClient): Promise<void> => {
       await client.addLane(lane);
       const isPurged = async () =>
         (await client.removeLane(lane, { purge: true })).pendingStores?.length === 0 || undefined;
       await this.cluster.waitFor(`every store to delete ${lane}`, TIMEOUT_MS, isPurged, 500);
-    });
+    };
+    // A store confirms a purge only after it has copied all earlier removals.
+    await this.withClient(lane, purge, { giveUpMs: TIMEOUT_MS });
     return lane;
   }
 
