@@ -77,10 +77,12 @@ async function sizesAfterPrune(fleet: MatchFleet): Promise<Record<string, number
   await fleet.waitForStores();
   await sleep(2 * BACKUP_EVERY_MS);
   await runSeq(['backup', 'prune', fleet.backup, '--yes'], { limitMs: TIMEOUT_MS });
+  const heaps = await Promise.all(fleet.names.map((name) => fleet.heapBytes(name)));
   return {
     'the backup': [diskBytes(fleet.backup)],
     'a store': fleet.names.map((name) => diskBytes(fleet.cluster.dataDirectory(name))),
-    'a heap': await Promise.all(fleet.names.map((name) => fleet.heapBytes(name))),
+    'a heap': heaps.map(({ total }) => total),
+    'a heap without compiled code': heaps.map(({ withoutCode }) => withoutCode),
   };
 }
 

@@ -21,7 +21,13 @@ const PLANNED_ENDS = ['REQUESTED', 'SIGTERM', 'STOPPED'];
 const COUNTER = `import { serve } from '${pathToFileURL('dist/app.js').href}';
 serve({ version: '1', initial: () => ({ count: 0 }), apply: (state) => ++state.count });`;
 
-export interface LiveLaneReport {
+interface HeapBytes {
+  total: number;
+  /** The code that V8 compiles over time is growth, but no leak. */
+  withoutCode: number;
+}
+
+interface LiveLaneReport {
   failures: number;
   maxWaitMs: number;
 }
@@ -116,13 +122,13 @@ export class MatchFleet {
     }
   }
 
-  async heapBytes(name: string): Promise<number> {
+  async heapBytes(name: string): Promise<HeapBytes> {
     const pid = this.cluster.pid(name);
     const file = join(this.dir, String(pid));
     rmSync(file, { force: true });
     process.kill(pid, 'SIGUSR2');
     await this.cluster.waitFor(`the heap size of ${name}`, TIMEOUT_MS, () => existsSync(file) || undefined);
-    return Number(readFileSync(file, 'utf8'));
+    return JSON.parse(readFileSync(file, 'utf8')) as HeapBytes;
   }
 
   /** Submits to a lane that stays open for as long as `work` runs. */
