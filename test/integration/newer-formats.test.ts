@@ -105,5 +105,5 @@ test('cluster init, a first leader with its own block size, then every node lose
   const digest = /"digest": ?"(\w+)"/.exec(plan.said)?.[1];
   const done = await seq(`${recover} --confirm ${digest} --accept-possible-loss`);
   expect(done.code, done.said).toBe(0);
-  expect([await agreed(), (await view(nodes['r1']!)).level]).toEqual([true, 3]);
+  expect([await agreed(), (await view(nodes['r1']!)).level]).toEqual([true, 4]);
 }, 180_000);

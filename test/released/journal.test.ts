@@ -57,7 +57,8 @@ test.each([
 test.each([FOURTH, FIFTH])('the cluster and the store of a killed sequencer → %s leads them as they are', (commit) =>
   onStage(async (stage) => {
     const nodes = [...stage.nodeFlags, ...PATIENT];
-    await stage.succeed(root, ['cluster', 'init', '--auto-recover', ...nodes]);
+    // A new cluster would start at a format level that the old release cannot lead.
+    await stage.succeed(builtRelease(commit), ['cluster', 'init', '--auto-recover', ...nodes]);
     const flags = [...stage.nodeFlags, ...TIMING, '--store', join(stage.home, 'store')];
     const receipts = [];
     for (const [at, program] of [root, builtRelease(commit), root].entries()) {
