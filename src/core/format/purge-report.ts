@@ -23,7 +23,7 @@ export function parsePurgeReport(text: string): PurgeReport | undefined {
   return { store, cursor, undeleted: Array.isArray(undeleted) ? undeleted.map(String) : null };
 }
 
-export function parseLaneCursor(cursor: string): { index: string; position: number } {
+function parseLaneCursor(cursor: string): { index: string; position: number } {
   const [index = '', position = '0'] = cursor.split(' ');
   return { index, position: Number(position) };
 }
