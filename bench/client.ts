@@ -8,7 +8,7 @@ import { startJetStream } from './client/jetstream.js';
 import { perBlock } from './client/per-block.js';
 import { using, type Log } from './client/product.js';
 import { crowd, live, reading, writing, type Writing } from './client/rows.js';
-import { separateCallers } from './client/separate.js';
+import { separateRows } from './client/separate.js';
 import { startSeq } from './client/seq.js';
 import { startStreams } from './client/streams.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
@@ -65,10 +65,12 @@ export const bench: Bench = {
   limitS: 700,
   fullLimitS: 1800,
   async run(on) {
-    await separateCallers(on);
-    await againstJetStream(on);
-    await againstEtcd(on);
-    if (on.wants('per-block')) await perBlock(on);
-    if (on.wants('crowd')) await using(startSeq('none'), (seq) => crowd(on, seq));
+    const parts = [...separateRows(on), () => againstJetStream(on), () => againstEtcd(on)];
+    if (on.wants('per-block')) parts.push(() => perBlock(on));
+    if (on.wants('crowd')) parts.push(() => using(startSeq('none'), (seq) => crowd(on, seq)));
+    // Each part has its own servers, so the others can still be measured after a failure.
+    const failures: unknown[] = [];
+    for (const part of parts) await part().catch((error: unknown) => failures.push(error));
+    if (failures.length > 0) throw new AggregateError(failures, failures.map(String).join('; '));
   },
 };

@@ -44,13 +44,14 @@ const WORKLOADS: Workload[] = [
 ];
 const rowName = ({ name, peer }: Workload): string => `${name}.${peer}`;
 
-export async function separateCallers(on: Measuring): Promise<void> {
-  for (const workload of WORKLOADS.filter((one) => on.wants(rowName(one)))) {
+/** Returns a function for each wanted row, which starts the row's servers and measures it. */
+export function separateRows(on: Measuring): (() => Promise<void>)[] {
+  return WORKLOADS.filter((one) => on.wants(rowName(one))).map((workload) => async () => {
     const { path, why } = PEERS[workload.peer].find();
     if (path === null) on.skip(`${rowName(workload)}: ${why}`);
     else if (workload.delayed && !isDelayed) await runDelayed(on, rowName(workload));
     else await withSides(workload, path, (sides) => measure(on, workload, sides));
-  }
+  });
 }
 
 type Sides = [seq: LoadSide, peer: LoadSide, ...raw: LoadSide[]];
@@ -78,8 +79,10 @@ async function withSides(workload: Workload, program: string, work: (sides: Side
 async function measure(on: Measuring, workload: Workload, sides: Sides): Promise<void> {
   const [seq, peer, raw] = sides;
   const what = `${CALLERS} separate callers, ${workload.what}`;
+  // Calls in one lane share blocks, so the code that runs once for each block warms up more slowly.
+  const warmCalls = workload.lanes === undefined ? 2 * WARM_CALLS : WARM_CALLS;
   for (const { clients } of sides)
-    for (let calls = 0; calls < WARM_CALLS; calls += CALLERS) await Promise.all(clients.map((one) => one.send()));
+    for (let calls = 0; calls < warmCalls; calls += CALLERS) await Promise.all(clients.map((one) => one.send()));
   const measured = await load(sides, { rounds: on.pick(8, 6), windowMs: on.pick(2000, 700), warm: 3, say: on.say });
   on.table({ title: `${what}: ms a call, items a second`, unit: 'ms', rows: measured.rows });
   const report = (name: string, side: LoadSide, goal: number): void =>
