@@ -48,14 +48,8 @@ export async function spawnDetached(spec: ProcessSpec): Promise<ProcessIdentity>
     }
     child.on('error', () => undefined);
     child.unref();
-    const startToken = startTokenOf(child.pid);
-    if (startToken === null)
-      throw cannotStart(
-        spec,
-        'the process exited immediately, and its log ends with: ' +
-          `${lastLines(spec.logFile, 5).join(' | ') || '(empty)'}`,
-      );
-    return { pid: child.pid, startToken };
+    // A process that has already exited gets a token that matches nothing, so callers treat it like any early exit.
+    return { pid: child.pid, startToken: startTokenOf(child.pid) ?? 'exited' };
   } finally {
     closeSync(log);
   }
