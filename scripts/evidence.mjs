@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { loadavg } from 'node:os';
+import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { bootstrapOrEnd } from './bootstrap.mjs';
 import { pendingSteps, tableRow, withTable } from './evidence/results.mjs';
@@ -14,6 +14,8 @@ import { root } from './paths.mjs';
 const RESULTS = join(root, 'test/evidence.json');
 const PAGE = join(root, 'docs/PROOF.md');
 const LOGS = join(root, '.cache/evidence');
+/** A large space of the model takes gigabytes of memory. */
+const MAX_PARALLEL_STEPS = 2;
 const say = (text) => process.stdout.write(`${text}\n`);
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
@@ -45,10 +47,13 @@ function record(step, result) {
 async function runStep(run, step) {
   const number = run.steps.indexOf(step) + 1;
   const log = join(LOGS, `${run.name}-${number}`);
-  say(`${run.name} ${number}/${run.steps.length}: node ${step} > ${log}.out`);
+  const label = `${run.name} ${number}/${run.steps.length}`;
+  say(`${label}: node ${step} > ${log}.out`);
   const files = ['out', 'err'].map((suffix) => openSync(`${log}.${suffix}`, 'w'));
-  child = spawn(process.execPath, step.split(' '), { cwd: root, stdio: ['ignore', ...files] });
+  const child = spawn(process.execPath, step.split(' '), { cwd: root, stdio: ['ignore', ...files] });
+  children.add(child);
   const [code] = await once(child, 'close');
+  children.delete(child);
   files.forEach((file) => closeSync(file));
   // An interrupted search prints a total too, which must not count as the step's result.
   if (isInterrupted) return;
@@ -57,9 +62,9 @@ async function runStep(run, step) {
     const counts = run.count(readFileSync(`${log}.out`, 'utf8'));
     const machine = { node: process.versions.node.split('.')[0], load: Math.round(10 * loadavg()[0]) / 10 };
     record(step, { ...build, ...machine, passed: code === 0, counts });
-    say(`  ${code === 0 ? 'ok' : 'FAILED'} ${JSON.stringify(counts)}`);
+    say(`${label}: ${code === 0 ? 'ok' : 'FAILED'} ${JSON.stringify(counts)}`);
   } catch (error) {
-    say(`  FAILED with exit code ${code}, and not recorded: ${error.message} (see ${log}.err)`);
+    say(`${label}: FAILED with exit code ${code}, and not recorded: ${error.message} (see ${log}.err)`);
   }
 }
 
@@ -70,18 +75,24 @@ if (!names.every((name) => name === '--table' || RUNS.some((run) => run.name ===
 }
 const chosen = RUNS.filter(({ name }) => names.length === 0 || names.includes(name));
 const build = currentBuild();
-let child;
+const children = new Set();
 let isInterrupted = false;
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
   process.on(signal, () => {
     isInterrupted = true;
-    child?.kill(signal);
+    for (const child of children) child.kill(signal);
   });
 
 if (chosen.length > 0) bootstrapOrEnd();
 mkdirSync(LOGS, { recursive: true });
-for (const run of chosen)
-  for (const step of pendingSteps(run, readJson(RESULTS), build)) if (!isInterrupted) await runStep(run, step);
+// The steps of a run share the cores. A chaos run has one step, so it has the machine to itself.
+for (const run of chosen) {
+  const queue = pendingSteps(run, readJson(RESULTS), build).values();
+  const work = async () => {
+    for (const step of queue) if (!isInterrupted) await runStep(run, step);
+  };
+  await Promise.all(Array.from({ length: Math.min(MAX_PARALLEL_STEPS, availableParallelism()) }, work));
+}
 writeTable();
 
 const results = readJson(RESULTS);
