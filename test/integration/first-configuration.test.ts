@@ -1,6 +1,7 @@
 // A cluster that version 0.1.0 made knows no configuration. Who says which nodes it has? On real servers and processes.
 import { expect, test } from 'vitest';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import {
   afterTest,
@@ -71,9 +72,14 @@ test('two sequencers with different lists → nobody leads, until one adopts all
     );
     return outcome === 'ended' ? undefined : one;
   });
-  await until('all nodes to note it', async () =>
-    (await configurations(nodes)).every((version) => version === '0.0') ? true : undefined,
-  );
+  // Version 0.0 lasts only until the leader has recorded its producer, so the test waits for the version after it.
+  const noted = await until('all nodes to note the producer', async () => {
+    const all = await Promise.all(
+      Object.values(nodes).map(async (one) => parseConfiguration((await view(one)).config)),
+    );
+    return all.every((one) => one?.settings.producer) ? all : undefined;
+  });
+  for (const one of noted) expect(one!.members.map(({ id }) => id)).toEqual(Object.keys(nodes));
   const again = await start('a', only(nodes, 'r1', 'r2', 'r3'));
   await until('a to be ready', async () => ((await again.get('/readyz')) === undefined ? undefined : true));
   c.child.kill('SIGKILL');
