@@ -575,6 +575,16 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     },
   );
 
+  test.each([
+    ['another process', 'b'.repeat(40), true],
+    ['the same process, which was a replica in between', 'a'.repeat(40), false],
+  ])('inspect: a node with another run id is %s → called restarted only after a restart', (_, id, hasRestarted) => {
+    const probes = 'x9@3 x9@3 x9@3r'.split(' ').map(node);
+    const ids = { admittedRunId: `${'a'.repeat(40)}.1`, runId: `${id}.2`, admissionWhy: 'its history changed' };
+    if (probes[2]!.reply.outcome === 'accepted') Object.assign(probes[2]!.reply.value, ids);
+    expect(summarize(probes).reason.includes('restarted')).toBe(hasRestarted);
+  });
+
   test('inspect: two addresses of one server → SAME_SERVER', () => {
     const probes = 'x9@3 x9@3 x9@3'.split(' ').map(node);
     for (const o of probes.slice(0, 2)) if (o.reply.outcome === 'accepted') o.reply.value.runId = 'same';

@@ -7,7 +7,7 @@ const ADMISSIONS: Record<AdmissionState, string> = {
   bootstrap: 'seq cluster init did not finish on it',
   admitting: 'its re-admission is not finished',
   wiped: 'its admission record is gone, so it may have lost data',
-  restarted: 'its server restarted and may have lost recent writes',
+  restarted: 'its server restarted or took part in replication, and may have lost recent writes',
   damaged: 'its data is damaged',
   foreign: 'it holds data of another cluster or node',
 };

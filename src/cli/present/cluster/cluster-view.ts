@@ -139,14 +139,13 @@ export function briefStatus(result: Result, view: ClusterView): Result {
     view.sequencers.some(({ margin }) => margin !== 'inside');
   // Such a server runs. Programs still get the released state DOWN.
   const limited = view.nodes.filter(({ state, error }) => state === 'DOWN' && error?.atClientLimit);
-  const replicas = view.nodes.filter(({ admission, info }) => admission === 'restarted' && info['role'] === 'slave');
+  // The state EMPTY explains itself. The word `restarted` also covers replication, so the finding gives the cause.
+  const explained = view.nodes.filter(({ state, admission }) => state === 'EMPTY' || admission === 'restarted');
   const shorten = ({ columns, rows }: Table): Table => ({
     isRoutine: rows.every((row) => row['state'] === 'OK'),
     columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
-    // The state EMPTY already says why such a node is not admitted.
     rows: rows
-      .map((row) => (row['state'] === 'EMPTY' ? { ...row, admitted: 'no' } : row))
-      .map((row) => (replicas.some(({ id }) => id === row['node']) ? { ...row, admitted: 'no (replica)' } : row))
+      .map((row) => (explained.some(({ id }) => id === row['node']) ? { ...row, admitted: 'no' } : row))
       .map((row) => (limited.some(({ id }) => id === row['node']) ? { ...row, state: 'REFUSED' } : row)),
   });
   // Stopped sequencers already have a finding and a row, so their stores do not get a warning each.

@@ -12,6 +12,9 @@ import { count } from './words.js';
 import { whyNoWrites } from './write-refusal.js';
 import { admissionText } from '../../protocol/refusals.js';
 
+/** A run id begins with the id of the server process (lua/common/run_id.lua). */
+const PROCESS_ID_LENGTH = 40;
+
 /** What a node is compared with. */
 export interface RowContext {
   expectedCluster: string | undefined;
@@ -162,12 +165,14 @@ export function isInConflict({ id, head }: NodeRow, conflicts: readonly Conflict
   return conflicts.some(({ height, nodes }) => nodes.includes(id) && height <= (head ?? 0));
 }
 
-function whyNotAdmitted({ admission, admissionWhy, strayConfig, info }: NodeView): string {
+function whyNotAdmitted({ admission, admissionWhy, strayConfig, info, runId, admittedRunId }: NodeView): string {
   if (admission === 'damaged' && strayConfig !== undefined)
     return `${admissionWhy}; that field was written by hand and must be deleted`;
-  // A replica has this state too, without any restart.
-  if (admission === 'restarted' && info['role'] === 'slave') return 'it holds the data of another server';
-  return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
+  if (admission !== 'restarted') return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
+  // A replica, a former replica and a replaced server have this state too, without any restart.
+  if (info['role'] === 'slave') return 'it holds the data of another server';
+  const isSameProcess = runId.slice(0, PROCESS_ID_LENGTH) === admittedRunId.slice(0, PROCESS_ID_LENGTH);
+  return isSameProcess && admissionWhy !== '' ? admissionWhy : 'its server restarted and may have lost recent writes';
 }
 
 function admittedNote(view: NodeView, row: NodeRow, { leader, conflicts }: RowContext): string {
