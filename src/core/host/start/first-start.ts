@@ -10,7 +10,7 @@ import type { ClusterIdentity } from '../../base/ports.js';
 import { pause } from '../../nodes/pause.js';
 import { bootstrap } from '../../change/operate/bootstrap.js';
 import { firstSettings } from './agreed-settings.js';
-import { storeWithChain } from './held-chain.js';
+import { recoveryStep, storeWithChain } from './held-chain.js';
 import type { StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 
@@ -96,7 +96,7 @@ async function refuseOldChain(
       ],
     });
   const held = await storeWithChain(identity, settings, ports);
-  if (held !== undefined) throw refuse(held.text, seq('cluster recover', { store: held.dir, 'dry-run': true }));
+  if (held !== undefined) throw refuse(held.text, recoveryStep(held));
   // A peer that takes no connection is not waited for: at a first start, none listens before the cluster is made.
   const hanging: string[] = [];
   const ask = (url: string) => ports.askPeer(url, PEER_LIMIT_MS, () => hanging.push(url));

@@ -2,17 +2,21 @@
 // chain, so no start makes one then, or advises it.
 import { SeqError } from '../../base/errors.js';
 import type { ClusterIdentity } from '../../base/ports.js';
+import { advice, seq, type NextStep } from '../../base/steps.js';
 import { ifInitialisedByMistake, type StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf, familyOf } from '../../format/generation.js';
 import { BY_PROCESS } from '../../format/process-lane.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
+import { findForeignLineage } from './store-origin.js';
 
 export interface HeldChain {
   dir: string;
   /** What it holds, as a clause. */
   text: string;
+  /** Its generation began on other servers, as that of a restore drill does. */
+  isFromElsewhere: boolean;
 }
 
 /** `cluster` is '' when nobody names one. Throws for a store that is there and cannot be read. */
@@ -27,10 +31,15 @@ export async function storeWithChain(
     try {
       folder = ports.readStore(dir);
       // The lanes of a fleet are lost with the default lane, which the fleet may never have held.
-      for (const name of settings.lanes === '' ? [lane] : folder.lanes) {
+      const lanes = settings.lanes === '' ? [lane] : folder.lanes;
+      for (const name of lanes) {
         const chain = folder.chainOf(name);
         const height = chain?.head().height ?? 0;
-        if (height > 0) return { dir, text: `the store ${dir} holds ${height} blocks of cluster ${chain!.cluster}` };
+        if (height === 0) continue;
+        const foreign = findForeignLineage(folder, lanes, ports.scope.listed);
+        const origin = foreign ? `, and was last recovered on other servers (${foreign.urls.join(', ')})` : '';
+        const text = `the store ${dir} holds ${height} blocks of cluster ${chain!.cluster}${origin}`;
+        return { dir, text, isFromElsewhere: foreign !== undefined };
       }
     } catch (error) {
       if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
@@ -39,6 +48,13 @@ export async function storeWithChain(
     }
   }
   return undefined;
+}
+
+/** A recovery from a drill's store would replace production's chain, so that step comes only with its condition. */
+export function recoveryStep({ dir, isFromElsewhere }: HeldChain): NextStep {
+  const recover = seq('cluster recover', { store: dir, 'dry-run': true });
+  if (!isFromElsewhere) return recover;
+  return advice('check the node list, and recover only if these nodes replace those servers for good', recover);
 }
 
 /**
@@ -76,9 +92,15 @@ export async function warnOfFormerChain(
 
 /**
  * Emptied nodes look like new ones. The record ends at once and bars nothing, but the nodes remember the id for a day,
- * so `seq status` leads to a recovery and not to `seq cluster init`.
+ * so `seq status` leads to a recovery and not to `seq cluster init`. That recovery asks for this sequencer's store, so
+ * a store from other servers leaves no trace.
  */
-export async function leaveTrace({ nodes, nodeTimeoutMs }: FoundCluster, settings: StartSettings): Promise<void> {
+export async function leaveTrace(
+  { nodes, nodeTimeoutMs }: FoundCluster,
+  held: HeldChain,
+  settings: StartSettings,
+): Promise<void> {
+  if (held.isFromElsewhere) return;
   const id = settings.lanes === '' ? settings.id : settings.id + BY_PROCESS;
   const presence = {
     id,

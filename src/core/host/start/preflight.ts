@@ -28,7 +28,7 @@ import {
 import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
 import { bootstrapJointly, canBootstrapJointly } from './joint-start.js';
-import { leaveTrace, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
+import { leaveTrace, recoveryStep, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster, OpenCluster } from '../../nodes/found-cluster.js';
 import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/unknown-lane.js';
@@ -143,7 +143,7 @@ async function usable(
     }
     if (!settings.bootstrap) {
       const held = await storeWithChain(cluster.identity, settings, ports);
-      if (held !== undefined) await leaveTrace(cluster, settings);
+      if (held !== undefined) await leaveTrace(cluster, held, settings);
       else if (cluster.identity.lane === DEFAULT_LANE && (await isRecoveredSoon(cluster, ports, signal))) return false;
       throw notInitialised(cluster.identity.lane, held);
     }
@@ -273,7 +273,7 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
           { type: 'pass-stores' },
           'another sequencer may hold more blocks, so pass every store to seq cluster recover with --store',
         ),
-        seq('cluster recover', { store: held.dir, 'dry-run': true }),
+        recoveryStep(held),
       ],
     });
   return new SeqError({

@@ -44,7 +44,7 @@ export async function checkStoreOrigin(
   const dir = storeDirFor(settings, identity);
   const stored = await readOwnStore(ports, dir, (folder) => ({
     lineages: lineagesIn(folder, settings.lanes === '' ? [identity.lane] : folder.lanes),
-    hasRunHere: folder.nodeList?.isCopy === false && areSameServers(folder.nodeList.urls, ports.scope.listed),
+    hasRunHere: hasRunOn(folder, ports.scope.listed),
   }));
   if (!stored?.lineages.length) return true;
   const access = { ...(await laneAccess(cluster)), seeksNodes: settings.seeksNodes };
@@ -66,6 +66,20 @@ export async function checkStoreOrigin(
     return false;
   }
   return true;
+}
+
+/** The store's generation if it began on other servers than these empty ones, which show nothing but their addresses. */
+export function findForeignLineage(
+  folder: StoreFolder,
+  lanes: readonly string[],
+  urls: readonly string[],
+): Lineage | undefined {
+  const lineage = lineagesIn(folder, lanes).at(-1)?.lineage;
+  return lineage && !hasRunOn(folder, urls) && beganElsewhere(lineage, { urls, known: [] }) ? lineage : undefined;
+}
+
+function hasRunOn({ nodeList }: StoreFolder, urls: readonly string[]): boolean {
+  return nodeList?.isCopy === false && areSameServers(nodeList.urls, urls);
 }
 
 export function storeFromElsewhere(dir: string, lineage: Lineage): SeqError {
