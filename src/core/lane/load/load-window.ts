@@ -5,6 +5,8 @@ import { LATENCY_NAMES, type LatencyName, type LoadSummary } from '../../base/lo
 /** A bucket is 5 % wider than the one below it. */
 const BUCKETS_PER_E = 20;
 const MIN_LATENCY_MS = 0.05;
+/** Bounds the number of buckets. */
+const MAX_LATENCY_MS = 86_400_000;
 
 /**
  * `child`, `nodes` and `disk` are the milliseconds for which that stage was working. `childWork` leaves out the wait
@@ -13,8 +15,29 @@ const MIN_LATENCY_MS = 0.05;
 type Counter =
   'items' | 'refused' | 'busy' | 'unknown' | 'blocks' | 'fullBlocks' | 'childWork' | 'child' | 'nodes' | 'disk';
 
-/** Bucket → weight. */
-type Histogram = Map<number, number>;
+/** Holds the buckets from the lowest to the highest sample in order, because every heartbeat needs quantiles. */
+class Histogram {
+  total = 0;
+  private readonly weights: number[] = [];
+
+  constructor(public firstBucket: number) {}
+
+  add(bucket: number, weight: number): void {
+    const { weights } = this;
+    for (; bucket < this.firstBucket; this.firstBucket--) weights.unshift(0);
+    while (bucket >= this.endBucket) weights.push(0);
+    weights[bucket - this.firstBucket]! += weight;
+    this.total += weight;
+  }
+
+  get endBucket(): number {
+    return this.firstBucket + this.weights.length;
+  }
+
+  weightOf(bucket: number): number {
+    return bucket < this.firstBucket || bucket >= this.endBucket ? 0 : this.weights[bucket - this.firstBucket]!;
+  }
+}
 
 class Period {
   readonly counts = new Map<Counter, number>();
@@ -45,7 +68,8 @@ export class LoadWindow {
   }
 
   add(counter: Counter, amount: number): void {
-    increase(this.current.counts, counter, amount);
+    const { counts } = this.current;
+    counts.set(counter, (counts.get(counter) ?? 0) + amount);
   }
 
   total(counter: Counter): number {
@@ -54,29 +78,30 @@ export class LoadWindow {
 
   observe(name: LatencyName, ms: number, weight = 1): void {
     const { histograms } = this.current;
-    if (!histograms.has(name)) histograms.set(name, new Map());
-    const bucket = Math.round(BUCKETS_PER_E * Math.log(Math.max(1, ms / MIN_LATENCY_MS)));
-    increase(histograms.get(name)!, bucket, weight);
+    const bucket = Math.round(BUCKETS_PER_E * Math.log(Math.max(1, Math.min(ms, MAX_LATENCY_MS) / MIN_LATENCY_MS)));
+    if (!histograms.has(name)) histograms.set(name, new Histogram(bucket));
+    histograms.get(name)!.add(bucket, weight);
   }
 
   latencies(): LoadSummary['latency'] {
     const latency: LoadSummary['latency'] = {};
     for (const name of LATENCY_NAMES) {
-      const buckets = [...(this.previous?.histograms.get(name) ?? []), ...(this.current.histograms.get(name) ?? [])];
-      if (buckets.length === 0) continue;
-      buckets.sort(([a], [b]) => a - b);
-      latency[name] = { p50Ms: quantileMs(buckets, 0.5), p99Ms: quantileMs(buckets, 0.99) };
+      const current = this.current.histograms.get(name);
+      const previous = this.previous?.histograms.get(name);
+      const parts = [current, previous].filter((part) => part !== undefined);
+      if (parts.length > 0) latency[name] = { p50Ms: quantileMs(parts, 0.5), p99Ms: quantileMs(parts, 0.99) };
     }
     return latency;
   }
 }
 
-function increase<Key>(map: Map<Key, number>, key: Key, amount: number): void {
-  map.set(key, (map.get(key) ?? 0) + amount);
-}
-
-function quantileMs(sorted: readonly [bucket: number, weight: number][], quantile: number): number {
-  let remaining = quantile * sorted.reduce((sum, [, weight]) => sum + weight, 0);
-  const [bucket] = sorted.find(([, weight]) => (remaining -= weight) <= 0)!;
+function quantileMs(parts: readonly Histogram[], quantile: number): number {
+  let remaining = quantile * parts.reduce((sum, { total }) => sum + total, 0);
+  let bucket = parts.reduce((min, { firstBucket }) => Math.min(min, firstBucket), Infinity);
+  const lastBucket = parts.reduce((max, { endBucket }) => Math.max(max, endBucket - 1), 0);
+  for (; bucket < lastBucket; bucket++) {
+    for (const part of parts) remaining -= part.weightOf(bucket);
+    if (remaining <= 0) break;
+  }
   return bucket === 0 ? 0 : Number((MIN_LATENCY_MS * Math.exp(bucket / BUCKETS_PER_E)).toPrecision(2));
 }
