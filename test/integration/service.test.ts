@@ -200,6 +200,15 @@ describe('service print', () => {
     expect([/storage: (.+)/.exec(stdout)?.[1], stderr]).toEqual([size, expect.stringMatching(warning)]);
   });
 
+  test.each([
+    ['2GiB', true],
+    ['1GiB', false],
+  ])('kubernetes with its own Redis and retainBytes=%s → a warning about the volume: %s', async (size, warns) => {
+    context([`passwordFile: ${files['password']}`, `settings: { retainBytes: ${size} }`]);
+    const { stderr } = await printWithWarnings('kubernetes', '--redis-image', 'redis:7');
+    expect(stderr.includes(`retainBytes is ${size}`)).toBe(warns);
+  });
+
   test('kubernetes: only unpinned manifests with their own Redis initialise, and a pin rolls the pods', async () => {
     context(PLAIN);
     const external = await print('kubernetes', ...TOKEN);

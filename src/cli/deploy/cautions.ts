@@ -3,8 +3,9 @@ import { statSync } from 'node:fs';
 import { shellWord } from '../../core/base/step-lines.js';
 import { isLoopback } from '../../core/base/loopback.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { parseBound } from '../support/units.js';
+import { parseBound, parseSize } from '../support/units.js';
 import { USER } from './containers.js';
+import { NODE_VOLUME_BYTES } from './kubernetes-nodes.js';
 import { formatQuantity } from './kubernetes-parts.js';
 import type { Service } from './service.js';
 
@@ -39,6 +40,19 @@ export function volumeWarnings({ env }: Service, volumeBytes: number): string[] 
     `keep is ${keep.text}, but each sequencer's volume is ${formatQuantity(volumeBytes)}, so the volume can fill up. ` +
       'Lower keep to three quarters of the volume, or pass ' +
       `--volume-size ${Math.ceil(keep.amount / MAX_KEEP_SHARE / 2 ** 30)}Gi`,
+  ];
+}
+
+/** An append-only file doubles before Redis rewrites it, and the rewrite needs space too. */
+const AOF_COPIES = 3;
+
+/** For manifests that deploy their own Redis servers. */
+export function nodeVolumeWarnings({ env }: Service): string[] {
+  const retained = env['SEQ_RETAIN_BYTES'];
+  if (retained === undefined || AOF_COPIES * parseSize(retained) <= NODE_VOLUME_BYTES) return [];
+  return [
+    `retainBytes is ${retained}, but each Redis server's volume is ${formatQuantity(NODE_VOLUME_BYTES)}, so the ` +
+      'volume can fill up. Lower retainBytes to a third of the volume, or enlarge the volume with a Kustomize patch',
   ];
 }
 

@@ -8,6 +8,7 @@ import { usageError } from '../support/failure.js';
 import { SECRETS } from './containers.js';
 import {
   disruptionBudget,
+  formatQuantity,
   headlessService,
   metadataOf,
   restrictedPod,
@@ -16,6 +17,7 @@ import {
 } from './kubernetes-parts.js';
 import { nodeList, type Service } from './service.js';
 
+export const NODE_VOLUME_BYTES = 5 * 2 ** 30;
 const PORT = 6379;
 const DATA = '/data';
 const TLS = '/run/tls';
@@ -79,7 +81,7 @@ export function ownNodes(service: Service, options: { namespace: string; redisIm
         replicas: service.nodes.length,
         serviceName: name,
         pod,
-        storage: '5Gi',
+        storage: formatQuantity(NODE_VOLUME_BYTES),
         update: 'OnDelete',
       }),
       nodeBudget(service, namespace, metadata.labels),

@@ -11,6 +11,7 @@ import {
   composeSecretComments,
   composeSecretWarnings,
   localNodeWarnings,
+  nodeVolumeWarnings,
   separateLaneWarnings,
   volumeWarnings,
 } from '../../cli/deploy/cautions.js';
@@ -150,7 +151,7 @@ export default class ServicePrint extends SeqCommand {
       ...(args.kind === 'systemd' || hasOwnNodes ? [] : localNodeWarnings(service)),
       ...(args.kind === 'compose' ? composeSecretWarnings(service) : []),
       ...(args.kind === 'kubernetes' ? volumeWarnings(service, volumeBytes) : []),
-      ...(hasOwnNodes ? separateLaneWarnings(service) : []),
+      ...(hasOwnNodes ? [...nodeVolumeWarnings(service), ...separateLaneWarnings(service)] : []),
       ...backupWarnings(service),
       ...omitted
         .filter(({ group }) => group in RUN_GROUPS)
