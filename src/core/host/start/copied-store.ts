@@ -61,7 +61,9 @@ export async function keepNodeListOnceJoined(
   { scope, roster, keepNodeList, clock }: Joining,
   signal: AbortSignal,
 ): Promise<void> {
+  // An original does not wait for the roster, because it may be copied while it is still catching up.
+  const awaitsRoster = roster !== undefined && scope.store.isConfined;
   for (; !signal.aborted; await pause(clock, JOIN_POLL_MS, signal))
-    if (scope.hasAdmittedNode && (roster === undefined || hasJoinedRoster(roster.read())))
+    if (scope.hasAdmittedNode && (!awaitsRoster || hasJoinedRoster(roster.read())))
       return keepNodeList({ urls: scope.listed, isCopy: false });
 }
