@@ -7,7 +7,9 @@ import { keysOf } from './keys.js';
 import { list, text } from './replies.js';
 
 /** A lane's record, or the presence that its sequencers write on a server that has lost everything. */
-const KEY_OF_LANE = /^seq:([a-z0-9-]{1,32}):(?:node:admission|sequencers)$/;
+const ALL_LANES = { glob: 'seq:*', key: /^seq:([a-z0-9-]{1,32}):(?:node:admission|sequencers)$/ };
+/** A removed lane keeps its `admission`, and no epoch. The glob makes the server leave out keys that end in "on". */
+const ACTIVE_LANES = { glob: 'seq:*[^o]?', key: /^seq:([a-z0-9-]{1,32}):(?:epoch:token|sequencers)$/ };
 
 const PAGE_KEYS = 2000;
 
@@ -74,18 +76,20 @@ async function scanNames(
   mostKeys: number,
   filter?: NameFilter,
 ): Promise<NodeReply<Omit<LanesScanned, 'listed'>>> {
+  const match = filter ? ACTIVE_LANES : ALL_LANES;
   const lanes = new Set<string>();
   let cursor = '0';
   for (let keys = PAGE_KEYS; ; keys += PAGE_KEYS) {
     const answer = await connection.run(limitMs, (wire) =>
-      send(wire, 'scan', [cursor, 'MATCH', 'seq:*', 'COUNT', PAGE_KEYS]),
+      send(wire, 'scan', [cursor, 'MATCH', match.glob, 'COUNT', PAGE_KEYS]),
     );
     const scanned = readAnswer(answer, (raw) => {
       const [next, keys] = list(raw);
       cursor = text(next);
-      return list(keys).flatMap((key) => KEY_OF_LANE.exec(text(key))?.[1] ?? []);
+      return list(keys).flatMap((key) => match.key.exec(text(key))?.[1] ?? []);
     });
-    const page = filter && scanned.outcome === 'accepted' ? await filter(scanned.value) : scanned;
+    const page =
+      filter && scanned.outcome === 'accepted' && scanned.value.length > 0 ? await filter(scanned.value) : scanned;
     if (page.outcome !== 'accepted') return page;
     for (const lane of page.value) lanes.add(lane);
     if (cursor === '0' || keys >= mostKeys) return { ...page, value: { names: [...lanes], isPartial: cursor !== '0' } };
