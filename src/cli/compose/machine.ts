@@ -3,7 +3,7 @@
 import type { RedisNodeOptions } from '../../core/adapters/redis/node.js';
 import type { CertificateSource } from '../../core/base/certificates.js';
 import type { Clock, NodePort, Random } from '../../core/base/ports.js';
-import type { StoreFolder } from '../../core/base/store-folder.js';
+import type { StoreFolder, StoreReadOptions } from '../../core/base/store-folder.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 
 export interface Machine {
@@ -12,7 +12,7 @@ export interface Machine {
   /** The function that opens a node. A node connects when it is first asked. */
   nodeOpener(): Promise<(options: RedisNodeOptions) => NodePort>;
   /** The function that reads a store's directory. It throws STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */
-  storeReader(): Promise<(dir: string) => StoreFolder>;
+  storeReader(): Promise<(dir: string, options?: StoreReadOptions) => StoreFolder>;
   /** Absent on a machine without DNS and TLS. */
   network?: {
     /** Waits for the first DNS answers for these node addresses, within a timeout of its own. */

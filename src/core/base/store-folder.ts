@@ -51,6 +51,11 @@ export interface NodeListRecord {
   isCopy: boolean;
 }
 
+export interface StoreReadOptions {
+  /** Damage is found only in the pages that are read. For a process that checks the file again before it writes. */
+  skipsPageCheck?: boolean;
+}
+
 /** Every chain in a store's directory, whichever release wrote it. */
 export interface StoreFolder {
   /** A chain that has a purge mark is left out, even before it has been deleted. */

@@ -5,6 +5,7 @@ import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
 import { SeqError } from '../../base/errors.js';
+import type { StoreReadOptions } from '../../base/store-folder.js';
 import { syncDirectory, type ChainFile, type FileOnDisk, type Table, type TableKey } from './chain-file.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
@@ -32,7 +33,7 @@ export interface Environment extends Tables {
   syncRead?(): void;
 }
 
-export interface Opening {
+export interface Opening extends StoreReadOptions {
   readOnly?: boolean;
   /** The last writer crashed. A damaged page may have been the cause, so every page is checked. */
   afterCrash?: boolean;
@@ -50,8 +51,9 @@ const CLEARED_AT_ONCE = 4096;
 export const lanesPath = (dir: string): string => join(dir, 'lanes.mdb');
 
 /** Throws STORE_UNREADABLE (78). */
-export function openEnvironment(dir: string, path: string, { readOnly = false, afterCrash }: Opening): Environment {
-  checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : MOST_PAGES });
+export function openEnvironment(dir: string, path: string, opening: Opening): Environment {
+  const { readOnly = false, afterCrash, skipsPageCheck } = opening;
+  checkPages(dir, path, { readOnly, mostPages: afterCrash ? Infinity : skipsPageCheck ? 0 : MOST_PAGES });
   const tables = readOnly ? readerTables(dir, path) : openTables(dir, path);
   const inode = (): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino;
   const opened = inode();

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
-import type { StoreFolder, StoreReader } from '../../base/store-folder.js';
+import type { StoreFolder, StoreReader, StoreReadOptions } from '../../base/store-folder.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { provenanceOf } from '../../protocol/provenance.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -46,7 +46,7 @@ interface Chain {
 }
 
 /** Throws SeqError STORE_NOT_FOUND (66), STORE_FOREIGN (76) or STORE_UNREADABLE (78). */
-export function openStoreFolder(dir: string): StoreFolder {
+export function openStoreFolder(dir: string, options: StoreReadOptions = {}): StoreFolder {
   const chains = new Map<string, Chain>();
   let registry: RegistryCopy | undefined;
   let tombstones: RegistryRecords | undefined;
@@ -64,7 +64,7 @@ export function openStoreFolder(dir: string): StoreFolder {
       chains.set(first.about.lane, first);
     }
     if (existsSync(lanesPath(dir))) {
-      const environment = openEnvironment(dir, lanesPath(dir), { readOnly: true });
+      const environment = openEnvironment(dir, lanesPath(dir), { ...options, readOnly: true });
       closers.push(() => environment.root.close());
       const journal = new JournalReader(environment, dir);
       closers.push(async () => journal.close());
@@ -89,7 +89,11 @@ export function openStoreFolder(dir: string): StoreFolder {
   }
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const chain = chains.get(lane);
-    return chain && reader(chain, dir);
+    try {
+      return chain && reader(chain, dir);
+    } catch (error) {
+      throw readFailed(dir, error);
+    }
   };
   const { text: roster, isCopy } = record ?? {};
   const lanes = [...chains.keys()];

@@ -16,7 +16,7 @@ export async function readOwnStore<T>(
 ): Promise<T | undefined> {
   let folder: StoreFolder | undefined;
   try {
-    folder = readStore(dir);
+    folder = readStore(dir, { skipsPageCheck: true });
     return read(folder);
   } catch (error) {
     if (!(error instanceof SeqError)) throw error;

@@ -1,6 +1,6 @@
 // What the start of a host is given: its settings, and its ways to the nodes, to stores and to peers.
 import type { Clock, Random } from '../../base/ports.js';
-import type { StoreFolder } from '../../base/store-folder.js';
+import type { StoreFolder, StoreReadOptions } from '../../base/store-folder.js';
 import type { AddressScope } from '../../nodes/address-scope.js';
 import type { askStatus } from '../../nodes/sequencer-client.js';
 import type { Member } from '../../protocol/configuration.js';
@@ -40,7 +40,7 @@ export interface StartPorts<Cluster extends FoundCluster = FoundCluster> {
   /** Opens the listed nodes, or else the members of the remembered cluster under its name. */
   openCluster(remembered?: Remembered): Promise<Cluster>;
   /** Throws SeqError STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */
-  readStore(dir: string): StoreFolder;
+  readStore(dir: string, options?: StoreReadOptions): StoreFolder;
   /** `onHang`: the peer took the connection, and did not answer in time. */
   askPeer(url: string, limitMs: number, onHang: () => void): ReturnType<typeof askStatus>;
 }
