@@ -6,7 +6,7 @@ import { digits } from '../harness/report.js';
 import { timed } from '../harness/rounds.js';
 import { median } from '../harness/statistics.js';
 import { atMost, type Measuring, type Unit } from '../harness/words.js';
-import { peakMb } from '../support/process.js';
+import { childPids, peakMb } from '../support/process.js';
 import { BACKUP_EVERY_MS, TIMEOUT_MS, type MatchFleet } from './match-fleet.js';
 
 const ROUNDS = 3;
@@ -62,7 +62,7 @@ export async function removedNames(
   const compare = async (
     what: string,
     unit: Unit,
-    maxRatio: number,
+    maxRatio: number | null,
     measure: (fleet: MatchFleet, name: string) => Promise<number>,
   ): Promise<void> => {
     const samples: number[][] = [[], []];
@@ -71,7 +71,8 @@ export async function removedNames(
     const [without, value] = samples.map(median) as [number, number];
     on.figure({ what: `no removed names: ${what}`, value: without, unit });
     on.figure({ what: `${title}: ${what}`, value, unit });
-    on.figure({ what: `${title} over none: ${what}`, value: value / without, unit: '×', goal: atMost(maxRatio) });
+    const goal = maxRatio === null ? {} : { goal: atMost(maxRatio) };
+    on.figure({ what: `${title} over none: ${what}`, value: value / without, unit: '×', ...goal });
   };
 
   await stageNames(none, 0);
@@ -86,9 +87,13 @@ export async function removedNames(
     return timed(() => startSequencer(fleet, name));
   });
   await compare('sent by the nodes during a lane add', 'KB', 3, laneAddKb);
+  await compare('seq status', 'ms', null, ({ cluster }) => timed(() => cluster.ask(['status'], TIMEOUT_MS)));
   for (const fleet of fleets) await fleet.waitForStores();
   await sleep(2 * BACKUP_EVERY_MS);
   await compare('peak memory since the restart', 'MB', 1.5, async ({ cluster }, name) => peakMb(cluster.pid(name)));
+  await compare('the same with the backup process and the child', 'MB', 1.5, async ({ cluster }, name) =>
+    [cluster.pid(name), ...childPids(cluster.pid(name))].reduce((sum, pid) => sum + peakMb(pid), 0),
+  );
   on.figure({ what: `${title}: terms lost`, value: many.lostTerms(startedAt).length, unit: '', goal: atMost(0) });
   // The sequencers' own traffic would hide what the command reads.
   await Promise.all(fleets.map(stopSequencers));
