@@ -9,7 +9,7 @@ const ADD_REMOVED = `for at = 1, ARGV[1] do
   redis.call('HSET', 'seq:old-' .. at .. ':node:admission', 'cluster', 'retired:test.1')
 end`;
 
-test('a bounded scan → listed, separate and emptied lanes are found, and no removed name is transferred', async () => {
+test('a bounded scan → listed, separate and emptied lanes are found, and no removed name is sent', async () => {
   const server = await startRedis();
   const redis = plainClient(server);
   const nodes = ['', 'listed', 'separate'].map((lane) => openNode(server, 'r1', lane));

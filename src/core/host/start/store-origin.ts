@@ -68,7 +68,7 @@ export async function checkStoreOrigin(
   return true;
 }
 
-/** The store's generation if it began on other servers than these empty ones, which show nothing but their addresses. */
+/** The store's generation if it began on other servers than these empty ones, judging by addresses. */
 export function findForeignLineage(
   folder: StoreFolder,
   lanes: readonly string[],
