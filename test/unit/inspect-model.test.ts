@@ -580,7 +580,7 @@ describe('inspect: one look at the nodes → verdict, code, leader, committed, m
     ['the same process, which was a replica in between', 'a'.repeat(40), false],
   ])('inspect: a node with another run id is %s → called restarted only after a restart', (_, id, hasRestarted) => {
     const probes = 'x9@3 x9@3 x9@3r'.split(' ').map(node);
-    const ids = { admittedRunId: `${'a'.repeat(40)}.1`, runId: `${id}.2`, admissionWhy: 'its history changed' };
+    const ids = { admittedRunId: `${'a'.repeat(40)}+1`, runId: `${id}+2`, admissionWhy: 'its history changed' };
     if (probes[2]!.reply.outcome === 'accepted') Object.assign(probes[2]!.reply.value, ids);
     expect(summarize(probes).reason.includes('restarted')).toBe(hasRestarted);
   });

@@ -2,7 +2,7 @@
 import { describeNodeProblem } from '../../format/node-problems.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { describeUnknown, isHanging } from '../../protocol/no-answer.js';
-import { isNearEnd, MAX_EPOCH_LEAP, sequencerOf, type Entry, type NodeView } from '../../protocol/types.js';
+import { isNearEnd, MAX_EPOCH_LEAP, sequencerOf, serverOf, type Entry, type NodeView } from '../../protocol/types.js';
 import type { LeaderRow, NodeRow } from './cluster-view.js';
 import { connectionProblem } from './leader-view.js';
 import { whyStuck } from './lease.js';
@@ -11,9 +11,6 @@ import type { Committed, Conflict, Fork } from './proof.js';
 import { count } from './words.js';
 import { whyNoWrites } from './write-refusal.js';
 import { admissionText } from '../../protocol/refusals.js';
-
-/** A run id begins with the id of the server process (lua/common/run_id.lua). */
-const PROCESS_ID_LENGTH = 40;
 
 /** What a node is compared with. */
 export interface RowContext {
@@ -171,7 +168,7 @@ function whyNotAdmitted({ admission, admissionWhy, strayConfig, info, runId, adm
   if (admission !== 'restarted') return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
   // A replica, a former replica and a replaced server have this state too, without any restart.
   if (info['role'] === 'slave') return 'it holds the data of another server';
-  const isSameProcess = runId.slice(0, PROCESS_ID_LENGTH) === admittedRunId.slice(0, PROCESS_ID_LENGTH);
+  const isSameProcess = serverOf(runId) === serverOf(admittedRunId);
   return isSameProcess && admissionWhy !== '' ? admissionWhy : 'its server restarted and may have lost recent writes';
 }
 
