@@ -228,8 +228,11 @@ function startLane(lane) {
 
 /** Submits a load that rises and falls, so that the sparklines have a shape. Returns the function that ends it. */
 function startLoad() {
-  const stdio = ['pipe', 'ignore', 'ignore'];
-  const child = spawn(process.execPath, [program, 'submit', '-'], { env: environment, cwd: home, stdio });
+  const child = spawn(process.execPath, [program, 'submit', '-'], {
+    env: environment,
+    cwd: home,
+    stdio: ['pipe', 'ignore', 'ignore'],
+  });
   children.push(child);
   const items = () => 'buy 1\n'.repeat(30 + Math.round(25 * Math.sin(performance.now() / 3000)));
   const timer = setInterval(() => child.stdin.write(items()), 250).unref();
