@@ -20,7 +20,6 @@ const LONG_LEASE = ['--ttl', '15s', '--block-time', '5s'];
 
 const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void>> = {
   'rest: idle': idle,
-  'rest: listing': listing,
   'work: one busy lane': oneBusy,
   // First, because it gives every lane blocks, which a process that joins has to catch up with.
   'server: restarts empty': emptied,
@@ -38,6 +37,8 @@ export const bench: Bench = {
   title: 'many lanes in three processes: at rest, at work, and when a process or a server goes',
   limitS: 180,
   async run(on) {
+    const lists = on.wants('rest: listing');
+    if (lists) await listing(on);
     const wanted = Object.entries(CASES).filter(([name]) => on.wants(name));
     if (wanted.length > 0)
       await withFleet(on, on.pick(1000, 100), async (fleet) => {
@@ -48,15 +49,21 @@ export const bench: Bench = {
         }
       });
     // It takes as long as all the rest, so it runs only when `--only` names it.
-    if (wanted.length === 0 && on.wants('10,000 quiet lanes')) await withFleet(on, 10_000, (fleet) => idle(on, fleet));
+    if (!lists && wanted.length === 0 && on.wants('10,000 quiet lanes'))
+      await withFleet(on, 10_000, (fleet) => idle(on, fleet));
   },
 };
 
-async function withFleet(on: Measuring, lanes: number, use: (fleet: RunningFleet) => Promise<void>): Promise<void> {
+async function withFleet(
+  on: Measuring,
+  lanes: number,
+  use: (fleet: RunningFleet) => Promise<void>,
+  creator?: string,
+): Promise<void> {
   const at = Date.now();
   const fleet = await (lanes > 1000
     ? RunningFleet.start(lanes, ['seq-a'], LONG_LEASE)
-    : RunningFleet.start(lanes, IDS, []));
+    : RunningFleet.start(lanes, IDS, [], creator));
   on.say(`${lanes} lanes made, started and balanced in ${Math.round((Date.now() - at) / 1000)} s`);
   await use(fleet).finally(() => fleet.stop());
 }
@@ -96,10 +103,15 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
     on.figure({ what: `${fleet.lanes.length} idle lanes: ${what}`, value, unit, goal: atMost(goal) });
 }
 
-async function listing(on: Measuring, fleet: RunningFleet): Promise<void> {
+/** 0.3.0 creates this fleet, because it cannot read the format level at which this build starts a cluster. */
+async function listing(on: Measuring): Promise<void> {
   const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
   const { releasedBin, FOURTH } = (await import(script)) as typeof import('../scripts/releases.mjs');
   const released = releasedBin(FOURTH);
+  await withFleet(on, on.pick(1000, 100), (fleet) => compareListings(on, fleet, released), released);
+}
+
+async function compareListings(on: Measuring, fleet: RunningFleet, released: string): Promise<void> {
   for (const [id, command] of [
     ['ls', 'lane ls'],
     ['status', 'status --lanes tile-*'],
