@@ -1,14 +1,14 @@
 // `npm run evidence [-- NAME…]` makes the long runs, and writes their results into docs/PROOF.md. Each finished step is
 // recorded in test/evidence.json, so the same command resumes after an interruption. `--table` runs nothing.
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { bootstrapOrEnd } from './bootstrap.mjs';
 import { pendingSteps, tableRow, withTable } from './evidence/results.mjs';
 import { RUNS } from './evidence/runs.mjs';
+import { digestSource } from './evidence/source-digest.mjs';
 import { root } from './paths.mjs';
 
 const RESULTS = join(root, 'test/evidence.json');
@@ -19,25 +19,17 @@ const MAX_PARALLEL_STEPS = 2;
 const say = (text) => process.stdout.write(`${text}\n`);
 const readJson = (path) => JSON.parse(readFileSync(path, 'utf8'));
 
-function currentBuild() {
-  const hash = createHash('sha256');
-  for (const folder of ['lua', 'src', 'test/model', 'test/rehearsal', 'test/sim']) {
-    const files = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
-    for (const file of files.filter((name) => /\.(lua|tsx?)$/.test(name)).sort())
-      hash.update(readFileSync(join(root, folder, file)));
-  }
-  return { release: readJson(join(root, 'package.json')).version, source: hash.digest('hex').slice(0, 8) };
-}
+const { version: release } = readJson(join(root, 'package.json'));
 
 function writeTable() {
-  const rows = RUNS.map((run) => tableRow(run, readJson(RESULTS), build.release));
+  const rows = RUNS.map((run) => tableRow(run, readJson(RESULTS), release));
   writeFileSync(PAGE, withTable(readFileSync(PAGE, 'utf8'), rows));
 }
 
 function record(step, result) {
   const results = Object.entries({ ...readJson(RESULTS), [step]: result });
   const lines = results
-    .filter(([, { release }]) => release === build.release)
+    .filter(([, value]) => value.release === release)
     .map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
   writeFileSync(`${RESULTS}.new`, `{\n${lines.join(',\n')}\n}\n`);
   renameSync(`${RESULTS}.new`, RESULTS);
@@ -45,6 +37,7 @@ function record(step, result) {
 
 /** @param {import('./evidence/runs.mjs').Run} run */
 async function runStep(run, step) {
+  const build = builds[run.name];
   const number = run.steps.indexOf(step) + 1;
   const log = join(LOGS, `${run.name}-${number}`);
   const label = `${run.name} ${number}/${run.steps.length}`;
@@ -58,7 +51,7 @@ async function runStep(run, step) {
   // An interrupted search prints a total too, which must not count as the step's result.
   if (isInterrupted) return;
   try {
-    if (currentBuild().source !== build.source) throw new Error('the source has changed');
+    if ((await digestSource(run.entryPoints)) !== build.source) throw new Error('the source has changed');
     const counts = run.count(readFileSync(`${log}.out`, 'utf8'));
     const machine = { node: process.versions.node.split('.')[0], load: Math.round(10 * loadavg()[0]) / 10 };
     record(step, { ...build, ...machine, passed: code === 0, counts });
@@ -74,7 +67,6 @@ if (!names.every((name) => name === '--table' || RUNS.some((run) => run.name ===
   process.exit(64);
 }
 const chosen = RUNS.filter(({ name }) => names.length === 0 || names.includes(name));
-const build = currentBuild();
 const children = new Set();
 let isInterrupted = false;
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
@@ -84,10 +76,13 @@ for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM']))
   });
 
 if (chosen.length > 0) bootstrapOrEnd();
+/** @type {Record<string, import('./evidence/results.mjs').Build>} */
+const builds = {};
+for (const { name, entryPoints } of chosen) builds[name] = { release, source: await digestSource(entryPoints) };
 mkdirSync(LOGS, { recursive: true });
 // The steps of a run share the cores. A chaos run has one step, so it has the machine to itself.
 for (const run of chosen) {
-  const queue = pendingSteps(run, readJson(RESULTS), build).values();
+  const queue = pendingSteps(run, readJson(RESULTS), builds[run.name]).values();
   const work = async () => {
     for (const step of queue) if (!isInterrupted) await runStep(run, step);
   };
@@ -96,7 +91,7 @@ for (const run of chosen) {
 writeTable();
 
 const results = readJson(RESULTS);
-const pending = chosen.flatMap((run) => pendingSteps(run, results, build));
+const pending = chosen.flatMap((run) => pendingSteps(run, results, builds[run.name]));
 const done = chosen.flatMap(({ steps }) => steps).filter((step) => !pending.includes(step));
 const failed = done.filter((step) => !results[step].passed);
 for (const step of failed) say(`FAILED node ${step}`);

@@ -1,18 +1,13 @@
 // Bundles the rehearsal (test/rehearsal/run.ts) with every command of src/commands, and runs it in one process.
 import { spawn } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { FAULTS } from '../test/rehearsal/faults.mjs';
+import { REHEARSED_COMMANDS as files } from './rehearsed-commands.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
-/** These need a terminal, or real processes of their own. */
-const LEFT_OUT = /^(lab|completion|watch|chaos|bench)\b/;
-
-const files = readdirSync(join(root, 'src/commands'), { recursive: true })
-  .map(String)
-  .filter((file) => file.endsWith('.ts') && !LEFT_OUT.test(file));
 const ids = files.map((file) => file.replace(/(\/index)?\.ts$/, '').replaceAll('/', ':'));
 const stories = process.argv.includes('--purges') ? 'scenarios/purges/stories' : 'rehearsal/run';
 const contents = [

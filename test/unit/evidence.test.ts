@@ -7,7 +7,7 @@ import { RUNS } from '../../scripts/evidence/runs.mjs';
 
 const read = (path: string) => readFileSync(resolve(import.meta.dirname, '../..', path), 'utf8');
 const build = { release: '2', source: 'new' };
-const run = { name: 'x', title: 'X', steps: ['a', 'b'], count: () => ({}) };
+const run = { name: 'x', title: 'X', entryPoints: [], steps: ['a', 'b'], count: () => ({}) };
 const result = { ...build, passed: true, counts: { seeds: 600 }, node: '20', load: 1 };
 
 test.each([
