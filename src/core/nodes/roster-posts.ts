@@ -9,6 +9,8 @@ import { quorumOf } from '../protocol/quorum.js';
 import {
   EMPTY_ROSTER,
   merged,
+  seatsIn,
+  withSeats,
   type Fork,
   type Membership,
   type Post,
@@ -108,9 +110,11 @@ export class RosterPosts {
     for (const { post, ageMs } of heartbeats)
       if (local.has(post) && ageMs < (newest.get(post.id)?.ageMs ?? Infinity))
         newest.set(post.id, { ...post, ageMs, isLive: ageMs < LIVE_MS && post.id !== OPERATOR });
+    const posts = [...newest.values()];
+    const union = [...local].reduce((roster, post) => merged(roster, post.roster), EMPTY_ROSTER);
     return {
-      posts: [...newest.values()],
-      roster: [...local].reduce((roster, post) => merged(roster, post.roster), EMPTY_ROSTER),
+      posts,
+      roster: withSeats(union, seatsIn(posts)),
       ignored: all.flatMap((post) => (local.has(post) ? [] : { post, isProven: originOf(post) === 'foreign' })),
       trouble: read.includes('newer')
         ? 'the list of stores for automatic recovery was written by a newer release of seq'

@@ -183,6 +183,24 @@ export function merged(own: Roster, change: Partial<Roster>): Roster {
   return (Object.keys(next) as (keyof Roster)[]).every((key) => next[key] === own[key]) ? own : next;
 }
 
+/**
+ * A store can move, and only the store itself knows where it is now. `seats` are by the store's identity. Returns the
+ * roster itself when it already has them.
+ */
+export function withSeats(roster: Roster, seats: readonly (readonly [string, Seat | undefined])[]): Roster {
+  const moved = seats.flatMap(([id, seat]) => {
+    const known = roster.stores.get(id);
+    const isSame = known?.name === seat?.name && known?.host === seat?.host && known?.dir === seat?.dir;
+    return known === undefined || seat === undefined || isSame ? [] : [[id, seat] as const];
+  });
+  return moved.length === 0 ? roster : { ...roster, stores: new Map([...roster.stores, ...moved]) };
+}
+
+/** Where each store says that it is. */
+export function seatsIn(posts: readonly Membership[]): [string, Seat | undefined][] {
+  return posts.map(({ id, roster }) => [id, roster.stores.get(id)]);
+}
+
 function compared(a: HomeVersion, b: HomeVersion): number {
   return a.generation - b.generation || a.epoch - b.epoch || a.turn - b.turn;
 }

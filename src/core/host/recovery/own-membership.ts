@@ -5,7 +5,17 @@ import { headsOf } from '../../change/recovery/unattended.js';
 import { parseInherited, parsePost, postText } from '../../format/roster-text.js';
 import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
 import type { Random } from '../../base/ports.js';
-import { EMPTY_ROSTER, hasJoined, isMember, merged, type Membership, type Roster } from '../../protocol/roster.js';
+import {
+  EMPTY_ROSTER,
+  hasJoined,
+  isMember,
+  merged,
+  seatsIn,
+  withSeats,
+  type Membership,
+  type Roster,
+  type Seat,
+} from '../../protocol/roster.js';
 import type { RosterStore } from '../ports.js';
 
 const ID_BYTES = 6;
@@ -58,7 +68,8 @@ export class OwnMembership {
   /** Takes in what the others have posted, and `more`. True when there is something new to post. */
   async learn(seen: Posts, more: readonly Partial<Roster>[], round: number): Promise<boolean> {
     const before = this.synced;
-    const roster = more.reduce<Roster>(merged, merged(before.roster, seen.roster));
+    const others = seen.posts.filter(({ id }) => id !== before.id);
+    const roster = withSeats(more.reduce<Roster>(merged, merged(before.roster, seen.roster)), seatsIn(others));
     const next: Membership = {
       ...before,
       roster,
@@ -70,6 +81,12 @@ export class OwnMembership {
     if (roster === before.roster && next.joined === before.joined && next.round === before.round) return false;
     await this.keep(next);
     return true;
+  }
+
+  /** Records that the store has moved, or that its sequencer has another id. */
+  async updateSeat(): Promise<void> {
+    const roster = withSeats(this.synced.roster, [[this.synced.id, this.seat]]);
+    if (roster !== this.synced.roster) await this.keep({ ...this.synced, roster });
   }
 
   async keep(next: Membership): Promise<void> {
@@ -100,10 +117,13 @@ export class OwnMembership {
     );
   }
 
+  private get seat(): Seat {
+    return { name: this.who.name, host: this.who.host, dir: this.store.dir };
+  }
+
   private newcomer({ round, roster }: Pick<Membership, 'round' | 'roster'>): Membership {
-    const { name, host, random } = this.who;
-    const id = random.hex(ID_BYTES);
-    const stores = new Map([[id, { name, host, dir: this.store.dir }]]);
+    const id = this.who.random.hex(ID_BYTES);
+    const stores = new Map([[id, this.seat]]);
     return { id, joined: false, round, roster: merged(roster, { stores }) };
   }
 }

@@ -222,6 +222,7 @@ export class RosterKeeper {
     const { own, home, rounds } = this;
     if (own.isOutside && !(this.isAccepted && (await this.hasReasonToEnter()))) return false;
     if (own.isOutside) await own.enter();
+    if (this.isAccepted) await own.updateSeat();
     if (!this.isAccepted && this.seen === null && (await this.readBeforePosting()) === 'wait') return false;
     const before = own.now;
     const posted = rounds.post;
