@@ -10,7 +10,7 @@ import { formatDuration } from '../cli/support/units.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 import { parseCondition, waitFor, type Condition, type Round, readRound } from '../core/inspect/report/wait.js';
 import { readLane } from '../core/inspect/survey/survey.js';
-import { EXIT } from '../core/base/errors.js';
+import { EXIT, SeqError } from '../core/base/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
 
@@ -50,7 +50,7 @@ export default class Wait extends SeqCommand {
     };
     this.step(`waiting for ${flags.for}`);
     let { scope, home } = await this.scopes(condition, flags.lanes);
-    await scope.listed?.refuseMistakes();
+    const wasEmpty = await refuseMistakes(scope);
     const {
       met,
       now,
@@ -69,6 +69,7 @@ export default class Wait extends SeqCommand {
       timeoutMs,
       onChange,
     });
+    if (!met && wasEmpty) await (await this.scope(flags.lanes)).listed?.refuseMistakes();
     // Waiting has not helped, so it is not suggested again.
     const next = distinct(
       steps.map((step) => (isSeq(step) && step.command === 'wait' ? { ...step, command: 'status', flags: {} } : step)),
@@ -97,6 +98,17 @@ export default class Wait extends SeqCommand {
     const home = namesLane ? await this.scope(undefined, { lane: DEFAULT_LANE }) : null;
     const scope = await this.scope(pattern);
     return { scope, home: home ?? scope };
+  }
+}
+
+/** True for empty nodes. They may be recovering from a power cut, so they are an error only after the timeout. */
+async function refuseMistakes({ listed }: Scope): Promise<boolean> {
+  try {
+    await listed?.refuseMistakes();
+    return false;
+  } catch (error) {
+    if (error instanceof SeqError && error.code === 'NOT_INITIALISED') return true;
+    throw error;
   }
 }
 

@@ -1,6 +1,6 @@
 // Recovery without a person, on real servers and processes (docs/PROTOCOL.md section 8).
 import { spawn, type ChildProcess } from 'node:child_process';
-import { cpSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
 import { lastHeight } from '../../src/core/adapters/store/chain-file.js';
@@ -96,6 +96,37 @@ test(
       await cutPower(lab);
       await powerOn(lab);
       expect((await statusWith(lab, /NO_QUORUM/)).next[0]).toMatch(/^seq cluster recover/);
+    }),
+  LONG_MS,
+);
+
+test(
+  'a store is moved, and is away after a power cut → status names its new path, and wait --lanes outlasts the recovery',
+  () =>
+    withLab({ ...AUTO, lanes: 2 }, async (lab) => {
+      await allOnRoster(lab);
+      await lab.kill('seq-b', 'SIGTERM', 60_000);
+      const store = `${lab.dataDirectory('seq-b')}.moved`;
+      renameSync(lab.dataDirectory('seq-b'), store);
+      const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
+      const own = ['--id', 'seq-b', '--store', store, '--lanes', '*', '--node-timeout', '1s', '--http', '127.0.0.1:0'];
+      const start = () => followers[followers.push(startSequencer(home, [...own, ...nodes]).child) - 1]!;
+      const moved = start();
+      await until('seq-a to have synced the new path', async () => {
+        const file = `${lab.dataDirectory('seq-a')}/lanes.mdb`;
+        return readFileSync(file).includes(store) || undefined;
+      });
+      moved.kill('SIGKILL');
+      await cutPower(lab);
+      await powerOn(lab, ['seq-b']);
+      const { findings } = await statusWith(lab, /the recovery waits for store \w+ of seq-b/);
+      expect(JSON.stringify(findings)).toContain(store);
+
+      const wait = (timeout: string) => seq(lab, 'wait', '--for', 'leader', '--lanes', '*', '--timeout', timeout);
+      const waiting = wait('2m');
+      expect((await wait('2s')).error).toMatchObject({ code: 'NOT_INITIALISED' });
+      start();
+      expect((await waiting).data).toMatchObject({ result: 'met' });
     }),
   LONG_MS,
 );
