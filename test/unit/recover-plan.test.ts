@@ -362,6 +362,17 @@ describe('recover: the nodes agree, and may all lack blocks', () => {
     expect(doubts?.filter(({ kind }) => kind !== 'gap').map(({ text }) => text)).toEqual(texts);
   });
 
+  test.each([
+    ['r1 r2 r3', []],
+    ['r1 r2 new', [expect.stringContaining('r3=redis://new')]],
+    ['a b c', []],
+  ])('empty nodes, and a store that has them at %s → a warning if only some addresses differ', (hosts, moves) => {
+    const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'w'));
+    const members = hosts.split(' ').map((host, at) => `r${at + 1}=-@redis://${host}`);
+    const stores = [{ ...store('5', 0), config: `3.0 dedup-ms=1 dedup-items=1 max-block=1024 | ${members.join(' ')}` }];
+    expect(decideRecovery({ nodes, stores, oldGone: ['r1', 'r2', 'r3'] }, '')).toMatchObject({ plan: { moves } });
+  });
+
   test('a sequencer runs on dumps of generation 1, with a store of generation 3 → no number is given out again', () => {
     const nodes = ['r1', 'r2', 'r3'].map((id) => node(id, 'r 5'));
     const stores = [{ ...store('7', 0), provenance: { generation: 3, timeUs: '3' } }];

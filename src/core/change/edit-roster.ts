@@ -15,6 +15,8 @@ import {
   isOn,
   merged,
   resolvingForks,
+  seatsIn,
+  withSeats,
   type Membership,
   type Post,
   type Roster,
@@ -170,13 +172,15 @@ export const FORK_REMEDIES =
   'outdated chain and cause a fork. To prevent that, ' +
   'delete the old stores afterwards or move them to an archive, and run SAVE on every Redis node';
 
+/** A copy of a store remembers production's stores, and a recovery on other servers forgets those too. */
+const IF_DRILL = "In a restore drill, leave production's stores and nodes as they are";
+
 /** For a recovery of every lane, which forgets each store that is neither passed nor running. */
 export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   if (known === undefined)
     return [
       'this recovery resets the list of stores that automatic recovery waits for (the roster), so ' +
-        `every earlier store is forgotten. ${FORK_REMEDIES}. ` +
-        "In a restore drill, leave production's stores and nodes as they are",
+        `every earlier store is forgotten. ${FORK_REMEDIES}. ${IF_DRILL}`,
     ];
   const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
   if (absent.length === 0) return [];
@@ -184,7 +188,7 @@ export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
   const forgets =
     'after this recovery, automatic recovery no longer waits for ' + `${namesText(absent.map(({ text }) => text))}`;
-  return [risk === undefined ? forgets : `${forgets}; ${risk}`];
+  return [risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`];
 }
 
 /** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
@@ -256,7 +260,8 @@ export function rosterForRecovery(
 ): KnownRoster | undefined {
   const id = idForRecovery(cluster, stores);
   const given = recordsIn(stores).flatMap((one) => (one.cluster === id ? one.post : []));
-  const roster = given.reduce((all, post) => merged(all, post.roster), seen.roster);
+  const union = given.reduce((all, post) => merged(all, post.roster), seen.roster);
+  const roster = withSeats(union, seatsIn([...given, ...seen.posts]));
   if (roster.switched === 0 && roster.confirmed.generation === 0) return undefined;
   const absent = new Set(absentStores({ roster, posts: seen.posts }).map((one) => one.id));
   const present = [...roster.stores].filter(([store]) => !absent.has(store) || given.some((post) => post.id === store));

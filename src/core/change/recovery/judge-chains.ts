@@ -116,8 +116,9 @@ export function judgeStore(
   if (there === head.hash) {
     const ahead = head.height - nodesHead;
     if (ahead <= 0) return { finding: `${says}, on the chain` };
+    const role = head.height === topOf(chain).height ? 'it supplies the missing blocks' : 'another store has more';
     return {
-      finding: `${says}, ${ahead} ahead of every node; it supplies the missing blocks`,
+      finding: `${says}, ${ahead} ahead of every node; ${role}`,
       doubt: doubt('gap', `is ahead of every node by ${ahead}, so the nodes have lost acknowledged blocks`),
     };
   }

@@ -50,7 +50,7 @@ import {
   nextGeneration,
   withLosslessFrom,
 } from './next-generation.js';
-import { unlistedMembers } from './remembered-members.js';
+import { addressWarnings, unlistedMembers } from './remembered-members.js';
 import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
@@ -87,6 +87,8 @@ export interface RecoveryPlan {
   storesRead: string[];
   /** Sentences that name the damaged blocks of the stores. */
   damage: string[];
+  /** Sentences that name the nodes which the stores have at other addresses. */
+  moves: string[];
   /** Why this may lose blocks, unlike a restart. Unless the risk is `none`, they need `--accept-possible-loss`. */
   doubts: Doubt[];
   /** Further reasons why the risk is not `none`. They need no flag, because released command lines have none. */
@@ -389,6 +391,7 @@ function planOf(
     // The stores of the roster hold all that was acknowledged. Only what contradicts them leaves a doubt then.
     doubts: doubts.filter(({ kind }) => !isVouched || kind !== 'gap'),
     damage: describeDamage(scene.stores),
+    moves: scene.configuration ? [] : addressWarnings(newest, configuration),
     unproven,
     hasRoster,
     isForked: scene.roster?.fork !== undefined,

@@ -135,6 +135,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     ),
     warnings: [
       ...knownLanes.warnings,
+      ...new Set(plans.flatMap(({ moves }) => moves)),
       ...(forgets ? forgettingWarnings(request.roster) : []),
       ...plans.flatMap(({ lane, damage }) => damage.map((text) => (lane === home ? text : `lane ${lane}: ${text}`))),
       ...cautions(plans, knownLanes, request),

@@ -66,6 +66,22 @@ export function unlistedMembers(stored: Configuration | null, planned: Configura
   return [doubt('unread', text, isOlder ? { holder, members: current } : { holder, remedy })];
 }
 
+/**
+ * A list with only some of the stored addresses may be older than a `node replace`, or may name the successor of a
+ * server that the outage destroyed. Only the operator knows which, so this is a warning and not a doubt.
+ */
+export function addressWarnings(stored: Configuration | null, planned: Configuration): string[] {
+  const moved = planned.members.filter(({ id, url }) => (memberOf(stored, id)?.url ?? url) !== url);
+  if (moved.length === planned.members.length) return [];
+  return moved.map(({ id, url }) => {
+    const storedUrl = memberOf(stored, id)!.url;
+    return (
+      `this plan writes to ${id} at ${url}, but the stores have ${id} at ${storedUrl}; ` +
+      `unless you mean to move that node, list it as ${id}=${storedUrl}, and plan again`
+    );
+  });
+}
+
 function viewsIn(replies: readonly NodeReply<NodeView>[]): NodeView[] {
   return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value : []));
 }

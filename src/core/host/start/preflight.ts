@@ -254,6 +254,10 @@ function silenceOf(reply: NodeReply<NodeView>): string {
 }
 
 const BOOTSTRAP = advice('or use seq run --bootstrap, if both the cluster and its sequencers are new');
+const PASS_STORES = manual(
+  { type: 'pass-stores' },
+  'another sequencer may hold more blocks, so pass every store to seq cluster recover with --store',
+);
 const RECOVER = advice(
   'if the cluster had a chain, do not initialise it',
   seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
@@ -268,13 +272,8 @@ function notInitialised(lane: string, held: HeldChain | undefined): SeqError {
       ...refusal,
       message: `the nodes have no data for this lane, but ${held.text}`,
       why,
-      next: [
-        manual(
-          { type: 'pass-stores' },
-          'another sequencer may hold more blocks, so pass every store to seq cluster recover with --store',
-        ),
-        recoveryStep(held),
-      ],
+      // A drill's store must not get advice that reads as if a recovery from it were already decided.
+      next: held.isFromElsewhere ? [recoveryStep(held)] : [PASS_STORES, recoveryStep(held)],
     });
   return new SeqError({
     ...refusal,
