@@ -113,6 +113,8 @@ export default class Submit extends SeqCommand {
         onSending: () => this.changing(),
         ...access,
         readProofs: access.renew,
+      }).catch((error: unknown) => {
+        throw job.withKeyAdvice(error);
       });
       const http = cluster || summary.url === undefined ? [] : [summary.url];
       warnings.push(...outcomes.warnings());

@@ -258,6 +258,24 @@ describe('seq submit', () => {
     expect(long.stderr).toMatch(/blank lines[^]*KEY_CONFLICT: line 1:/);
   });
 
+  test('submit: a pipe without a name is interrupted → the advised --key-prefix adds no item twice', async () => {
+    const lines = Array.from({ length: 5000 }, (_, at) => `line ${at}`);
+    const input = `${lines.join('\n')}\n`;
+    api.intercept = () => (api.calls.length < 2 ? undefined : new Promise<SubmitOutcome[]>(() => {}));
+    const cut = await submit(['-o', 'json'], {
+      input,
+      during: async (child) => {
+        await until('the second batch', () => api.calls.length >= 2);
+        child.kill('SIGINT');
+      },
+    });
+    expect([cut.code, texts().length > 0]).toEqual([130, true]);
+    const [flag] = /--key-prefix p-\w+/.exec(cut.stdout)!;
+    api.intercept = () => undefined;
+    expect((await submit(['--resume', ...flag.split(' ')], { input })).code).toBe(0);
+    expect(texts()).toEqual(lines);
+  });
+
   test('submit: a named pipe of items resumes by its name', async () => {
     const named = ['--key-prefix', 'orders', '--resume', '-o', 'json'];
     await submit(named, { input: 'a\nb\n' });

@@ -1,6 +1,7 @@
 // What does `seq submit` read, under which keys, and from which position? Decided once the cluster is known, because a
 // run on one cluster says nothing about another. Keeps the state file that --resume continues from.
 import { advice, blank, seq } from '../../core/base/steps.js';
+import { amended, SeqError } from '../../core/base/errors.js';
 import { keyProblem } from '../../core/format/items.js';
 import { stateHome } from '../../core/base/home.js';
 import { NOTHING_DONE, inputChanged, type Checkpoint } from '../../core/submit/checkpoint.js';
@@ -31,6 +32,8 @@ export interface SubmitJob {
   keyPrefix: string;
   plan(chain: FoundChain): Promise<SubmitPlan>;
   checkpoint(checkpoint: Checkpoint): void;
+  /** Adds what a repeated run needs to the error that has ended this one. */
+  withKeyAdvice(error: unknown): unknown;
 }
 
 /** Room for `:` and the number after the prefix. */
@@ -49,13 +52,15 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
   if (problem !== null) throw usageError(`--key-prefix: ${problem}`, [advice('--key-prefix NAME')]);
   const source: SourceIdentity =
     input.file === undefined || input.file === '-' ? { path: '', size: null } : await identifySource(input.file);
-  if (input.resume && source.size === null && keyPrefix === undefined) {
+  const isUnnamedPipe = source.size === null && keyPrefix === undefined;
+  if (input.resume && isUnnamedPipe) {
     throw usageError('--resume needs a file or a --key-prefix', [
       seq('submit', blank('FILE'), { resume: true }),
       seq('submit', { resume: true, 'key-prefix': blank('NAME') }),
       advice('input from a pipe needs the same --key-prefix as before'),
     ]);
   }
+  const randomPrefix = isUnnamedPipe ? await ownPrefix(source, input) : undefined;
   let state: Omit<ResumeState, keyof Checkpoint> | undefined;
   let path = '';
   const job: SubmitJob = {
@@ -76,7 +81,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
               : 'detected as duplicates by their keys, within the de-duplication window'),
         );
       if (found && found.items === 0 && keyPrefix === undefined) await checkBegun(source, found, input);
-      job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? (await ownPrefix(source, input));
+      job.keyPrefix = found?.keyPrefix ?? keyPrefix ?? randomPrefix ?? (await ownPrefix(source, input));
       state = {
         version: 1,
         cluster,
@@ -87,7 +92,7 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
         size: found?.size ?? source.size,
       };
       // A pipe without a name can never be resumed: nothing identifies its state file.
-      if (source.size === null && keyPrefix === undefined) state = undefined;
+      if (isUnnamedPipe) state = undefined;
       else if (own.problem === 'newer') {
         state = undefined;
         input.warning(`progress is not saved for --resume, because ${path} was written by a newer version of seq`);
@@ -114,6 +119,15 @@ export async function submitJob(input: SubmitInput): Promise<SubmitJob> {
         state = undefined;
         input.warning(`progress is no longer saved for --resume: ${(error as Error).message}`);
       }
+    },
+    withKeyAdvice(error) {
+      if (randomPrefix === undefined || !(error instanceof SeqError)) return error;
+      if (job.keyPrefix === '' && !error.retryable) return error;
+      const keys = advice(
+        'piped input gets new keys on every run; to send the same input again without duplicates, also add ' +
+          `--key-prefix ${randomPrefix}`,
+      );
+      return amended(error, { next: [...error.steps, keys] });
     },
   };
   return job;

@@ -197,7 +197,7 @@ export function givingUpFault(facts: GivingUp): Fault {
     return {
       code: 'OUTCOME_UNKNOWN',
       message: `${told}; the outcome of the last items sent is unknown`,
-      why: `${doubt}; last error: ${problem}`,
+      why: doubt === problem ? doubt : `${doubt}; last error: ${problem}`,
       next,
       retryable: true,
     };
