@@ -1,5 +1,7 @@
 // Which time without a commit counts as a stall of a healthy cluster?
-import { expect, test } from 'vitest';
+import { devNull } from 'node:os';
+import { expect, test, vi } from 'vitest';
+import { Recorder } from '../../src/lab/chaos/recorder.js';
 import { Stalls } from '../../src/lab/chaos/stalls.js';
 
 test.each<[string, string[], number, string]>([
@@ -14,4 +16,21 @@ test.each<[string, string[], number, string]>([
     (now) => stalls.sample(now, now < 1000 ? 0 : now, (part) => now >= 600 || !struck.includes(part)) ?? [],
   );
   expect(ended).toEqual([{ ms, able }]);
+});
+
+test.each([
+  [1000, 'follower: behind'],
+  [300, 'promoting'],
+  [50, 'leader'],
+])('stalls: the longest state of the last %d ms → %s', async (ms, state) => {
+  const record = Recorder.open(devNull, () => {});
+  const now = vi.spyOn(record, 'now');
+  const reports = { 0: 'follower: behind', 400: 'follower: behind', 750: 'promoting', 950: 'leader' };
+  for (const [at, text] of Object.entries(reports)) {
+    now.mockReturnValue(Number(at));
+    record.reported('a', text);
+  }
+  now.mockReturnValue(1000);
+  expect([record.longestState('a', ms), record.longestState('b', ms)]).toEqual([state, undefined]);
+  await record.close();
 });

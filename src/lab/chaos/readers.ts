@@ -115,6 +115,7 @@ export async function askStatus({ name, url }: Asked, record: Recorder, signal: 
   if (body === undefined) return null;
   const status = { ...headOf(body), role: String(body['role']), leaseMs: Number(body['leaseMs']) };
   record.status({ is: 'status', from, t: record.now(), who: name, ...status });
+  record.reported(name, `${status.role}${body['why'] ? `: ${String(body['why'])}` : ''}`);
   return status.height;
 }
 

@@ -5,6 +5,9 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { Entry, StatusRead, Trouble } from './history.js';
 
+/** Of each sequencer. A stall of many leases has fewer changes of state. */
+const MAX_STATES = 32;
+
 export class Recorder {
   readonly entries: Entry[] = [];
   /** The highest block that any reader received, and when the last new height arrived. */
@@ -17,6 +20,9 @@ export class Recorder {
   readonly reached = new Map<string, number>();
   /** Who leads according to the sequencers themselves. If two claim it, the one with the higher epoch. */
   leader: { name: string; epoch: number } | null = null;
+
+  /** By sequencer: the last states that it has reported, each with the time of its first report. */
+  private readonly states = new Map<string, { at: number; text: string }[]>();
 
   /** `lane` '': the first lane, whose record also holds the timeline. */
   private constructor(
@@ -76,6 +82,20 @@ export class Recorder {
         this.note(`${entry.who} leads under epoch ${entry.epoch}, at height ${entry.height}`);
       this.leader = { name: entry.who, epoch: entry.epoch };
     }
+  }
+
+  reported(sequencer: string, text: string): void {
+    const states = this.states.get(sequencer) ?? [];
+    if (states.at(-1)?.text !== text)
+      this.states.set(sequencer, [...states.slice(1 - MAX_STATES), { at: this.now(), text }]);
+  }
+
+  /** The state that the sequencer reported for the longest part of the last `ms`. */
+  longestState(sequencer: string, ms: number): string | undefined {
+    const now = this.now();
+    const states = this.states.get(sequencer) ?? [];
+    const lengths = states.map(({ at }, index) => (states[index + 1]?.at ?? now) - Math.max(at, now - ms));
+    return states[lengths.indexOf(Math.max(...lengths))]?.text;
   }
 
   close(): Promise<void> {

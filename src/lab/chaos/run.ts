@@ -359,7 +359,10 @@ class Run {
     this.stalled.longestMs = Math.max(this.stalled.longestMs, stall.ms);
     if (stall.ms <= 2 * options.ttlMs) return;
     this.stalled.overTwoLeases++;
-    record.note(`stalled: no commit for ${stall.ms} ms, while ${stall.able} and a quorum were healthy`);
+    record.note(
+      `stalled: no commit for ${stall.ms} ms, while ${stall.able} and a quorum were healthy; ` +
+        `its longest state was ${record.longestState(stall.able, stall.ms) ?? 'unknown'}`,
+    );
   }
 
   /** Rounds of faults, each with its healing and its check, until the time is over. */
