@@ -100,9 +100,11 @@ async function bySize(on: Measuring): Promise<void> {
   const lanes: Lane[] = [];
   try {
     for (const size of sizes) lanes.push(await new Lane(servers, `s${size}`, 20, Buffer.alloc(size * KB, 7)).begin());
+    // Allocating a mebibyte can take longer than sending it, so it is not part of the measured work.
+    const values = sizes.map((size) => Buffer.alloc(size * KB, 7));
     const measured = await interleave(
       sizes.flatMap((size, at) => [
-        { name: `SET ${size} KB`, work: () => servers.set('bench', Buffer.alloc(size * KB, 7)) },
+        { name: `SET ${size} KB`, work: () => servers.set('bench', values[at]!) },
         { name: `commit ${size} KB`, work: () => lanes[at]!.commit() },
       ]),
       { rounds: on.pick(40, 10), perRound: on.pick(20, 10) },
