@@ -243,7 +243,10 @@ export class Leadership {
       leading: onLeading,
       ended: onEnded,
       readmits: () => schedule.readmits(),
-      ready: (height, parent) => parts.blockBuilder.ready(this.current!, height, parent),
+      ready: (height, parent) => {
+        // I10: a failed store lacks the parent's keys, so a retried item would look new. Its failure ends the term.
+        if (store.head().height >= height - 1) parts.blockBuilder.ready(this.current!, height, parent);
+      },
       committed: (block, epoch, commitMs) => {
         // The store may hold this block already: the nodes had lost it, or another leader committed it meanwhile.
         if (block.height > store.head().height) parts.take(block, epoch, commitMs);
