@@ -19,6 +19,7 @@ import { systemClock } from '../../nodes/system-clock.js';
 import { HttpLeaders } from './http-leaders.js';
 import { jsonLine } from './json-line.js';
 import { httpLimits, type HttpLimits } from './limits.js';
+import { enableLingeringClose } from './lingering-close.js';
 import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { feedRoutes } from './feed-routes.js';
@@ -369,6 +370,7 @@ function createApp(
       })
     : Fastify({ ...shared, http })) as unknown as FastifyInstance;
   limitConnections(app.server, asksClients ? bounds.connections : bounds.adminConnections, options.tls !== undefined);
+  enableLingeringClose(app.server);
   limitSlowBodies(app.server, bounds.requestMs, (socket) =>
     refuseUnread(socket, id, { code: TIMED_OUT, message: 'timed out while receiving the request body' }),
   );
@@ -412,7 +414,11 @@ function createApp(
 
 /** Answers a request that never reached a route, or whose body will not reach it, and closes its connection. */
 function refuseUnread(socket: Duplex, id: string, error: { code?: string; message: string }): void {
-  if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
+  if (error.code === 'ECONNRESET' || socket.destroyed) return void socket.destroy();
+  // Without this the caller keeps the half-closed connection as long as it likes.
+  setTimeout(() => socket.destroy(), LINGER_MS).unref();
+  // The parser repeats its error for each further chunk. To close now would reset a caller that is still sending.
+  if (!socket.writable) return;
   const [status, code]: readonly [string, ErrorCode] =
     error.code === 'HPE_HEADER_OVERFLOW'
       ? ['431 Request Header Fields Too Large', 'HEADERS_TOO_LARGE']
@@ -433,8 +439,6 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
     `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nContent-Type: application/json\r\nContent-Length: ` +
       `${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
-  // Without this the caller keeps the half-closed connection as long as it likes.
-  setTimeout(() => socket.destroy(), LINGER_MS).unref();
 }
 
 /** The access checks of the routes. Each throws its refusal. */
