@@ -6,6 +6,7 @@ import { quorumOf } from '../base/config.js';
 import { SeqError } from '../base/errors.js';
 import { LIST_WAS_LOST, PROCESS_LANE } from '../format/process-lane.js';
 import type { Clock, NodePort } from '../base/ports.js';
+import { rejectIfDenied } from '../nodes/denied-write.js';
 import { incarnationNamed, newest, versionText, whyStray, type Configuration } from '../protocol/configuration.js';
 import { describeReply } from '../protocol/describe.js';
 import type { CallResult, LanesFill, NodeReply } from '../protocol/types.js';
@@ -126,7 +127,8 @@ async function ask(
   call: ReadCall,
 ): Promise<void> {
   const replies = await Promise.all(ports.map((port) => readLanesOn(port, call, at)));
-  ports.forEach((port, i) => asked.set(port.id, { port, reply: replies[i]! }));
+  // A lane appends to its list of nodes when a member joins, so `ports` may be longer by now.
+  replies.forEach((reply, i) => asked.set(ports[i]!.id, { port: ports[i]!, reply }));
 }
 
 function namedCall(names: readonly string[]): ReadCall {
@@ -347,6 +349,7 @@ export async function changeLanes(
     if (entries[0] !== undefined) await askToReread(ports, entries[0], at.limitMs);
     return noted;
   }
+  rejectIfDenied(replies);
   const some = noted.stored.length > 0;
   const isFull = replies.length > 0 && replies.every((one) => one.outcome === 'refused' && one.reason === 'OOM');
   throw new (isFull ? NodesFullError : SeqError)({
