@@ -229,8 +229,8 @@ export const SHELL = {
   },
   NODE_DENIED: {
     meaning:
-      'A node denied access to this command. The sequencers use their own credentials, so they may still be ' +
-      'committing.',
+      'A node denied access to the command or sequencer that reports this code. Sequencers with other ' +
+      'credentials may still be committing.',
     causes: [
       'the password is missing or wrong',
       'the Redis user lacks a permission',

@@ -18,6 +18,7 @@ import {
   type Seat,
 } from '../protocol/roster.js';
 import { askAll } from './ask-all.js';
+import { rejectIfDenied } from './denied-write.js';
 import { ForeignHeartbeats } from './foreign-heartbeats.js';
 
 /** A store runs when it has renewed its post within this time. */
@@ -65,7 +66,7 @@ export class RosterPosts {
     this.foreign = new ForeignHeartbeats(cluster, asking);
   }
 
-  /** Posts `own`, if it is given, and reads all posts. */
+  /** Posts `own`, if it is given, and reads all posts. Throws NODE_DENIED if an operator's post is denied. */
   async exchange(
     nodes: readonly NodePort[],
     own?: Membership | Post,
@@ -82,6 +83,8 @@ export class RosterPosts {
         asking.limitMs,
       );
     const replies = await askAll(nodes, send, asking);
+    // A sequencer keeps trying, because an operator can grant the right while it runs.
+    if (own?.id === OPERATOR) rejectIfDenied(replies);
     const heartbeats: { post: Post; ageMs: number }[] = [];
     const troubles: string[] = [];
     let founding = 0;

@@ -133,7 +133,7 @@ function aboutLane(name: string, error: unknown, command: GivenStep): unknown {
   if (!(error instanceof SeqError) || error.code.startsWith('LANE_')) return error;
   const { code, exit, message, why, changed, changedNodes, retryable } = error;
   const again = code === 'BOOTSTRAP_BROKEN_OFF' || code === 'NODE_UNREACHABLE';
-  const next = again ? [command] : [seq('status', { lane: name })];
+  const next = again ? [command] : code === 'NODE_DENIED' ? error.steps : [seq('status', { lane: name })];
   return new SeqError({
     code,
     exit,

@@ -5,6 +5,7 @@ import type { Clock, NodePort, Random } from '../../base/ports.js';
 import { seq, type NextStep } from '../../base/steps.js';
 import { answerText, isRefusal, type LeaderAnswer } from '../../format/leader-answer.js';
 import { askAll } from '../../nodes/ask-all.js';
+import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { pause, poll, type Waiter } from '../../nodes/pause.js';
 import { answerTo } from '../../nodes/requests.js';
 import { describeReplies } from '../../protocol/describe.js';
@@ -56,10 +57,16 @@ export function withdrawRequest(readers: Readers, id: string): Promise<Replies> 
   return callAll(readers, { script: 'clear_request', id });
 }
 
-/** Null when some node took the call, or may have taken it. That is enough: the leader reads all nodes. */
+/**
+ * Null when some node took the call, or may have taken it. That is enough: the leader reads all nodes. Throws
+ * NODE_DENIED if only a silent node may have taken a call that the others denied.
+ */
 export function notTaken(replies: Replies, leader: Leader, what: string, next: NextStep): SeqError | null {
   const reasons = replies.map(({ reply }) => (reply.outcome === 'refused' ? reply.reason : null));
-  if (reasons.includes(null)) return null;
+  if (reasons.includes(null)) {
+    rejectIfDenied(replies.map(({ reply }) => reply));
+    return null;
+  }
   const moved = reasons.includes('EXPECTATION') || reasons.includes('FENCING_ERROR');
   return new SeqError({
     code: moved ? 'EXPECTATION' : 'REQUEST_REFUSED',
@@ -104,7 +111,9 @@ export class LeaderAsker {
       const seen = await look();
       if ('done' in seen) return seen.done;
       if (seen.ask === null || clock.now() >= pace.endAt) return undefined;
-      const { id } = await leaveRequest(this.options, seen.ask, wish, pace.ttlMs);
+      const { id, replies } = await leaveRequest(this.options, seen.ask, wish, pace.ttlMs);
+      // An earlier request may still take effect.
+      if (this.askedAt === -Infinity) rejectIfDenied(replies.map(({ reply }) => reply));
       this.request = id;
       this.asked = seen.ask;
       this.askedAt = clock.now();

@@ -83,16 +83,19 @@ export async function awaitAdmission(
     step(`waiting for the leader to admit the nodes (${why})`);
     if (clock.now() - startedAt >= limitMs) {
       const nobody = view.leader === null;
+      const isDown = open.some(({ state }) => state === 'DOWN');
       throw new SeqError({
         code: nobody ? 'NO_LEADER' : 'NOT_ADMITTED_YET',
         exit: EXIT.tryAgain,
         message: `admission did not finish within ${limitMs} ms (${why})`,
         why: nobody
           ? `only a leader can admit a node, and there is none (${view.reason})`
-          : `the leader ${view.leader!.id} may be running with --no-readmit, or may be unable to reach the node`,
+          : isDown
+            ? 'a node can be admitted only while its server is running and reachable'
+            : `the leader ${view.leader!.id} may be running with --no-readmit, or may be unable to reach the node`,
         changed: 'nothing',
         // The reason why nobody leads comes first: without a leader, waiting longer does not help.
-        next: nobody ? view.next : [seq('status'), advice("search the leader's log for this node")],
+        next: nobody || isDown ? view.next : [seq('status'), advice("search the leader's log for this node")],
         retryable: true,
       });
     }

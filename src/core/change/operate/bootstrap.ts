@@ -24,6 +24,7 @@ import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js
 import { margin, quorumOf } from '../../protocol/quorum.js';
 import { beginRoster } from '../edit-roster.js';
 import { askAll, bounded } from '../../nodes/ask-all.js';
+import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { markOf, nonceOf, nonceToFinish, requireNewName, type NewChain, type Seen } from './bootstrap-refusals.js';
 import { versionOf } from './unfit-nodes.js';
 
@@ -274,15 +275,16 @@ async function phase(
   const failed = replies.filter(({ reply }) => reply.outcome !== 'accepted');
   if (failed.length === 0) return;
   if (before === 'gate' && failed.every(({ reply }) => reply.outcome === 'refused')) {
+    rejectIfDenied(failed.map(({ reply }) => reply));
     throw new SeqError({
       code: 'BOOTSTRAP_BROKEN_OFF',
       message:
-        'another seq cluster init started first ' +
+        'a node rejected the first write ' +
         `(${failed.map(({ port, reply }) => `${port.id}: ${whyOf(reply)}`).join('; ')})`,
-      why: 'all nodes were empty when this command checked them, but they then rejected its first write',
+      why: 'all nodes were empty when this command checked them, so another initialisation may have started first',
       changed: 'nothing',
       retryable: true,
-      next: [advice('run the command again; if the other initialisation is incomplete, the command finishes it')],
+      next: [advice('run the command again; if another initialisation is incomplete, the command finishes it')],
     });
   }
   const done = [

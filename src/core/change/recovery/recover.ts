@@ -11,6 +11,7 @@ import { describeReply } from '../../protocol/describe.js';
 import type { Block, NodeCall, NodeReply, NodeView, ReplyTo } from '../../protocol/types.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { BlockUnavailable, type BlockSource } from '../../nodes/block-source.js';
+import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { recoverySource } from './damaged-blocks.js';
 import type { Link } from './evidence.js';
 import type { Gathered } from './gather.js';
@@ -217,6 +218,7 @@ async function everywhere<W extends { node: NodePort }>(
   const replies = await Promise.all(work.map(async (each) => ({ id: each.node.id, reply: await act(each) })));
   const failed = replies.filter(({ reply }) => reply.outcome !== 'accepted');
   const done = replies.filter(({ reply }) => reply.outcome === 'accepted').map(({ id }) => id);
+  if (what === 'marked') rejectIfDenied(replies.map(({ reply }) => reply));
   options.changed(done);
   if (failed.length > 0)
     throw brokenOff(

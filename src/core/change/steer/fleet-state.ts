@@ -5,6 +5,7 @@ import { SeqError } from '../../base/errors.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
 import type { Operator } from '../../nodes/audit-record.js';
+import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { admittedViews } from '../../nodes/probe.js';
 import type { Random } from '../../base/ports.js';
 import { sequencerOf, type CallResult, type NodeCall, type NodeView } from '../../protocol/types.js';
@@ -56,6 +57,7 @@ export async function askProcessLane<C extends NodeCall>(
     },
     options,
   );
+  if (call.script !== 'inspect') rejectIfDenied(replies);
   return new Map(replies.flatMap((reply, i) => (reply.outcome === 'accepted' ? [[nodes[i]!.id, reply.value]] : [])));
 }
 
