@@ -1,6 +1,7 @@
 // Which time without a commit counts as a stall of a healthy cluster?
 import { devNull } from 'node:os';
-import { expect, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { LoopLag } from '../../src/lab/chaos/loop-lag.js';
 import { Recorder } from '../../src/lab/chaos/recorder.js';
 import { Stalls } from '../../src/lab/chaos/stalls.js';
 
@@ -33,4 +34,23 @@ test.each([
   now.mockReturnValue(1000);
   expect([record.longestState('a', ms), record.longestState('b', ms)]).toEqual([state, undefined]);
   await record.close();
+});
+
+test.each([
+  [Infinity, 500],
+  [240, 200],
+  [40, 0],
+])('stalls: the proxies were blocked from 20 to 520 ms, and the last %d ms end at 560 → %d', (periodMs, slowMs) => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+  onTestFinished(() => {
+    now.mockRestore();
+    vi.useRealTimers();
+  });
+  const lag = new LoopLag(100);
+  for (const at of [20, 520, 540, 560]) {
+    now.mockReturnValue(at);
+    vi.advanceTimersToNextTimer();
+  }
+  expect(lag.slowMs(periodMs)).toBe(slowMs);
 });

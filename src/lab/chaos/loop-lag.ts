@@ -6,8 +6,7 @@ const BEAT_MS = 20;
 export class LoopLag {
   /** The largest delay of one beat. */
   worstMs = 0;
-  /** Total time in stretches that were late. */
-  slowMs = 0;
+  private readonly slowPeriods: { from: number; to: number }[] = [];
   private last = performance.now();
   private readonly timer: NodeJS.Timeout;
 
@@ -16,11 +15,17 @@ export class LoopLag {
     this.timer = setInterval(() => {
       const now = performance.now();
       const late = now - this.last - BEAT_MS;
-      this.last = now;
       this.worstMs = Math.max(this.worstMs, late);
-      if (late > this.toleratedMs) this.slowMs += late + BEAT_MS;
+      if (late > this.toleratedMs) this.slowPeriods.push({ from: this.last, to: now });
+      this.last = now;
     }, BEAT_MS);
     this.timer.unref();
+  }
+
+  /** For how much of the last `periodMs` the loop was slow. */
+  slowMs(periodMs = Infinity): number {
+    const since = performance.now() - periodMs;
+    return Math.round(this.slowPeriods.reduce((sum, { from, to }) => sum + Math.max(0, to - Math.max(from, since)), 0));
   }
 
   stop(): void {

@@ -7,6 +7,7 @@ import { only, type Anomaly, type ChainBlock, type Entry, type History } from '.
 import type { Lane } from './lane.js';
 import { readLogFacts } from './logs.js';
 import { readNode, readStore, type OpenStore } from './outcome.js';
+import type { LongStall } from './stalls.js';
 import { familyOf } from '../../core/format/generation.js';
 
 export interface FaultCount {
@@ -58,7 +59,7 @@ export interface ChaosReport {
   healing: { commitMs: number[]; followersMs: number[]; nodesMs: number[]; boundMs: number };
   longestGapMs: number;
   /** Times without a commit although a sequencer, a quorum and the links between them were healthy. */
-  stalls: { longestMs: number; overTwoLeases: number };
+  stalls: { longestMs: number; overTwoLeases: number; list: LongStall[] };
   /**
    * How late this process's timers were at worst, and how long they were slow in total: the machine's share of every
    * delay.

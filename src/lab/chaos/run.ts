@@ -214,7 +214,7 @@ class Run {
   /** Processes and links, and until when their last fault had an effect. */
   private readonly unwellUntil = new Map<string, number>();
   private readonly stalls: Stalls;
-  private readonly stalled = { longestMs: 0, overTwoLeases: 0 };
+  private readonly stalled: ChaosReport['stalls'] = { longestMs: 0, overTwoLeases: 0, list: [] };
   private readonly boundMs: number;
   private readonly loopLag: LoopLag;
   private roundsDone = 0;
@@ -358,10 +358,13 @@ class Run {
     if (stall === null || this.finish.signal.aborted) return;
     this.stalled.longestMs = Math.max(this.stalled.longestMs, stall.ms);
     if (stall.ms <= 2 * options.ttlMs) return;
+    const state = record.longestState(stall.able, stall.ms) ?? 'unknown';
+    const slowMs = this.loopLag.slowMs(stall.ms);
     this.stalled.overTwoLeases++;
+    this.stalled.list.push({ endedAtMs: Math.round(now), durationMs: stall.ms, sequencer: stall.able, state, slowMs });
     record.note(
       `stalled: no commit for ${stall.ms} ms, while ${stall.able} and a quorum were healthy; ` +
-        `its longest state was ${record.longestState(stall.able, stall.ms) ?? 'unknown'}`,
+        `the machine was overloaded for ${slowMs} ms, and that sequencer's longest state was ${state}`,
     );
   }
 
@@ -486,8 +489,7 @@ class Run {
     const target = record.highest + 1;
     this.others.healed();
     const since = (): number => Math.round(record.now() - healing.t);
-    const slowBefore = this.loopLag.slowMs;
-    const counted = (): number => since() - Math.min(4 * boundMs, this.loopLag.slowMs - slowBefore);
+    const counted = (): number => since() - Math.min(4 * boundMs, this.loopLag.slowMs(since()));
     for (let missing = 'nothing was checked yet'; missing !== ''; await rest(20, this.options.signal)) {
       if (this.options.signal.aborted) return false;
       const behind = cluster.sequencers
@@ -592,7 +594,7 @@ class Run {
       healing: { ...healingTimes(record), boundMs: this.boundMs },
       longestGapMs: Math.round(record.longestGapMs),
       stalls: this.stalled,
-      machine: { worstLateMs: Math.round(this.loopLag.worstMs), slowMs: Math.round(this.loopLag.slowMs) },
+      machine: { worstLateMs: Math.round(this.loopLag.worstMs), slowMs: this.loopLag.slowMs() },
       alarms,
       anomalies: lanes.flatMap(({ name }, at) =>
         checkHistory(histories[at]!).map((one) =>

@@ -8,6 +8,18 @@ export interface Stall {
   able: string;
 }
 
+/** A stall of more than two leases. */
+export interface LongStall {
+  /** On the clock of the run's timeline. */
+  endedAtMs: number;
+  durationMs: number;
+  /** The sequencer that was able to lead, and the state that it reported for longest. */
+  sequencer: string;
+  state: string;
+  /** For how long the proxies of all links were blocked meanwhile, because the machine was overloaded. */
+  slowMs: number;
+}
+
 export class Stalls {
   private readonly healthySince = new Map<string, number>();
   private current: (Stall & { from: number }) | null = null;
