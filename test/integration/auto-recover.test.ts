@@ -1,8 +1,8 @@
 // Recovery without a person, on real servers and processes (docs/PROTOCOL.md section 8).
 import { spawn, type ChildProcess } from 'node:child_process';
-import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { lastHeight } from '../../src/core/adapters/store/chain-file.js';
 import { laneFile, openEnvironment } from '../../src/core/adapters/store/environment.js';
 import { LaneStores } from '../../src/core/adapters/store/lane-stores.js';
@@ -112,9 +112,12 @@ test(
       const own = ['--id', 'seq-b', '--store', store, '--lanes', '*', '--node-timeout', '1s', '--http', '127.0.0.1:0'];
       const start = () => followers[followers.push(startSequencer(home, [...own, ...nodes]).child) - 1]!;
       const moved = start();
-      await until('seq-a to have synced the new path', async () => {
-        const file = `${lab.dataDirectory('seq-a')}/lanes.mdb`;
-        return readFileSync(file).includes(store) || undefined;
+      // A store's file has the path before the transaction commits. Its heartbeat has it only afterwards.
+      const redis = new Redis(lab.port('r1'), '127.0.0.1', { retryStrategy: () => null });
+      onTestFinished(() => redis.disconnect());
+      await until('both stores to have synced the new path', async () => {
+        const heartbeats = await redis.hvals('seq:roster');
+        return heartbeats.filter((text) => text.includes(store)).length === 2;
       });
       moved.kill('SIGKILL');
       await cutPower(lab);

@@ -2,7 +2,8 @@
 // one by one while clients submit, sequencers follow without a restart, and a leader or a command that dies in the
 // middle changes nothing of the outcome.
 import { spawn } from 'node:child_process';
-import { describe, expect, it } from 'vitest';
+import { Redis } from 'ioredis';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { QUICK, withLab, type Lab } from '../support/lab.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
@@ -136,6 +137,9 @@ describe('seq cluster resize', () => {
     await withLab({ ...QUICK, sequencers: 2 }, (lab) =>
       withSpares(1, async ([r4]) => {
         const client = new Traffic(lab, 'ann');
+        const hints = new Redis(lab.url('r1'), { retryStrategy: () => null }).on('error', () => undefined);
+        onTestFinished(() => hints.disconnect());
+        await hints.psubscribe('*');
         for (const [args, after] of [
           [
             ['--add', `r4=${r4!.url}`],
@@ -145,7 +149,14 @@ describe('seq cluster resize', () => {
         ] as const) {
           const leader = await lab.waitForLeader();
           await client.more(9);
+          const requested = new Promise<void>((resolve) =>
+            hints.on('pmessage', (_pattern, _channel, hint) => {
+              if (hint === 'request') resolve();
+            }),
+          );
           const running = resized(lab, ...args);
+          // Before its request, the command rightly refuses a cluster without a leader.
+          expect(await Promise.race([requested, running])).toBeUndefined();
           await lab.kill(leader);
           expect((await running).members.after).toEqual(after);
           await lab.startProcess(leader);

@@ -1,5 +1,5 @@
 // Every name, certificate and secret is rotated again and again under load. SEQ_SOAK_MINUTES sets the length (default
-// 5). The heap is compared only from 30 minutes on, because the bounded caches need about that long to fill.
+// 5). The heap is compared only from 30 minutes on, because a shorter run cannot tell a slow leak from noise.
 //   SEQ_SOAK_MINUTES=60 npx vitest run test/long/soak.test.ts
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +14,8 @@ import { root } from '../support/spawn-seq.js';
 const MINUTES = Number(process.env['SEQ_SOAK_MINUTES'] ?? 5);
 const TIMEOUT_MS = (MINUTES + 20) * 60_000;
 const ITEMS_PER_SECOND = 20;
+/** A sequencer keeps up to 17,476 digests and 16,384 submissions. Until it has that many, they look like a leak. */
+const WARM_UP_BLOCKS = MINUTES >= 30 ? 18_000 : 0;
 
 /** The lowest of several readings, because requests and handshakes come and go. */
 async function measure(site: Site): Promise<{ heapBytes: number; codeBytes: number; descriptors: number }[]> {
@@ -41,6 +43,8 @@ inOwnNetwork(import.meta.filename, `soak: ${MINUTES} minutes, in a network of it
 
   test('soak: no receipt is lost, no process ends, and nothing leaks', { timeout: TIMEOUT_MS }, async () => {
     await site.start({ NODE_OPTIONS: `--expose-gc --require ${join(root, 'test/support/rotating/heap-probe.cjs')}` });
+    for (let number = 0; number < WARM_UP_BLOCKS; number++)
+      await site.client.submit([{ key: `warm-${number}`, data: 'x' }]);
     const receipts = [] as string[];
     const consumed = [] as string[];
     const from = (await site.client.head()).height + 1;

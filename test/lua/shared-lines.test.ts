@@ -7,6 +7,7 @@ import { PROCESS_LANE } from '../../src/core/format/process-lane.js';
 import type { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { LinePool } from '../../src/core/adapters/redis/shared/lines.js';
 import { leaseState, type Block } from '../../src/core/protocol/types.js';
+import { until } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { A, IDENTITY, LIMIT, must, nodeOf, plainClient, TTL } from './fixture.js';
 
@@ -142,8 +143,13 @@ test('shared lines: the connection is lost → every lane sees another generatio
   const [a, b] = await Promise.all([led('a', 1), led('b', 1)]);
   const before = [a, b].map(({ node }) => node.connectionGeneration);
   const waits = [a.node.tail('1-1', 60_000, 1), b.node.tail('1-1', 60_000, 1)];
-  await expect.poll(async () => String(await redis.client('LIST'))).toContain('cmd=xread');
-  await redis.call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes');
+  // A tail survives a connection that is lost between two XREADs. The transaction shows whether one was blocked.
+  const isBlocked = (clients: unknown) => /flags=b .*cmd=xread/.test(String(clients));
+  await until('a blocked XREAD to lose its connection', async () => {
+    if (!isBlocked(await redis.client('LIST'))) return false;
+    const replies = await redis.multi().client('LIST').call('CLIENT', 'KILL', 'TYPE', 'normal', 'SKIPME', 'yes').exec();
+    return isBlocked(replies![0]![1]);
+  });
   for (const reply of await Promise.all(waits)) expect(reply.outcome).toBe('unknown');
   [a, b].forEach(({ node }, i) => expect(node.connectionGeneration).toBeGreaterThan(before[i]!));
   await expect.poll(() => a.node.call({ script: 'inspect' }, LIMIT)).toMatchObject({ outcome: 'accepted' });
