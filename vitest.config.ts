@@ -1,5 +1,8 @@
 import { defineConfig } from 'vitest/config';
 
+// scripts/test.mjs starts vitest many times. With this folder, only the first start compiles a source file.
+const moduleCache = process.env['SEQ_TEST_MODULE_CACHE'];
+
 // Real Redis servers run beside the tests: files run one after another, each in a process of its own. The two limits say
 // nothing about speed: on a machine that others use a test may take ten times longer. Only what stands still reaches them.
 export default defineConfig({
@@ -11,6 +14,7 @@ export default defineConfig({
     fileParallelism: false,
     testTimeout: 300_000,
     hookTimeout: 300_000,
+    experimental: { fsModuleCache: moduleCache !== undefined, fsModuleCachePath: moduleCache },
     expect: { poll: { timeout: 120_000 } },
   },
 });

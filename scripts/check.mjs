@@ -1,5 +1,5 @@
-// `npm run check`, before a commit: format, types, lint, unused exports, manifest, and the suites that need no server
-// (unit with the import rules, property, model, sim).
+// `npm run check`, before a commit: format, types, lint, unused exports, manifest, import rules, and the suites that
+// need no server (unit, property, model, sim).
 // `npm run check -- --fast`, while you work: checks only what differs from the last commit, or from the commit where
 // the branch left SEQ_CHECK_BASE. Types come from a cache, lint runs without the rules that need types, and only unit
 // tests that the changed files can reach are run.
@@ -48,6 +48,7 @@ function wholeSteps() {
     { name: 'lint', script: ESLINT, args: ['--cache', '--cache-location', join(cache, 'lint'), '.'] },
     { name: 'unused exports', script: KNIP, args: ['--no-progress'] },
     { name: 'manifest', script: 'scripts/build.mjs', args: ['--check'] },
+    { name: 'import rules', script: VITEST, args: ['run', 'test/unit/modules.test.ts'] },
     { name: 'tests', script: 'scripts/test.mjs', args: ['unit', 'property', 'model', 'sim'] },
   ];
 }

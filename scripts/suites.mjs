@@ -1,20 +1,21 @@
 // The suites, in the order in which they run, and the test files that only `npm run test:long` runs. `npm test` runs
 // every file that LONG does not name.
-// `beside`: two suites of the same word run side by side, the longest first. `processor`: they start no servers.
+// `npm test` runs two suites at a time, so the longest come first.
+// `cpuBound`: the suite starts no servers, and its searches have no timeout.
 // `workers`: how many files run at a time, for suites that mostly start programs and wait for them.
 // Every folder of test/ must be named here. test/unit/suites.test.ts checks this, and that LONG names files that exist.
 export const suites = [
-  { name: 'model', beside: 'processor', paths: ['test/model'] },
-  { name: 'sim', beside: 'processor', paths: ['test/sim', 'test/scenarios', 'test/rehearsal'] },
-  { name: 'unit', beside: 'processor', paths: ['test/unit'] },
-  { name: 'property', beside: 'processor', paths: ['test/property'] },
-  { name: 'lua', beside: 'servers', workers: 2, paths: ['test/lua'] },
-  { name: 'contract', beside: 'servers', workers: 2, paths: ['test/contract'] },
-  { name: 'integration', workers: 3, paths: ['test/integration'] },
-  { name: 'released', workers: 2, paths: ['test/released'] },
-  { name: 'cli', beside: 'programs', workers: 2, paths: ['test/cli'] },
-  { name: 'terminal', beside: 'programs', workers: 2, paths: ['test/terminal'] },
-  { name: 'chaos', beside: 'programs', workers: 2, paths: ['test/chaos'] },
+  { name: 'integration', workers: 2, paths: ['test/integration'] },
+  { name: 'cli', paths: ['test/cli'] },
+  { name: 'unit', cpuBound: true, paths: ['test/unit'] },
+  { name: 'sim', cpuBound: true, paths: ['test/sim', 'test/scenarios', 'test/rehearsal'] },
+  { name: 'terminal', paths: ['test/terminal'] },
+  { name: 'model', cpuBound: true, paths: ['test/model'] },
+  { name: 'property', cpuBound: true, paths: ['test/property'] },
+  { name: 'released', paths: ['test/released'] },
+  { name: 'lua', workers: 2, paths: ['test/lua'] },
+  { name: 'contract', workers: 2, paths: ['test/contract'] },
+  { name: 'chaos', paths: ['test/chaos'] },
   { name: 'long', workers: 1, paths: ['test/long'], ci: false },
 ];
 
@@ -67,6 +68,7 @@ export const LONG = {
   'test/cli/production-checklist.test.ts': COMMANDS,
   'test/cli/runbooks.test.ts': COMMANDS,
   'test/integration/acl.test.ts': COMMANDS,
+  'test/integration/read-only-user.test.ts': COMMANDS,
   'test/integration/addresses.test.ts': LEASES,
   'test/integration/agreed-settings.test.ts': LEASES,
   'test/integration/applications.test.ts': LEASES,
@@ -168,6 +170,35 @@ export const LONG = {
   'test/integration/tail.test.ts': DETAILS,
   'test/integration/trace.test.ts': DETAILS,
   'test/integration/unsupported-servers.test.ts': DETAILS,
+  'test/model/explorers.test.ts': SEARCH,
+  'test/sim/children/children.test.ts': SEARCH,
+  'test/scenarios/divergence.test.ts': SEARCH,
+  'test/property/verdicts.test.ts': SEARCH,
+  'test/property/command-line.test.ts': SEARCH,
+  'test/property/text-input.test.ts': SEARCH,
+  'test/property/file-input.test.ts': SEARCH,
+  'test/contract/differential.test.ts': SEARCH,
+  'test/integration/store-journal.test.ts': SEARCH,
+  'test/scenarios/unattended.test.ts': DETAILS,
+  'test/scenarios/sim-found.test.ts': DETAILS,
+  'test/scenarios/history.test.ts': DETAILS,
+  'test/lua/failback.test.ts': DETAILS,
+  'test/integration/exec.test.ts': DETAILS,
+  'test/integration/backup-restore.test.ts': DETAILS,
+  'test/integration/http-consumers.test.ts': DETAILS,
+  'test/integration/receipts.test.ts': DETAILS,
+  'test/integration/ledger-cluster.test.ts': DETAILS,
+  'test/integration/client-session.test.ts': DETAILS,
+  'test/integration/doctor.test.ts': DETAILS,
+  'test/unit/log.test.ts': DETAILS,
+  'test/integration/events.test.ts': COMMANDS,
+  'test/integration/tls-causes.test.ts': COMMANDS,
+  'test/cli/habits.test.ts': COMMANDS,
+  'test/cli/completion.test.ts': COMMANDS,
+  'test/cli/outcomes.test.ts': COMMANDS,
+  'test/terminal/small-screens.test.ts': COMMANDS,
+  'test/released/kit.test.ts': 'builds an earlier release',
+  'test/unit/modules.test.ts': 'parses all of src; npm run check runs it too',
 };
 
 /** Files of `npm test` that search further in the long run (SEQ_TEST_LONG), which therefore runs them again. */

@@ -52,6 +52,9 @@ function end(child, signal) {
 
 /** The folder of each vitest that runs. */
 const running = new Map();
+/** It lasts for this run only, so that it cannot be stale. */
+const moduleCache = newRunFolder();
+process.on('exit', () => removeRunFolder(moduleCache));
 
 /**
  * One run of vitest over `files`, with `workers` files at a time; a process is reused for the next file. `failed` has
@@ -69,7 +72,7 @@ async function runTests(suite, files, workers) {
       ...files,
       '--no-isolate',
       // A search takes as long as the machine needs. A test that hangs is still found, below.
-      ...(suite.beside === 'processor' ? ['--testTimeout=0'] : []),
+      ...(suite.cpuBound ? ['--testTimeout=0'] : []),
       `--maxWorkers=${workers}`,
       ...(workers > 1 ? ['--fileParallelism'] : []),
       `--reporter=${join(root, 'scripts', 'heartbeat-reporter.mjs')}`,
@@ -85,6 +88,7 @@ async function runTests(suite, files, workers) {
         CI: '1',
         TMPDIR: folder,
         SEQ_TEST_LINES: report,
+        SEQ_TEST_MODULE_CACHE: moduleCache,
         ...(all || onlyLong ? { SEQ_TEST_LONG: '1' } : {}),
       },
     },
@@ -179,6 +183,8 @@ const totals = { passed: 0, failed: 0, skipped: 0 };
 const countsText = ({ passed, failed, skipped }) =>
   `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 const secondAttempts = [];
+/** Repeated above the total, because a CI service may keep only the end of a long log. */
+const failures = [];
 
 async function secondAttempt(suite, first) {
   const again = filesToRepeat(first.failed);
@@ -199,6 +205,7 @@ async function runPart(suite, files, workers) {
   if (passed + failed.length === 0)
     failed.push({ file: undefined, name: undefined, why: `${files.join(', ')}: no test ran` });
   for (const failure of failed) show('FAILED', failure);
+  failures.push(...failed);
   totals.passed += passed;
   totals.failed += failed.length;
   totals.skipped += skipped;
@@ -247,23 +254,20 @@ if (!onlyLong) {
   const short = parts
     .filter((part) => part.short.length > 0)
     .map((part) => ({ suite: part.suite, files: part.short, workers: part.suite.workers ?? 1 }));
-  // One group after the other. Two suites of a group run at a time. A suite without a group has the machine for itself.
-  const groups = new Set(short.map(({ suite }) => suite.beside ?? suite.name));
-  for (const group of groups) {
-    const queue = short.filter(({ suite }) => (suite.beside ?? suite.name) === group);
-    await Promise.all([takeFrom(queue), takeFrom(queue)]);
-  }
+  await Promise.all([takeFrom(short), takeFrom(short)]);
 }
 if (onlyLong || all) {
   const long = parts.flatMap(({ suite, long: files }) => files.map((file) => ({ suite, files: [file], workers: 1 })));
   // Three files at a time, because most of them wait for leases. The files of test/long run alone on the machine.
   const shared = long.filter(({ suite }) => suite.ci !== false);
-  // The files of cli take minutes each. Begun last, one of them would end long after all others.
-  shared.sort((a, b) => Number(b.suite.name === 'cli') - Number(a.suite.name === 'cli'));
+  // Searches and the files of cli take minutes each. Begun last, one of them would end long after all others.
+  const takesMinutes = ({ suite }) => Number(suite.name === 'cli' || suite.cpuBound === true);
+  shared.sort((a, b) => takesMinutes(b) - takesMinutes(a));
   await Promise.all([takeFrom(shared), takeFrom(shared), takeFrom(shared)]);
   await takeFrom(long.filter(({ suite }) => suite.ci === false));
 }
 if (totals.passed + totals.failed === 0) totals.failed = 1;
 process.exitCode = totals.failed === 0 ? 0 : 1;
 secondAttempts.forEach(say);
+for (const failure of failures) say(`failed: ${label(failure)}: ${failure.why.split('\n')[0].slice(0, 300)}`);
 say(countsText(totals));

@@ -18,7 +18,7 @@ import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { ChainMaker, keyed } from '../support/blocks.js';
 import { compileProgram } from '../support/compile.js';
 
-const STRIDE = process.env['SEQ_TEST_LONG'] === '1' ? 1 : 61;
+const STRIDE = Number(process.env['SEQ_TEST_STRIDE'] ?? 61);
 const PAGE = PAIR_BYTES / 2;
 const DAMAGED = { code: 'STORE_UNREADABLE', message: expect.stringMatching(/^the journal .* is damaged$/) as unknown };
 

@@ -377,13 +377,13 @@ const COVERED: { rule: string; spaces: { cfg: Partial<ModelConfig>; states: numb
     spaces: [{ cfg: { ...QUIET, otherLists: true, variation: 'own-list' }, states: 9_197 }],
   },
   {
-    // Neighbouring sets share a member, so one change inside a term needs no other count (three members by hand:
-    // docs/PROOF.md). Harm takes two changes in one term, and a reader that asked before them.
+    // Neighbouring sets share a member, so one change inside a term needs no other count. Harm takes two changes
+    // in one term, and a reader that asked before them.
     rule: 'a term that goes on under the changed set of members',
     spaces: [{ cfg: { ...QUIET, nodes: 2, heights: 2, resizes: 1, variation: 'resize-in-term' }, states: 3_305 }],
   },
   {
-    // The term that made the change has committed all that was there (three members by hand: docs/PROOF.md).
+    // The term that made the change has committed all that was there.
     rule: "copies counted by a later term's configuration",
     spaces: [{ cfg: { ...QUIET, nodes: 2, heights: 2, resizes: 1, variation: 'later-count' }, states: 3_178 }],
   },

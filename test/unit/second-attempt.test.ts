@@ -59,18 +59,37 @@ test('second attempt: failures as vitest reports them → only the type of the e
   expect(repeated.sort()).toEqual(['hook', 'listen']);
 });
 
-test('second attempt: .ci/run names those of every step right above its last line', () => {
+function runCiWith(npm: string) {
   const programs = mkdtempSync(join(tmpdir(), 'seq-ci-'));
   onTestFinished(() => rmSync(programs, { recursive: true }));
   const program = (name: string, text: string) =>
     writeFileSync(join(programs, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   program('node', '');
   program('npx', '');
-  program('npm', '[ "$2" = lint ] || printf "second attempt: in %s\\n3 passed, 0 failed, 1 skipped\\n" "$1"');
-  const { stdout, status } = spawnSync(join(root, '.ci/run'), {
+  program('npm', npm);
+  return spawnSync(join(root, '.ci/run'), {
     encoding: 'utf8',
     env: { PATH: `${programs}:${process.env['PATH']}` },
   });
+}
+
+test('.ci/run: the linter and tests fail → the last lines name each failure', () => {
+  const { stdout, status } = runCiWith(
+    '[ "$2" = lint ] || printf "failed: in %s\\n3 passed, 1 failed\\n" "$1"; exit 1',
+  );
+  expect(stdout.trimEnd().split('\n').slice(-4)).toEqual([
+    'failed: npm run lint',
+    'failed: in test',
+    'failed: in run',
+    '7 passed, 3 failed',
+  ]);
+  expect(status).toBe(1);
+});
+
+test('second attempt: .ci/run names those of every step right above its last line', () => {
+  const { stdout, status } = runCiWith(
+    '[ "$2" = lint ] || printf "second attempt: in %s\\n3 passed, 0 failed, 1 skipped\\n" "$1"',
+  );
   expect(stdout.trimEnd().split('\n').slice(-4)).toEqual([
     '== second attempts: 2',
     'second attempt: in test',
