@@ -33,6 +33,8 @@ function record(step, result) {
     .map(([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`);
   writeFileSync(`${RESULTS}.new`, `{\n${lines.join(',\n')}\n}\n`);
   renameSync(`${RESULTS}.new`, RESULTS);
+  // A test compares the page with the results, and this process may be killed before its last step.
+  writeTable();
 }
 
 /** @param {import('./evidence/runs.mjs').Run} run */

@@ -22,9 +22,10 @@ const matching = (pattern) => (/** @type {string} */ output) => {
 const inChunks = (command, total, size) =>
   Array.from({ length: total / size }, (_, at) => `${command} ${1 + at * size} --seeds ${size}`);
 
-const MODEL_SPACES = `pair, pair-expiry, pair-raise, pair-lists, two-heights, --one-each one-damage, rollback, window,
-  repair, repair-choice, repair-wipe, repair-fix, twins-repair, twins-wipe, resize, --stray raise-heights,
-  --stray --one-each two-heights, two-bootstraps, resize-wipe, twins, two-recoveries, three, one-wipe`.split(/,\s+/);
+/** The longest come first, so that no core waits for one of them at the end. */
+const MODEL_SPACES = `one-wipe, two-recoveries, three, twins, resize-wipe, two-bootstraps, pair-lists, repair-wipe,
+  repair-fix, twins-repair, twins-wipe, --stray raise-heights, rollback, repair-choice, pair-raise, pair-expiry, window,
+  --one-each one-damage, resize, --stray --one-each two-heights, two-heights, repair, pair`.split(/,\s+/);
 
 /** @param {string} output */
 function countModel(output) {
@@ -46,6 +47,7 @@ function countChaos(output) {
     faults: faults.reduce((sum, { injected }) => sum + injected, 0),
     terms: counts.terms,
     receipts: counts.acknowledged,
+    'stalls above three leases': stalls.list.filter(({ durationMs }) => durationMs > 3 * ttlMs).length,
     'leases in the longest stall': Math.round((10 * stalls.longestMs) / ttlMs) / 10,
     anomalies: anomalies.length,
   };
