@@ -230,7 +230,8 @@ test(
   'all servers restart empty under a running fleet → the recovery asks the processes, and every lane goes on',
   async () => {
     const nodes = await cluster(['a', 'b'], ['--dedup-items', '77']);
-    const fleet = await run(nodes, ALL);
+    // A leader that sees one empty node before the others begins to refill it, and that node is then no longer empty.
+    const fleet = await run(nodes, [...ALL, '--no-readmit']);
     const before = [await fleet.submit('a', 'k'), await fleet.submit('b', 'k')];
     const settings = await settingsOf(nodes, 'a');
     const servers = Object.values(nodes).map(client);
