@@ -1,5 +1,6 @@
 // The table of lane settings: the stored text of the releases, and every path that a numeric setting takes.
 import { expect, test } from 'vitest';
+import { agreedGiven } from '../../src/cli/run/agreed-given.js';
 import { declarationOf } from '../../src/cli/support/settings-table.js';
 import { formatSettingValue } from '../../src/core/base/setting-text.js';
 import { changeOfRequest } from '../../src/core/nodes/requests.js';
@@ -52,3 +53,10 @@ test.each([{ ofNewerRelease: 1 }, { fence: '5' }, { producer: 'two words' }, { a
   'a request that also has %j → refused as a whole',
   (more) => expect(requested({ dedupItems: 5, ...more })).toBeNull(),
 );
+
+test.each(['run', 'cluster init', 'cluster set'])('%s with a value out of range → its own help is next', (command) => {
+  const sources = { flags: { 'max-block-bytes': 1 }, env: {}, config: null, configPath: '', context: null };
+  expect(() => agreedGiven(command, sources)).toThrow(
+    expect.objectContaining({ code: 'BAD_BLOCK_SIZE', steps: [expect.objectContaining({ command })] }),
+  );
+});

@@ -29,8 +29,8 @@ export function laneSettingFlags(options: {
   });
 }
 
-/** `producer`: the one that is meant when none is named. */
-export function agreedGiven(sources: Sources, producer?: 'batch' | 'exec'): AgreedGiven {
+/** An error points to the help of `command`. `producer` applies when the sources name none. */
+export function agreedGiven(command: string, sources: Sources, producer?: 'batch' | 'exec'): AgreedGiven {
   const named = setting(sources, 'producer');
   const chosen = named.value ?? producer;
   const given = {
@@ -38,15 +38,15 @@ export function agreedGiven(sources: Sources, producer?: 'batch' | 'exec'): Agre
     producer: { ...named, value: chosen === undefined ? '' : AGREED_PRODUCERS[chosen] },
   };
   const invalid = NUMERIC_SETTINGS.find((one) => !one.accepts(given[one.name].value));
-  if (invalid) throw outOfRange(invalid, given[invalid.name].value);
+  if (invalid) throw outOfRange(command, invalid, given[invalid.name].value);
   return given;
 }
 
-function outOfRange(invalid: NamedNumericSetting, value: number): SeqError {
+function outOfRange(command: string, invalid: NamedNumericSetting, value: number): SeqError {
   const [min, max] = [invalid.min, invalid.max].map((limit) => formatSettingValue(invalid, limit));
   const message = `--${invalid.flag} is ${value}; it must be between ${min} and ${max}`;
-  const next = [seq('run', { help: true })];
+  const next = [seq(command, { help: true })];
   if (invalid.name !== 'maxBlockBytes') return usageError(message, next);
-  const why = 'a block must be small enough to write within the node timeout';
+  const why = 'a block must have room for items, and be small enough to write within the node timeout';
   return new SeqError({ code: 'BAD_BLOCK_SIZE', message, why, changed: 'nothing', next });
 }

@@ -88,7 +88,7 @@ export async function runSettings(
       'each block renews the lease, and without a pause between blocks the nodes would be saturated',
     );
   checkTiming(timing);
-  const agreed = agreedGiven(sources, producer);
+  const agreed = agreedGiven('run', sources, producer);
   const retention = {
     retainBlocks: get('retain-blocks'),
     retainBytes: get('retain-bytes'),

@@ -47,7 +47,7 @@ export default class ClusterInit extends SeqCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterInit);
     const around = await this.surroundings();
-    const agreed = agreedGiven(around.sources);
+    const agreed = agreedGiven('cluster init', around.sources);
     const found = await this.cluster({ members: 'as-listed' });
     if (flags['auto-recover'] && found.identity.lane !== DEFAULT_LANE)
       throw usageError('--auto-recover applies to the whole cluster, so it cannot be combined with --lane', [

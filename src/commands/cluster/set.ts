@@ -58,7 +58,7 @@ export default class ClusterSet extends ChangeCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterSet);
     const around = await this.surroundings();
-    const given = agreedGiven(around.sources);
+    const given = agreedGiven('cluster set', around.sources);
     const on = flags['auto-recover'] === undefined ? undefined : flags['auto-recover'] === 'on';
     const named = NUMERIC_SETTINGS.filter(({ flag }) => flags[flag] !== undefined);
     const settings = {
