@@ -70,7 +70,7 @@ export const RUNS = [
     name: 'sim-lane',
     title: '[Simulation](#simulation) of one lane',
     entryPoints: ['test/sim/run.ts'],
-    steps: inChunks('scripts/sim.mjs --members --memory=mixed --keep-going --seed', 5000, 250),
+    steps: inChunks('scripts/sim.mjs --members --memory=mixed --write-errors --keep-going --seed', 5000, 250),
     count: matching(/^(?<seeds>\d+) seeds, (?<simulated_seconds>\d+) simulated seconds, (?<anomalies>\d+) anomalies/gm),
   },
   {

@@ -36,6 +36,14 @@ export const broken = [
     by: 'acknowledged',
   },
   {
+    name: 'built-on-failed-store',
+    file: 'lane/lead/leadership.ts',
+    from: 'if (store.head().height >= height - 1) parts.blockBuilder',
+    to: 'parts.blockBuilder',
+    args: ['--write-errors', '--seed', '26'],
+    by: 'acknowledged',
+  },
+  {
     name: 'trimmed-before-sync',
     file: 'lane/local-chain.ts',
     from: 'Math.min(due, synced())',

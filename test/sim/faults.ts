@@ -110,6 +110,18 @@ export function startFault(world: Faulty, fault: Fault): void {
     case 'disk':
       process!.setSync(fault.syncMs);
       return until(world, fault.forMs, () => process!.setSync(process!.plan.syncMs));
+    case 'write-error': {
+      const struck = named(world, fault.process);
+      if (!fault.onTakeover) return struck[0]?.failWrites(fault);
+      const watch = (_: SimNode, { script, outcome, owner }: NodeOp): void => {
+        const claimant = struck.find(({ id }) => id === sequencerOf(owner));
+        if (script !== 'claim' || outcome !== 'accepted' || claimant === undefined) return;
+        wire.watching.delete(watch);
+        claimant.failWrites(fault);
+      };
+      wire.watching.add(watch);
+      return until(world, fault.withinMs, () => wire.watching.delete(watch));
+    }
     case 'jump':
       node!.offsetMs += fault.ms;
       return;
@@ -565,6 +577,8 @@ function describeFault(fault: Fault): string {
       return `${fault.process} is asked to stop, back ${fault.downMs} ms later`;
     case 'disk':
       return `the disk of ${fault.process} takes ${fault.syncMs} ms a sync for ${fault.forMs} ms`;
+    case 'write-error':
+      return `the store of ${fault.process} fails ${fault.onTakeover ? 'at its next takeover' : 'now'}`;
     case 'jump':
       return `the clock of ${fault.node} jumps by ${fault.ms} ms`;
     case 'wall':

@@ -2,6 +2,7 @@
 // alone and together.
 import type { Mutant } from '../support/memory-node.js';
 import type { Act } from './acts.js';
+import { drawWriteErrors } from './failing-disk.js';
 import { Prng } from './random.js';
 import type { Fault, FaultKind, OtherServer, ProcessPlan, Scenario } from './scenario.js';
 
@@ -15,6 +16,8 @@ export interface PlanOptions {
    * are added to those that the seed has anyway.
    */
   members?: boolean;
+  /** Stores also fail. These faults are added to those that the seed has anyway. */
+  writeErrors?: boolean;
   /** Only faults of these kinds, without plays and operators. */
   only?: readonly FaultKind['kind'][];
   mutant?: Mutant;
@@ -108,6 +111,7 @@ export function drawScenario(seed: number, options: PlanOptions): Scenario {
       last = Math.max(last, at + after + 2 * ttl);
     }
   }
+  if (options.writeErrors) faults.push(...drawWriteErrors(new Prng(seed, 'write errors'), faults, ttl));
   faults.sort((a, b) => a.at - b.at);
   return {
     seed,

@@ -11,6 +11,7 @@ import type { ChainStore, Clock } from '../../src/core/base/ports.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../support/host-parts.js';
 import { CLUSTER, IDENTITY } from '../support/virtual-cluster.js';
 import { MemoryStore, type MemoryStoreOptions } from '../support/memory-store.js';
+import { FailingDisk, type WriteError } from './failing-disk.js';
 import { ListedPort } from './listed-port.js';
 import { Prng } from './random.js';
 import type { ProcessPlan } from './scenario.js';
@@ -21,6 +22,8 @@ export interface ProcessHooks {
   catchUp(who: SimProcess, options: CatchUpOptions): Promise<void>;
   /** Called at a fatal error. */
   fatalError(who: SimProcess, why: string): void;
+  /** Called instead when the process ends because of an injected write error. */
+  storeFailed(who: SimProcess): void;
   died(who: SimProcess): void;
   /** `<id>.<generation>` as the nodes show it to a process that starts. */
   clusterNow(): string;
@@ -102,6 +105,7 @@ export class SimProcess {
   cluster = IDENTITY.cluster;
   private lives = 0;
   private host: Host | null = null;
+  private disk: FailingDisk | null = null;
   store: MemoryStore;
   private storeOptions: MemoryStoreOptions;
   wallOffsetMs: number;
@@ -138,6 +142,11 @@ export class SimProcess {
 
   setSync(ms: number): void {
     this.storeOptions.syncMs = ms;
+  }
+
+  /** Writes fail until the process starts again. */
+  failWrites(error: WriteError): void {
+    if (this.disk) this.disk.error ??= error;
   }
 
   emptyStore(): void {
@@ -191,10 +200,12 @@ export class SimProcess {
       agreedIn: () => agreed,
     };
     const { id, eager, priority, rests = false } = plan;
-    const store = storeIn(life, this.store);
+    const clock = clockIn(life, wire.clock, () => this.wallOffsetMs);
+    const disk = (this.disk = new FailingDisk(clock));
+    const store = disk.wrap(storeIn(life, this.store));
     const host = new Host(hostSettings({ id, timing, retention: limits, eager, rests, priority }), {
       ...lanePorts({
-        clock: clockIn(life, wire.clock, () => this.wallOffsetMs),
+        clock,
         random: new Prng(this.seed, `${id}/${this.lives++}`),
         catchUp: (options) => (life.alive ? this.hooks.catchUp(this, options) : never()),
       }),
@@ -209,7 +220,9 @@ export class SimProcess {
     });
     this.host = host;
     host.run().catch((error: SeqError) => {
-      if (life.alive) this.hooks.fatalError(this, `${error.code}: ${error.message}`);
+      if (!life.alive) return;
+      if (disk.error !== null && error.code === 'STORE_FAILED') this.hooks.storeFailed(this);
+      else this.hooks.fatalError(this, `${error.code}: ${error.message}`);
     });
   }
 

@@ -1,6 +1,6 @@
 // The program behind `npm run sim`. Usage:
 // npm run sim -- --seed S [--seeds N] [--seconds T] [--memory|--memory=mixed] [--members|--members=mixed] [--corrupt]
-// [--faults A,B] [--narrate|--narrate=all] [--keep-going|--first] [--coverage] [--play NAME]
+// [--write-errors] [--faults A,B] [--narrate|--narrate=all] [--keep-going|--first] [--coverage] [--play NAME]
 // It runs the seeds S, S+1, … and prints a line every ten seconds and a sum at the end. It minimises a failing seed and
 // prints it as a scenario.
 import { check } from './checkers/index.js';
@@ -43,7 +43,7 @@ const mutant: Mutant | undefined = args.has('mutant')
 if (!Number.isSafeInteger(first) || !(seeds > 0) || !(seconds > 0) || only === null) {
   say(
     'usage: npm run sim -- --seed S [--seeds N] [--seconds T] [--memory|--memory=mixed] [--members|--members=mixed] [--faults ' +
-      'A,B] [--narrate|--narrate=all] [--keep-going] [--mutant NAME,…] [--play NAME]',
+      'A,B] [--narrate|--narrate=all] [--write-errors] [--keep-going] [--mutant NAME,…] [--play NAME]',
   );
   say(`faults: ${FAULT_NAMES.join(', ')}`);
   process.exit(64);
@@ -85,6 +85,7 @@ for (let seed = first; ran < seeds && !stop; seed++) {
           memory: memoryOf(seed),
           members: membersOf(seed),
           corrupt: args.has('corrupt'),
+          writeErrors: args.has('write-errors'),
           ...(only ? { only } : {}),
           ...(mutant ? { mutant } : {}),
         });

@@ -2,6 +2,7 @@
 // or written by hand (a minimised run is printed in this form). All other chance in a run comes from streams of the
 // same seed.
 import type { Act } from './acts.js';
+import type { WriteError } from './failing-disk.js';
 import type { Mutant } from '../support/memory-node.js';
 
 export interface ProcessPlan {
@@ -44,6 +45,8 @@ export type FaultKind =
   | { kind: 'crash'; process: string; afterCalls: number; downMs: number; store: 'keep' | 'empty' }
   | { kind: 'stop'; process: string; downMs: number }
   | { kind: 'disk'; process: string; syncMs: number; forMs: number }
+  /** The store fails until the process restarts. `onTakeover`: only when the process next claims a node. */
+  | ({ kind: 'write-error'; process: string; onTakeover: boolean; withinMs: number } & WriteError)
   | { kind: 'jump'; node: string; ms: number }
   | { kind: 'wall'; process: string; ms: number }
   | { kind: 'corrupt'; node: string; below: number }

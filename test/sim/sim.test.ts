@@ -70,6 +70,10 @@ describe('simulation', () => {
     expect((await failures(2787163312157229, true, true)).anomalies).toEqual([]);
   });
 
+  it('a store fails while its sequencer takes over → no anomaly', async () => {
+    expect(check((await run(drawScenario(26, { memory: false, writeErrors: true }))).history)).toEqual([]);
+  });
+
   it('the same seed twice → exactly the same history', async () => {
     const scenario = drawScenario(77, { memory: true });
     const one = await run(scenario);

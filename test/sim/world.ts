@@ -126,6 +126,10 @@ export async function run(scenario: Scenario): Promise<RunResult> {
             who.kill();
             startAgain(who, 1000);
           },
+          storeFailed: (who) => {
+            who.kill();
+            startAgain(who, 1000);
+          },
           clusterNow: () => clusterOf(membersOf(nodes, servers).filter(served)),
           addresses: (who) => {
             for (const link of who.links) {
