@@ -29,6 +29,7 @@ async function expectDenied(line: string, code = 'NODE_DENIED', changed = 'nothi
   expect(`${error.message} ${error.why}`).toContain('NOPERM');
   // That command would print the rule of a writer under the name of the read-only user.
   expect(String(error.next)).not.toContain('--acl');
+  expect(String(error.next)).not.toContain('seq resume');
 }
 
 beforeAll(async () => {

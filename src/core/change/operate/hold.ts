@@ -63,7 +63,10 @@ async function mark(
   options.step(`${what === 'hold' ? 'setting' : 'removing'} the failover pause on every node`);
   options.changing('unknown', []);
   const changes = await changeNodes(nodes, call, limitMs, clock);
-  requireAccepted(changes, quorumOf(nodes.length), `the ${what}`, [seq('status'), seq('resume')]);
+  // A hold that every node refused leaves nothing to undo, and a resume would end somebody else's.
+  const needsResume = what !== 'hold' || changes.some(({ outcome }) => outcome !== 'refused');
+  const next = needsResume ? [seq('status'), seq('resume')] : [seq('status')];
+  requireAccepted(changes, quorumOf(nodes.length), `the ${what}`, next);
   const after = await probe();
   const missing = changes
     .filter((change) => change.outcome !== 'accepted')
