@@ -126,6 +126,24 @@ describe('a cluster under virtual time', () => {
     },
   );
 
+  it("a dead leader's heartbeat expires before its lease → a follower keeps its address for that term only", async () => {
+    const cluster = new VirtualCluster({ timing: { ttlMs: 10_000 } });
+    const old = cluster.start('seq-a', undefined, { url: 'http://a' });
+    await cluster.until(() => cluster.leader() === old, 2000, 'a leader');
+    const other = cluster.start('seq-b', undefined, { url: 'http://b' });
+    const leader = () => other.sequencer.status().leader;
+    await cluster.until(() => leader()?.url === 'http://a', 2000, "the leader's address");
+    for (const node of old.nodes) node.setCut(true);
+    await cluster.clock.advance(8000);
+    expect(leader()).toMatchObject({ id: 'seq-a', url: 'http://a' });
+    for (const node of other.nodes) node.setCut(true);
+    const next = cluster.start('seq-c');
+    await cluster.until(() => next.sequencer.status().role === 'leader', 10_000, 'a leader without an address');
+    for (const node of other.nodes) node.setCut(false);
+    await cluster.until(() => leader()?.id === 'seq-c', 5000, 'the follower to see it');
+    expect(leader()?.url).toBe('');
+  });
+
   it('SIGTERM → the lock is released and the successor commits within two block times', async () => {
     const cluster = new VirtualCluster();
     cluster.start('seq-a');

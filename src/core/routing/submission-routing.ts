@@ -90,7 +90,7 @@ function nobody(status: SequencerStatus): HttpError {
     return unavailable(
       'NO_LEADER',
       `the leader ${leader.id} has no address to forward to`,
-      'the leader runs without --http, or its heartbeat has not been seen yet',
+      'the leader announces no HTTP address, or the nodes have no recent heartbeat from it',
     );
   return unavailable(
     'NO_LEADER',

@@ -59,7 +59,9 @@ export class ClusterState {
   learn(seen: ProbeResult): boolean {
     const known = this.leader;
     const leader = leaderOf(seen, this.membership.quorum);
-    this.seenLeader = leader ? { id: leader.id, epoch: leader.epoch, url: leader.url } : null;
+    // With a long lease, a dead leader's heartbeat expires before its lock. Its address holds for the whole term.
+    const knownUrl = known !== null && known.id === leader?.id && known.epoch === leader.epoch ? known.url : '';
+    this.seenLeader = leader ? { id: leader.id, epoch: leader.epoch, url: leader.url || knownUrl } : null;
     this.reached(seenHeads(seen, 0).head);
     this.seenNodes = seen.replies.flatMap((reply, i): SequencerStatus['nodes'] => {
       const { id } = this.ports[i]!;
