@@ -1,5 +1,5 @@
 // The journal in front of LMDB, on a real disk. A crash is a copy of the store's files, taken while its writer has not
-// given the newest blocks to LMDB. The long run cuts and changes every byte; otherwise every 61st is taken.
+// given the newest blocks to LMDB. Every 61st byte is cut and changed, or every byte with SEQ_TEST_STRIDE=1.
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,6 +10,7 @@ import { laneFile, lanesPath, openEnvironment, type Environment } from '../../sr
 import { journalPath } from '../../src/core/adapters/store/journal/checkpoint.js';
 import { JOURNAL_BYTES, PAIR_BYTES, RING_PAGES } from '../../src/core/adapters/store/journal/pages.js';
 import { JournalReader } from '../../src/core/adapters/store/journal/reader.js';
+import { JournalWriter } from '../../src/core/adapters/store/journal/writer.js';
 import { LaneStores, type StoreOpening } from '../../src/core/adapters/store/lane-stores.js';
 import { openStoreFolder, openStoreReader } from '../../src/core/adapters/store/lmdb-reader.js';
 import { downgrade } from '../../src/core/adapters/store/migrate.js';
@@ -155,6 +156,23 @@ test('journal: a chain begins anew above blocks that only the journal had → a 
   expect([again.receipt('k1'), again.receipt('k8')]).toMatchObject([undefined, { height: 9 }]);
   await closeAll();
   expect(await inLmdb(at, (environment) => readAbout(laneFile(environment, ''), at)?.format)).toBe(3);
+});
+
+// A catch-up that finds the head below its last block takes that for a gap, and begins the chain anew.
+test('journal: a write of another lane has failed → a chain cannot begin anew, and keeps its blocks', async () => {
+  const stores = await open();
+  const [store, other] = [await laneOf(stores), await laneOf(stores, 'other')];
+  const maker = new ChainMaker();
+  const blocks = Array.from({ length: 5 }, (_, at) => maker.block(keyed(`k${at}`)));
+  for (const block of blocks.slice(0, 3)) await store.append(block);
+  await store.flush();
+  const append = vi.spyOn(JournalWriter.prototype, 'append').mockRejectedValueOnce(new Error('disk full'));
+  onTestFinished(() => append.mockRestore());
+  const failed = { code: 'STORE_WRITE_FAILED' };
+  await expect(other.append(new ChainMaker('c1', 'other').block(keyed('k')))).rejects.toMatchObject(failed);
+  await expect(store.append(blocks[3]!)).rejects.toMatchObject(failed);
+  await expect(store.begin(blocks[4]!)).rejects.toMatchObject(failed);
+  expect([store.first(), store.head().height]).toEqual([1, 3]);
 });
 
 test('journal: a history record reaches LMDB before its block → both the writer and a reader give it', async () => {

@@ -19,6 +19,8 @@ export class FailingDisk {
   wrap(store: ChainStore): ChainStore {
     return {
       ...store,
+      begin: (block, keysWholeAt) =>
+        this.error === null ? store.begin(block, keysWholeAt) : Promise.reject(new Error('disk full')),
       append: (block) => {
         const { error } = this;
         if (error === null) return store.append(block);

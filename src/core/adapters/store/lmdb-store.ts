@@ -138,6 +138,8 @@ export class LmdbStore implements ChainStore {
     this.beginning = true;
     await Promise.all([this.flush(), this.firstBlock.moving]);
     this.mustBeOpen();
+    // After a write error, the gap below this block may consist of appends that the store rejected.
+    if (this.commits.failure !== undefined) return Promise.reject(this.commits.failure);
     const { height, data } = block;
     invariant(height > this.head().height + 1, `I5: a store whose head is ${this.head().height} begins at ${height}`);
     invariant(blockHash(block) === block.hash, `I6: block ${height} does not match its hash ${block.hash}`);
