@@ -161,7 +161,8 @@ test('journal: a chain begins anew above blocks that only the journal had → a 
 // A catch-up that finds the head below its last block takes that for a gap, and begins the chain anew.
 test('journal: a write of another lane has failed → a chain cannot begin anew, and keeps its blocks', async () => {
   const stores = await open();
-  const [store, other] = [await laneOf(stores), await laneOf(stores, 'other')];
+  const store = await laneOf(stores);
+  const other = await laneOf(stores, 'other');
   const maker = new ChainMaker();
   const blocks = Array.from({ length: 5 }, (_, at) => maker.block(keyed(`k${at}`)));
   for (const block of blocks.slice(0, 3)) await store.append(block);
