@@ -10,6 +10,7 @@ export const SECOND = '39b4285';
 export const THIRD = 'c399fe75';
 export const FOURTH = 'a1badc78';
 export const FIFTH = 'b4dcdb47';
+export const SIXTH = '313d3c07';
 /** Oldest first. A new release is added here, and then recorded: `node scripts/record-release.mjs COMMIT`. */
 export const RELEASES = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
 
