@@ -317,7 +317,7 @@ const text = bundleOnly && existsSync(manifestPath) ? '' : await manifest();
 if (text !== '') {
   const reference = join(root, 'docs', 'COMMANDS.md');
   const list = join(root, 'test', 'cli', 'interface.txt');
-  const made = [[manifestPath, text], ...(dev ? [] : [[reference, commandReference(JSON.parse(text), oclif.topics)]])];
+  const made = [[manifestPath, text], ...(dev ? [] : [[reference, commandReference(JSON.parse(text))]])];
   if (!dev) made.push(...(await codePages()));
   // npm installs the manual pages that package.json names.
   if (!dev) made.push([aboutPath, `${JSON.stringify({ ...about, man: manPaths(JSON.parse(text)) }, null, 2)}\n`]);

@@ -30,12 +30,8 @@ async function loadCatalogue() {
   return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`);
 }
 
-/** A step that is only a command line, without prose. */
-const COMMAND_LINE = /^(?:(?:redis-cli|openssl) .*|seq(?: [a-z]+){1,2}(?: --?[a-z-]+(?: [A-Za-z]+)?| [A-Z_]+)*)$/;
-
 /** Terminal text as Markdown: special characters outside code spans are escaped, and pages become links. */
 function markdown(text) {
-  if (COMMAND_LINE.test(text)) return `\`${text}\``;
   const prose = (part) => part.replace(/[*<[\\]/g, '\\$&').replace(/\bdocs\/([A-Z]+\.md)/g, '[$1]($1)');
   return text
     .split(/(`[^`]*`)/)
@@ -43,29 +39,26 @@ function markdown(text) {
     .join('');
 }
 
-function codeSection([code, { meaning, causes, todo }]) {
-  const list = (heading, lines) =>
-    lines.length === 0 ? [] : [heading, lines.map((line) => `- ${markdown(line)}`).join('\n')];
-  return [`### ${code}`, markdown(meaning), ...list('Possible causes:', causes), ...list('What to do:', todo)];
+/** The anchor keeps links such as `CODES.md#no_quorum` working. */
+function codeRow([code, { meaning }]) {
+  const [firstSentence] = meaning.split(/(?<=\.) (?=[A-Z`])/);
+  return `- <a id="${code.toLowerCase()}"></a>${code}: ${markdown(firstSentence)}`;
 }
 
 function codesPage({ GROUPS, oldCodes }) {
   const sections = Object.entries(SECTIONS).flatMap(([kind, heading]) => [
     `## ${heading}`,
-    ...GROUPS.filter(([own]) => own === kind)
+    GROUPS.filter(([own]) => own === kind)
       .flatMap(([, group]) => Object.entries(group))
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .flatMap(codeSection),
+      .map(codeRow)
+      .join('\n'),
   ]);
-  const anchor = (heading) => heading.toLowerCase().replaceAll(',', '').replaceAll(' ', '-');
   return `${[
     '# Codes',
     '<!-- Generated from src/cli/codes by `npm run build`. Do not edit. -->',
-    'This page lists every code that appears in errors, verdicts and logs, with its meaning, its possible causes and what to do.\n' +
-      '`seq explain CODE` prints the same text. For terms, node states and column headings, see the [glossary](CONCEPTS.md#glossary).',
-    Object.values(SECTIONS)
-      .map((heading) => `- [${heading}](#${anchor(heading)})`)
-      .join('\n'),
+    'This page lists every code that appears in errors, verdicts and logs. `seq explain CODE` prints its full meaning, its possible causes and what to do.\n' +
+      'For terms, node states and column headings, see the [glossary](CONCEPTS.md#glossary).',
     ...sections,
     '## Deprecated names',
     `\`seq explain\` also accepts these codes of the first release, and prints their current names: ${[...oldCodes().keys()].join(', ')}.`,

@@ -1,5 +1,5 @@
-// Makes two files from the manifest: docs/COMMANDS.md (every command with its arguments, flags and examples) and
-// test/cli/interface.txt (the same, one line each). The build writes them and `--check` compares them, so that the
+// Makes two files from the manifest: docs/COMMANDS.md (an index of the commands) and test/cli/interface.txt (every
+// command, argument and flag, one line each). The build writes them and `--check` compares them, so that the
 // documentation matches the program. Pure.
 const SHARED_GROUPS = ['CHANGE', 'WATCH', 'FUEL DIALECT', 'CLUSTER', 'OUTPUT'];
 
@@ -19,7 +19,6 @@ const cell = (text) =>
 export const filled = (text) => text.replaceAll('<%= config.bin %>', 'seq').replaceAll('<%= command.id %>', '');
 export const words = (id) => id.replaceAll(':', ' ');
 const anchor = (id) => `seq-${id.replaceAll(':', '-')}`;
-const same = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 
 /** Flags that every command has, each in its most common form. */
 function sharedFlags(commands) {
@@ -76,85 +75,29 @@ export function usage(command) {
   return [words(command.id), ...args, '[flags]', ...(command.id === 'run' ? ['[-- CMD …]'] : [])].join(' ');
 }
 
-function section(command, shared) {
-  const own = Object.values(command.flags).filter((flag) => !flag.hidden && !same(flag, shared[flag.name]));
-  const args = Object.values(command.args).filter((arg) => arg.description);
-  return [
-    `## seq ${words(command.id)}`,
-    '',
-    `${command.summary}.`,
-    '',
-    '```',
-    `seq ${usage(command)}`,
-    '```',
-    '',
-    ...(command.description ? block(command.description) : []),
-    ...(args.length > 0
-      ? [
-          ...args.map(
-            (arg) =>
-              `- \`${arg.name.toUpperCase()}\`: ${arg.description}${arg.options ? ` (${arg.options.join(', ')})` : ''}`,
-          ),
-          '',
-        ]
-      : []),
-    ...(own.length > 0 ? [...flagTable(own), ''] : []),
-    ...(command.examples?.length > 0
-      ? [
-          '```sh',
-          ...command.examples.map((example) => filled(typeof example === 'string' ? example : example.command)),
-          '```',
-          '',
-        ]
-      : []),
-  ];
-}
-
-/** A description that is laid out in columns keeps its lines. Any other description becomes paragraphs. */
-function block(description) {
-  const text = filled(description);
-  return /^ {2,}/m.test(text)
-    ? ['```text', ...text.split('\n'), '```', '']
-    : text
-        .replaceAll('<', '&lt;')
-        .split('\n')
-        .flatMap((line) => [line, '']);
-}
-
-export function commandReference({ commands: byId }, topics) {
+export function commandReference({ commands: byId }) {
   const commands = Object.values(byId)
     .filter((command) => !command.hidden)
     .sort((a, b) => (a.id < b.id ? -1 : 1));
-  const shared = sharedFlags(commands);
   return [
     '# Commands',
     '',
-    'Generated from `oclif.manifest.json` by `npm run build`; do not edit. [SCRIPTING.md](SCRIPTING.md) describes ' +
-      'what all commands share: exit codes, output formats and confirmations.',
+    '<!-- Generated from oclif.manifest.json by `npm run build`. Do not edit. -->',
     '',
-    '| command | does |',
+    'For the arguments, flags and examples of a command, add `--help` or read its manual page, such as `man seq-lane-add`.',
+    '[SCRIPTING.md](SCRIPTING.md) describes what all commands share: exit codes, output formats and confirmations.',
+    '',
+    '| command | what it does |',
     '|---|---|',
-    ...commands.map(
-      (command) => `| [\`seq ${words(command.id)}\`](#${anchor(command.id)}) | ${cell(command.summary)} |`,
-    ),
+    ...commands.map(({ id, summary }) => `| <a id="${anchor(id)}"></a>\`seq ${words(id)}\` | ${cell(summary)} |`),
     '',
     '## On every command',
     '',
-    'A command that lists one of these flags itself overrides the row below. For example, the default of `--timeout` differs between commands.',
+    "A command's own help takes precedence. For example, the default of `--timeout` differs between commands.",
     '',
-    ...flagTable(Object.values(shared)),
+    ...flagTable(Object.values(sharedFlags(commands))),
     '',
-    'Topics: ',
-    '',
-    ...Object.entries(topics).map(([name, { description }]) => `- \`seq ${name} …\`: ${description}`),
-    '',
-    ...commands.flatMap((command) => section(command, shared)),
-  ]
-    .map((line) => line.trimEnd())
-    .join('\n')
-    .replace(/\n{3,}/g, '\n\n')
-    .trimEnd()
-    .concat('\n');
+  ].join('\n');
 }
 
 /** What scripts rely on, one line each: every command, argument and flag, with its letter and its values. */

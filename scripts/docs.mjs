@@ -6,9 +6,6 @@ import { codePages } from './code-reference.mjs';
 import { commandReference } from './command-reference.mjs';
 import { root } from './paths.mjs';
 
-const read = (file) => JSON.parse(readFileSync(join(root, file), 'utf8'));
-writeFileSync(
-  join(root, 'docs', 'COMMANDS.md'),
-  commandReference(read('oclif.manifest.json'), read('package.json').oclif.topics),
-);
+const manifest = JSON.parse(readFileSync(join(root, 'oclif.manifest.json'), 'utf8'));
+writeFileSync(join(root, 'docs', 'COMMANDS.md'), commandReference(manifest));
 for (const [path, content] of await codePages()) writeFileSync(path, content);

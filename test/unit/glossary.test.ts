@@ -97,10 +97,10 @@ test('catalogue: every page that an entry names exists', () => {
   expect([...pages].filter((page) => !existsSync(join(root, page)))).toEqual([]);
 });
 
-test('pages: docs/CODES.md and the glossary are current, and every code has a heading', async () => {
+test('pages: docs/CODES.md and the glossary are current, and every code has a line with an anchor', async () => {
   for (const [path, content] of await codePages())
     expect(readFileSync(path, 'utf8') === content, `${path} is stale: run npm run docs`).toBe(true);
   const page = readFileSync(join(root, 'docs/CODES.md'), 'utf8');
   const codes = GROUPS.flatMap(([, group]) => Object.keys(group));
-  expect(codes.filter((code) => !page.includes(`\n### ${code}\n`))).toEqual([]);
+  expect(codes.filter((code) => !page.includes(`\n- <a id="${code.toLowerCase()}"></a>${code}: `))).toEqual([]);
 });

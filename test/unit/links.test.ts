@@ -16,13 +16,15 @@ const pages = [
 
 const withoutCodeBlocks = (file: string): string => readFileSync(file, 'utf8').replace(/^```[\s\S]*?^```/gm, '');
 
-/** The anchors that GitHub gives to the headings of a page. */
+/** The anchors that GitHub gives to the headings of a page, and the explicit ones. */
 function anchorsOf(file: string): string[] {
-  return [...withoutCodeBlocks(file).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N} _-]/gu, '')
-      .replaceAll(' ', '-'),
+  return [...withoutCodeBlocks(file).matchAll(/^#+ (.*)$|<a id="(.*?)">/gm)].map(
+    ([, heading = '', id]) =>
+      id ??
+      heading
+        .toLowerCase()
+        .replace(/[^\p{L}\p{N} _-]/gu, '')
+        .replaceAll(' ', '-'),
   );
 }
 
