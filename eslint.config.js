@@ -64,6 +64,15 @@ export default tseslint.config(
     },
   },
   {
+    files: ['src/core/adapters/{store,snapshot,backup}/**/*.ts', 'src/cli/{compose,run}/**/*.ts'],
+    rules: {
+      'no-restricted-imports': [
+        'error',
+        { name: 'node:fs', importNames: ['existsSync'], message: 'It hides errors. Use core/base/missing-file.ts.' },
+      ],
+    },
+  },
+  {
     files: ['src/core/protocol/**/*.ts'],
     rules: {
       'no-restricted-globals': ['error', 'setTimeout', 'setInterval', 'process', 'performance'],

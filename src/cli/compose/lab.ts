@@ -1,8 +1,8 @@
 // What the lab needs from the rest of the program: bootstrap, a context of its own, and who leads. The lab itself
 // imports no Redis client. Its nodes are named by hand here, so that no context, lane or secret of the user's own
 // configuration can reach them.
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { mayExist } from '../../core/base/missing-file.js';
 import { addLanes } from '../../core/change/members/add-lanes.js';
 import { FORMAT_LEVEL } from '../../core/format/level.js';
 import { DEFAULT_AGREED } from '../../core/protocol/configuration.js';
@@ -133,13 +133,12 @@ async function recoverLab(
     );
     closers.push(() => found.close());
     // A sequencer that never wrote a store of its own has no evidence to give.
-    const written = stores.filter(
-      ({ dir }) => existsSync(join(dir, 'chain.mdb')) || existsSync(join(dir, 'lanes.mdb')),
-    );
+    const written = stores.filter(({ dir }) => mayExist(join(dir, 'chain.mdb')) || mayExist(join(dir, 'lanes.mdb')));
     const request: RecoveryRequest = {
       ...confirming,
       ...(await recoveryOf(found, written, {
         host: confirming.operator.host,
+        warn: confirming.say,
         onClose: (close) => closers.push(close),
       })),
       wanted: () => true,

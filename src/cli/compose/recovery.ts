@@ -20,6 +20,7 @@ const CHECKUP_MS = 10_000;
 interface Reader {
   /** The name of this machine. */
   host: string;
+  warn(text: string): void;
   onClose(close: () => Promise<void>): void;
 }
 
@@ -27,7 +28,7 @@ interface Reader {
 export async function recoveryOf(
   cluster: Cluster,
   dirs: readonly { id: string; dir: string }[],
-  { host, onClose }: Reader,
+  { host, warn, onClose }: Reader,
 ): Promise<
   Pick<
     RecoveryRequest,
@@ -54,7 +55,7 @@ export async function recoveryOf(
   const seen = await postsForRecovery(access, named, stores);
   const roster = rosterForRecovery(seen, named, stores);
   const given = new Map(dirs.map(({ dir }, at) => [resolve(dir), stores[at]]));
-  const readHere = storesOf({ host, onClose }, await cluster.machine.storeReader(), given);
+  const readHere = storesOf({ host, warn, onClose }, await cluster.machine.storeReader(), given);
   const known = await knownStores(access, seen, readHere);
   return {
     access,
@@ -72,7 +73,7 @@ export async function recoveryOf(
 
 /** Opens each store of this machine once. One that cannot be read is a store that was not asked. */
 function storesOf(
-  { host, onClose }: Reader,
+  { host, warn, onClose }: Reader,
   open: (dir: string) => StoreFolder,
   opened: Map<string, FolderAtHand | undefined>,
 ): ReadHere {
@@ -83,6 +84,7 @@ function storesOf(
       return atHand(folder, { id: dir, dir });
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;
+      if (error.code !== 'STORE_NOT_FOUND') warn(`${error.message}: ${error.why}`);
       return undefined;
     }
   };

@@ -57,6 +57,7 @@ export async function openRunStore(
         { event: 'store', lane },
         'purge',
       ),
+    snapshotsUnreadable: ({ message }) => log.line('warn', `cannot list the snapshots: ${message}`, { event: 'store' }),
     lossAccepted: () => log.line('warn', lossAcceptedWarning(dir), { event: 'store' }),
     setAside: (path) => log.line('warn', setAsideWarning(dir, path), { event: 'store' }),
     noJournal: () =>

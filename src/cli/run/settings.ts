@@ -1,8 +1,9 @@
 // All settings of `seq run`, checked before anything is opened: flags, SEQ_*, context and config file, in that order.
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { mayExist, readIfExists } from '../../core/base/missing-file.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { checkTiming, DEFAULT_TIMING, type Timing } from '../../core/base/config.js';
@@ -192,11 +193,17 @@ function backupOf(target: string, everyMs: number, keepMs: number | undefined): 
 
 function storesBelow(place: string, id: string): string[] {
   try {
-    return readdirSync(place)
-      .map((cluster) => join(place, cluster, id))
-      .filter((dir) => existsSync(dir));
-  } catch {
-    return []; // there is none
+    const clusters = readIfExists(() => readdirSync(place)) ?? [];
+    return clusters.map((cluster) => join(place, cluster, id)).filter(mayExist);
+  } catch (cause) {
+    throw new SeqError({
+      code: 'STORE_UNREADABLE',
+      message: `the stores in ${place} cannot be listed`,
+      why: (cause as Error).message,
+      changed: 'nothing',
+      cause,
+      next: [advice(`check the permissions and the disk of ${place}, or specify the store with --store`)],
+    });
   }
 }
 

@@ -96,7 +96,11 @@ export default class ClusterRecover extends ChangeCommand {
     const options = this.changeOptions(flags, found);
     const request: RecoveryRequest = {
       ...options,
-      ...(await recoveryOf(found, stores, { host: options.operator.host, onClose: (close) => this.onClose(close) })),
+      ...(await recoveryOf(found, stores, {
+        host: options.operator.host,
+        warn: (text) => this.warning(text),
+        onClose: (close) => this.onClose(close),
+      })),
       wanted: flags.lanes === undefined ? () => !leavesLanes : lanePattern(flags.lanes),
       leavesLanes,
       isFleet: flags.lanes !== undefined,

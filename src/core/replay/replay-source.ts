@@ -159,7 +159,7 @@ async function* snapshotCopies(source: Source, to: Height, request: ReplayReques
 async function snapshotIds(source: Source, highest: Height, request: ReplayRequest): Promise<string[]> {
   const { snapshots } = source;
   if (request.fromSnapshot) return snapshots.list();
-  const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots));
+  const trustedFrom = source.trustedFrom ?? (await trustedFromOf(snapshots, request));
   if (trustedFrom === 0 || trustedFrom > highest) return source.first > 1 ? (await snapshots.list()).toReversed() : [];
   request.warn(
     `--trust-state replaced the recorded state history after block ${trustedFrom}, so the replay ` +
@@ -169,12 +169,17 @@ async function snapshotIds(source: Source, highest: Height, request: ReplayReque
 }
 
 /** What the newest readable snapshot says. A replay of the chain needs no snapshot, so it does not fail for one. */
-async function trustedFromOf(snapshots: SnapshotSource): Promise<Height> {
-  for (const id of await snapshots.list().catch(() => [])) {
+async function trustedFromOf(snapshots: SnapshotSource, { warn }: { warn(text: string): void }): Promise<Height> {
+  const skip = (error: Error & Partial<SeqError>): undefined => {
+    // A damaged snapshot is reported if the replay needs it.
+    if (error.code !== 'SNAPSHOT_DAMAGED')
+      warn(`cannot read the snapshots of ${snapshots.name}: ${error.why ?? error.message}`);
+  };
+  for (const id of (await snapshots.list().catch(skip)) ?? []) {
     const manifest = await snapshots
       .manifest(id)
       .then((bytes) => decodeManifest(id, bytes))
-      .catch(() => undefined);
+      .catch(skip);
     if (manifest !== undefined) return manifest.trustedFrom ?? 0;
   }
   return 0;

@@ -4,6 +4,7 @@ import { lchown, mkdir, open, opendir, readFile, rename, rm, rmdir, stat, unlink
 import { dirname, join, resolve } from 'node:path';
 import { ROOT_PREFIX, formatOf } from '../../backup/files.js';
 import { targetFailed, type BackupTarget, type Doing, type ListedFile } from '../../backup/target.js';
+import { unlessMissing } from '../../base/missing-file.js';
 
 const NAMES_AT_ONCE = 40_000;
 /** The buffer of a folder is freed only by a garbage collection, and each snapshot has a folder. */
@@ -38,7 +39,7 @@ export function folderTarget(root: string): BackupTarget {
       await attempt();
     } catch (error) {
       // A prune removes a folder that is empty, also one that was just made for this file.
-      unlessMissing(error as NodeJS.ErrnoException);
+      unlessMissing(error);
       await attempt();
     }
     see(name);
@@ -63,10 +64,6 @@ export function folderTarget(root: string): BackupTarget {
     write: (name, bytes) => write(name, bytes).catch(failed('written')),
     close: () => undefined,
   };
-}
-
-function unlessMissing(error: NodeJS.ErrnoException): undefined {
-  if (error.code !== 'ENOENT') throw error;
 }
 
 async function removeFile(path: string): Promise<void> {

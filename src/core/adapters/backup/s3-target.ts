@@ -149,6 +149,8 @@ export async function openS3Target(name: string, abortSignal: AbortSignal, clock
         const page = await ask('read', async () => {
           const answer = await client.send(new ListObjectsV2Command(asked));
           if (!isListing(answer)) throw new Error(NOT_S3);
+          if (answer.IsTruncated && !answer.NextContinuationToken)
+            throw targetFailed(name, 'read', 'the server truncated a listing, and gave no continuation token');
           return answer;
         });
         for (const { Key = '', Size = 0 } of page.Contents ?? [])

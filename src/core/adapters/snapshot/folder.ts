@@ -7,6 +7,7 @@ import { mkdir, open, readdir, readFile, rename, rm, stat, statfs, writeFile, ty
 import { dirname, join, resolve } from 'node:path';
 import { SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
+import { unlessMissing } from '../../base/missing-file.js';
 import type {
   SnapshotDraft,
   SnapshotFolder,
@@ -250,10 +251,6 @@ const digestOf = (dispute: Dispute): string => createHash('sha256').update(JSON.
 
 /** A child that has just been ended may still be writing into it. */
 const removeTree = (path: string): Promise<void> => rm(path, { recursive: true, force: true, maxRetries: 3 });
-
-function unlessMissing(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-}
 
 /** A lack of descriptors, memory or rights says nothing about the snapshot. */
 function asDamage(id: string, error: unknown): unknown {

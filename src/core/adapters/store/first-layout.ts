@@ -1,8 +1,9 @@
 // `chain.mdb`, the file in which release 0.1.0 keeps the chain of a process that runs one lane. In every store that
 // this version has opened, a small marker stands under that name. An earlier release refuses the marker as a newer
 // format; without it, that release would begin an empty chain beside the real one.
-import { existsSync, renameSync, rmSync, statSync } from 'node:fs';
+import { renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { exists } from '../../base/missing-file.js';
 import { isMarker, readAbout, syncDirectory, writeMarker, type About, type ChainFile } from './chain-file.js';
 import { openEnvironment, wholeFile, type Environment, type Opening } from './environment.js';
 import { readFailed } from './store-errors.js';
@@ -19,7 +20,7 @@ export interface FirstChain {
 /** 'none': there is no such file, or no sequencer has claimed it. Throws STORE_UNREADABLE (78). */
 export function openFirstChain(dir: string, opening: Opening): FirstChain | 'marker' | 'none' {
   const path = chainPath(dir);
-  if (!existsSync(path) || statSync(path).size === 0) return 'none';
+  if (!exists(path) || statSync(path).size === 0) return 'none';
   const environment = openEnvironment(dir, path, opening);
   const file = wholeFile(environment);
   let about: About | undefined;
@@ -47,7 +48,7 @@ export async function replaceFirstChain(dir: string, fill: (file: ChainFile) => 
     rmSync(`${path}-lock`, { force: true });
     renameSync(draft, path);
     // Without one, the store could not be opened once its disk is full. An older reader may have made one just now.
-    if (!existsSync(`${path}-lock`)) renameSync(`${draft}-lock`, `${path}-lock`);
+    if (!exists(`${path}-lock`)) renameSync(`${draft}-lock`, `${path}-lock`);
     syncDirectory(dir);
   } finally {
     removeDraft();

@@ -1,8 +1,9 @@
 // Deletes the records and snapshots of purged lanes in the background (docs/PURGE.md). It keeps no state on disk. A
 // start compares what the store holds with the purge marks, so a deletion can be interrupted at any point.
-import { existsSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mayExist, readIfExists } from '../../base/missing-file.js';
 import { SNAPSHOTS_FOLDER, snapshotFolderName } from '../../format/snapshot.js';
 import { written, type ChainFile } from './chain-file.js';
 import { laneFile, lanesIn, type Environment } from './environment.js';
@@ -18,6 +19,8 @@ export interface EraseWatcher {
   erased?: (lane: string) => void;
   /** The deletion will be retried. */
   eraseFailed?: (lane: string, error: Error) => void;
+  /** The snapshots cannot be listed, so those of a purged lane may remain until the next start. */
+  snapshotsUnreadable?: (error: Error) => void;
 }
 
 interface EraserOptions {
@@ -42,8 +45,8 @@ export class LaneEraser {
 
   /** Continues the deletions that an earlier process did not finish. */
   resume(): void {
-    const { dir, environment } = this.options;
-    this.check([...lanesIn(environment), ...lanesWithSnapshots(dir)]);
+    const { dir, environment, watcher } = this.options;
+    this.check([...lanesIn(environment), ...lanesWithSnapshots(dir, watcher)]);
   }
 
   /** Call it when these lanes have been marked. */
@@ -70,7 +73,7 @@ export class LaneEraser {
     const { environment, registry, isInUse } = this.options;
     if (registry.get(lane)?.purge === undefined) return false;
     const hasRecords = isInUse(lane) || laneFile(environment, lane).meta.firstKey() !== undefined;
-    return (hasRecords && registry.isPurged(lane)) || existsSync(this.snapshotsOf(lane));
+    return (hasRecords && registry.isPurged(lane)) || mayExist(this.snapshotsOf(lane));
   }
 
   private async eraseAll(): Promise<void> {
@@ -110,7 +113,7 @@ export class LaneEraser {
   private async finish(lane: string): Promise<void> {
     const snapshots = this.snapshotsOf(lane);
     // A child may still be writing a snapshot that it was asked for before the lane closed.
-    if (existsSync(snapshots)) await rm(snapshots, { recursive: true, force: true, maxRetries: 3 });
+    if (mayExist(snapshots)) await rm(snapshots, { recursive: true, force: true, maxRetries: 3 });
     this.pending.delete(lane);
     this.options.watcher.erased?.(lane);
   }
@@ -146,11 +149,12 @@ function nextRemovals(files: readonly ChainFile[]): (() => Promise<boolean>)[] {
   return removals;
 }
 
-function lanesWithSnapshots(dir: string): string[] {
+function lanesWithSnapshots(dir: string, watcher: EraseWatcher): string[] {
   try {
-    return readdirSync(join(dir, SNAPSHOTS_FOLDER)).map((folder) => folder.split('.')[0]!);
-  } catch {
-    // A store without a child has no such folder. The lanes report one that cannot be read.
+    const folders = readIfExists(() => readdirSync(join(dir, SNAPSHOTS_FOLDER))) ?? [];
+    return folders.map((folder) => folder.split('.')[0]!);
+  } catch (error) {
+    watcher.snapshotsUnreadable?.(error as Error);
     return [];
   }
 }

@@ -1,8 +1,8 @@
 // The store of a process: the chains of all its lanes in one LMDB file (docs/decisions/0015). Appends of all lanes in
 // one turn of the event loop share a sync (commits.ts). The chains stay apart: each lane has its own head, its
 // own window of keys, and its own check when it is opened.
-import { existsSync } from 'node:fs';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { exists } from '../../base/missing-file.js';
 import type { FetchBlock } from '../../base/peer-port.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import type { NodeListRecord } from '../../base/store-folder.js';
@@ -92,7 +92,7 @@ export class LaneStores {
     let stopWatching: (() => void) | undefined;
     const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
     try {
-      if (existsSync(lanesPath(dir))) await settleJournal(opened(), dir, watcher);
+      if (exists(lanesPath(dir))) await settleJournal(opened(), dir, watcher);
       else setAsideStray(dir, watcher);
       await migrate(dir, opened, { ...watcher, afterCrash });
       await settleRecords(opened(), dir);

@@ -1,6 +1,6 @@
 // Reads a store from another process while its sequencer writes. Every call sees the newest state, in LMDB and in the
 // journal, and a head is given only when it is synced. The reader changes nothing.
-import { existsSync } from 'node:fs';
+import { exists } from '../../base/missing-file.js';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
@@ -63,7 +63,7 @@ export function openStoreFolder(dir: string, options: StoreReadOptions = {}): St
       closers.push(first.close);
       chains.set(first.about.lane, first);
     }
-    if (existsSync(lanesPath(dir))) {
+    if (exists(lanesPath(dir))) {
       const environment = openEnvironment(dir, lanesPath(dir), { ...options, readOnly: true });
       closers.push(() => environment.root.close());
       const journal = new JournalReader(environment, dir);
@@ -195,7 +195,7 @@ function reader({ file, about, environment, journal }: Chain, dir: string): Omit
     config: file.meta.get(META.config)?.toString(),
     earlierWindows: readEarlierWindows(file),
     hasChild: child === undefined ? undefined : child !== 'no',
-    isLossAccepted: existsSync(acceptLossPath(dir)),
+    isLossAccepted: exists(acceptLossPath(dir)),
     history: {
       get: (height) => fresh(() => readRecord(file, height, readMark(file), blockAt, recentAt)),
       mark: () => fresh(() => readMark(file)),

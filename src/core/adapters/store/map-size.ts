@@ -1,7 +1,8 @@
 // How much address space LMDB maps for a file. It is no disk space, but `ulimit -v` counts it, and LMDB ends the
 // process with a segmentation fault when the map is refused.
-import { existsSync, statfsSync, statSync } from 'node:fs';
+import { statfsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { exists } from '../../base/missing-file.js';
 import { mapIsFull, noAddressSpace } from './store-errors.js';
 import { readProc } from '../../base/processes.js';
 
@@ -15,7 +16,7 @@ const SPARE_BYTES = 256 * 1024 ** 2;
  * that is left, or what the file needs. Throws STORE_UNREADABLE (78) when the file does not fit.
  */
 export function mapBytes(dir: string, path: string): number {
-  const size = existsSync(path) ? statSync(path).size : 0;
+  const size = exists(path) ? statSync(path).size : 0;
   const wanted = Math.max(LEAST_MAP_BYTES, 2 * size, Math.min(MOST_MAP_BYTES, 2 * (size + freeBeside(path))));
   const left = addressSpaceLeft();
   if (left < size + 2 * SPARE_BYTES) throw noAddressSpace(dir, { needed: size + 2 * SPARE_BYTES, left });

@@ -5,7 +5,6 @@ import {
   accessSync,
   closeSync,
   constants,
-  existsSync,
   fstatSync,
   ftruncateSync,
   openSync,
@@ -14,6 +13,7 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { exists } from '../../base/missing-file.js';
 import { LEAST_MAP_BYTES } from './map-size.js';
 import { readFailed, unreadable } from './store-errors.js';
 import { damagedPage, NO_ROOT, type Snapshot } from './tree-pages.js';
@@ -42,7 +42,7 @@ export interface PageCheck {
 /** Throws STORE_UNREADABLE for a file that is not a database of `seq`. A writer accepts a missing or empty file. */
 export function checkPages(dir: string, path: string, { readOnly, mostPages }: PageCheck): void {
   if (!readOnly) mustTakeWriter(dir, path);
-  if (!existsSync(path)) return;
+  if (!exists(path)) return;
   const fd = openFor(path, readOnly ? 'r' : 'r+', dir);
   try {
     if (!readOnly && fstatSync(fd).size === 0) return;
@@ -106,7 +106,7 @@ const newestOf = (metas: readonly Snapshot[]): Snapshot => metas.reduce((a, b) =
 function mustTakeWriter(dir: string, path: string): void {
   if (takesNoRoom(`${path}-lock`) || takesNoRoom(path)) mustHaveRoom(dir, path);
   // Never open the table of readers here: closing it would drop the locks that this process may hold on it.
-  if (existsSync(path) && existsSync(`${path}-lock`)) mustBeWritable(`${path}-lock`, dir);
+  if (exists(path) && exists(`${path}-lock`)) mustBeWritable(`${path}-lock`, dir);
 }
 
 /** LMDB gives its table of readers a length, and no blocks. The first of them is taken by a write through the map. */
@@ -123,7 +123,7 @@ function mustHaveRoom(dir: string, path: string): void {
   } catch (error) {
     throw readFailed(dir, error);
   } finally {
-    if (existsSync(trial)) rmSync(trial, { force: true });
+    if (exists(trial)) rmSync(trial, { force: true });
   }
 }
 

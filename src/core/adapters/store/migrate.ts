@@ -1,7 +1,7 @@
 // Moves a chain from the `chain.mdb` of release 0.1.0 into `lanes.mdb`, and back (docs/UPGRADING.md). Records are
 // copied as they are, so receipts stay the same. At every moment one of the two files holds the whole chain and the
 // other is refused by every release, or both hold it. So `kill -9` loses nothing, and the next start goes on.
-import { existsSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { rmSync, statfsSync, statSync } from 'node:fs';
 import type { Height } from '../../protocol/types.js';
 import {
   META,
@@ -24,7 +24,16 @@ import { chainsIn, isOfFleet } from './fleet-mark.js';
 import { noStore } from './journal/checkpoint.js';
 import { settleJournal, type JournalWatcher } from './journal/settle.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
-import { absent, noRoom, noSuchLane, notForEarlier, ofFleet, readFailed, twoChains } from './store-errors.js';
+import {
+  absent,
+  existsInStore,
+  noRoom,
+  noSuchLane,
+  notForEarlier,
+  ofFleet,
+  readFailed,
+  twoChains,
+} from './store-errors.js';
 import { takeWriterLock } from './writer-lock.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 
@@ -95,16 +104,16 @@ export interface Downgrading extends MoveWatcher, JournalWatcher {
  * fleet. Throws as `LaneStores.open` does, or STORE_NOT_FOUND (66), STORE_TRIMMED or STORE_OF_FLEET (76).
  */
 export async function downgrade(dir: string, lane: string, watcher: Downgrading = {}): Promise<Downgrade> {
-  if (![lanesPath(dir), chainPath(dir)].some((path) => existsSync(path))) throw noStore(dir);
+  if (![lanesPath(dir), chainPath(dir)].some((path) => existsInStore(dir, path))) throw noStore(dir);
   const lock = takeWriterLock(dir);
   let environment: Environment | undefined;
   try {
-    if (!existsSync(lanesPath(dir))) return await alreadyThere(dir, lane, []);
+    if (!existsInStore(dir, lanesPath(dir))) return await alreadyThere(dir, lane, []);
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
     await settleJournal(lanes, dir, watcher);
     if (watcher.to === '0.2.0') return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
     // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.
-    const isFleet = isOfFleet(lanes) || !existsSync(chainPath(dir));
+    const isFleet = isOfFleet(lanes) || !existsInStore(dir, chainPath(dir));
     if (isFleet && lane !== DEFAULT_LANE) throw ofFleet(dir, lane);
     if (!isFleet && !chainsIn(lanes).includes(lane)) return await alreadyThere(dir, lane, chainsIn(lanes));
     // An interrupted move, or a store that an earlier release used both ways, becomes one file first.

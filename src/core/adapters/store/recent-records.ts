@@ -3,6 +3,7 @@
 // reaches the kernel's cache, which takes microseconds. A store that was closed in order has no such file.
 import { closeSync, openSync, readFileSync, rmSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { readIfExists } from '../../base/missing-file.js';
 import type { Height } from '../../protocol/types.js';
 import { lanesPath } from './environment.js';
 import { isAt } from './open-file.js';
@@ -51,10 +52,11 @@ export class RecentRecords {
   }
 }
 
-/** By lane and height. A file that cannot be read holds none. */
+/** By lane and height. */
 export function readRecentRecords(dir: string): Map<string, Map<Height, Buffer>> {
   const lanes = new Map<string, Map<Height, Buffer>>();
-  const lines = [...textIn(dir).matchAll(LINE)].sort((one, other) => Number(one[1]) - Number(other[1]));
+  const text = readIfExists(() => readFileSync(pathIn(dir), 'latin1')) ?? '';
+  const lines = [...text.matchAll(LINE)].sort((one, other) => Number(one[1]) - Number(other[1]));
   for (const [, , lane = '', height, record] of lines) {
     const records = lanes.get(lane) ?? new Map<Height, Buffer>();
     lanes.set(lane, records);
@@ -66,12 +68,4 @@ export function readRecentRecords(dir: string): Map<string, Map<Height, Buffer>>
 
 export function removeRecentRecords(dir: string): void {
   rmSync(pathIn(dir), { force: true });
-}
-
-function textIn(dir: string): string {
-  try {
-    return readFileSync(pathIn(dir), 'latin1');
-  } catch {
-    return '';
-  }
 }

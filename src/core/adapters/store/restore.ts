@@ -1,11 +1,12 @@
 // Makes a store from chains that come from elsewhere. It is written into a draft directory, and appears in one step
 // when it is whole: a part of a chain must never pass for the chain in a recovery. The draft outlives an interruption,
 // and the same restore goes on with it.
-import { cpSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { amended, EXIT, SeqError } from '../../base/errors.js';
 import { parseObject } from '../../base/http-answer.js';
+import { exists } from '../../base/missing-file.js';
 import type { CommittedBlock, RegistryCopy } from '../../base/ports.js';
 import type { Tombstone } from '../../base/tombstones.js';
 import { keyNamesOf } from '../../format/items.js';
@@ -64,7 +65,7 @@ export async function restoreStore(dir: string, restoring: Restoring): Promise<v
   const discard = (): void => rmSync(draft, { recursive: true, force: true });
   process.on('unhandledRejection', unlessFailedCommit);
   try {
-    if (existsSync(lanesPath(dir)) || (existsSync(chainPath(dir)) && !(await isMarked(dir)))) {
+    if (exists(lanesPath(dir)) || (exists(chainPath(dir)) && !(await isMarked(dir)))) {
       discard();
       throw notEmpty(dir);
     }
@@ -93,7 +94,7 @@ function lockForRestore(dir: string): ReturnType<typeof takeWriterLock> {
   try {
     return takeWriterLock(dir);
   } catch (error) {
-    const hasStore = existsSync(lanesPath(dir)) || existsSync(chainPath(dir));
+    const hasStore = exists(lanesPath(dir)) || exists(chainPath(dir));
     if (!(error instanceof SeqError && error.code === 'STORE_LOCKED' && hasStore)) throw error;
     const { why, steps } = notEmpty(dir);
     throw amended(error, { why, next: steps });
@@ -109,7 +110,7 @@ function unlessFailedCommit(cause: unknown): void {
 /** The source may have grown, and lost its oldest blocks, since the draft was begun. */
 function mayContinue(draft: string, { key, chains }: Restoring): boolean {
   const path = join(draft, PLAN);
-  const plan = (existsSync(path) ? parseObject(readFileSync(path)) : undefined) as Partial<Restoring> | undefined;
+  const plan = (exists(path) ? parseObject(readFileSync(path)) : undefined) as Partial<Restoring> | undefined;
   if (plan?.key !== key || !Array.isArray(plan.chains)) return false;
   const now = new Map(chains.map((chain) => [chain.lane, chain]));
   return plan.chains.every(({ lane, cluster, first, height }) => {
@@ -161,8 +162,8 @@ async function fillDraft(draft: string, restoring: Restoring): Promise<void> {
 
 /** Snapshots that a lost store has left behind stay: a sequencer checks each against its chain. */
 function moveSnapshots(from: string, to: string): void {
-  if (!existsSync(from)) return;
-  if (existsSync(to)) cpSync(from, to, { recursive: true });
+  if (!exists(from)) return;
+  if (exists(to)) cpSync(from, to, { recursive: true });
   else renameSync(from, to);
 }
 

@@ -1,5 +1,6 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { exists, isSystemError } from '../../base/missing-file.js';
 import { ifInitialisedByMistake } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { resolve } from 'node:path';
@@ -165,7 +166,7 @@ const CAUSES: readonly Cause[] = [
     says: /EACCES|EPERM|Permission denied/i,
     means: 'this user lacks read or write permission for the store',
     next: (dir) => [
-      advice(`give this user read and write permission for ${dir}, or point --store to another directory`),
+      advice(`give this user read and write permission for ${dir}, or run the same command as its owner`),
     ],
   },
 ];
@@ -178,9 +179,22 @@ function textOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Turns an error of LMDB during a read into a SeqError for an operator. A SeqError is passed on unchanged. */
+/** Turns a read error of LMDB or the system into a SeqError for an operator. A SeqError is passed on unchanged. */
 export function readFailed(dir: string, error: unknown): SeqError {
-  return error instanceof SeqError ? error : unreadable(dir, lmdbSays(error), error);
+  if (error instanceof SeqError) return error;
+  if (!isSystemError(error)) return unreadable(dir, lmdbSays(error), error);
+  const means = causeOf(error)?.means;
+  if (means === undefined) return unreadable(dir, error.message, error);
+  return unreadable(dir, error.path === undefined ? means : `${means} (${error.message})`, error);
+}
+
+/** Throws STORE_UNREADABLE if the answer is unknown. */
+export function existsInStore(dir: string, path: string): boolean {
+  try {
+    return exists(path);
+  } catch (error) {
+    throw readFailed(dir, error);
+  }
 }
 
 export function newerFormat(dir: string, format: number, known: number): SeqError {

@@ -1,9 +1,9 @@
 // A lane that ran with `--lane X` and now runs with `--lanes`, or the other way round, left its chain in another
 // default directory. The nodes may have trimmed those blocks, and without them nobody could lead. So they are copied.
 // The other store is only read, and its process may still run.
-import { existsSync } from 'node:fs';
 import { SeqError } from '../../base/errors.js';
 import type { HostLog } from '../../base/log.js';
+import { mayExist } from '../../base/missing-file.js';
 import type { ChainStore } from '../../base/ports.js';
 import { openStoreFolder, type StoreFolder } from './lmdb-reader.js';
 
@@ -25,7 +25,7 @@ export interface TakeOverOptions {
 /** Appends the blocks that the other store has beyond this one's head. What prevents that is a warning. */
 export async function takeOverChain(store: ChainStore, options: TakeOverOptions): Promise<void> {
   const { dir, lane, log } = options;
-  if (!existsSync(dir)) return;
+  if (!mayExist(dir)) return;
   let folder: StoreFolder | undefined;
   let why: string | undefined;
   try {

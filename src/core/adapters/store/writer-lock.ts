@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { networkDisk } from './disk-kind.js';
 import { tryLock } from './file-lock.js';
 import { isAt } from './open-file.js';
-import { locked, noLocks, unreadable } from './store-errors.js';
+import { locked, noLocks, readFailed, unreadable } from './store-errors.js';
 import { bootId, statOf } from '../../base/processes.js';
 
 interface Holder {
@@ -47,7 +47,7 @@ export function takeWriterLock(dir: string): WriterLock {
   for (let round = 0; round < ROUNDS; round++) {
     const fd = openLockFile(dir, path);
     const held = lock(fd, dir);
-    const holder = parse(readOrNull(path) ?? '');
+    const holder = readHolder(fd, dir);
     if (held === 'busy') {
       closeSync(fd);
       throw locked(dir, path, holder === null ? 'a process that is just starting' : describe(holder));
@@ -160,11 +160,12 @@ function pidNamespace(): string {
   }
 }
 
-function readOrNull(path: string): string | null {
+function readHolder(fd: number, dir: string): Holder | null {
   try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return null;
+    return parse(readFileSync(fd, 'utf8'));
+  } catch (error) {
+    closeSync(fd);
+    throw readFailed(dir, error);
   }
 }
 

@@ -183,11 +183,12 @@ function chainOf(
   return { chain: { floor: from - 1, floorHash: links[0]!.parent, links }, why: '', timeMs };
 }
 
+/** Infinity if the head cannot be read, because the chain may end anywhere. `evidenceAtHand` reports the error. */
 export function headOf(store: StoreAtHand): number {
   try {
     return store.head().height;
   } catch {
-    return 0; // The later read reports what is wrong with it.
+    return Infinity;
   }
 }
 
@@ -243,6 +244,7 @@ export function evidenceAtHand(
     blocks.set(id, { get: (at) => blockAt(store, at) });
     return { ...none, ...read, provenance };
   } catch (error) {
-    return { ...none, why: `its blocks could not be read: ${error instanceof Error ? error.message : String(error)}` };
+    const detail = error instanceof SeqError ? ` (${error.why})` : '';
+    return { ...none, why: `its blocks could not be read: ${(error as Error).message}${detail}` };
   }
 }

@@ -1,5 +1,6 @@
 // Reads a sequencer's store before the process opens it for writing.
 import { SeqError } from '../../base/errors.js';
+import { isSystemError } from '../../base/missing-file.js';
 import type { StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
@@ -8,7 +9,10 @@ export function storeDirFor(settings: StartSettings, { cluster, lane }: { cluste
   return settings.storeDir(clusterIdOf(cluster), settings.lanes === '' ? lane : FLEET_STORE);
 }
 
-/** Undefined if the store is missing or unreadable. That is reported when the store is opened for writing. */
+/**
+ * Throws STORE_UNREADABLE for an error of the system, because the writer might not meet the same error. Undefined if
+ * the store is missing, or has invalid contents, which the writer either repairs or refuses.
+ */
 export async function readOwnStore<T>(
   { readStore }: Pick<StartPorts, 'readStore'>,
   dir: string,
@@ -19,7 +23,7 @@ export async function readOwnStore<T>(
     folder = readStore(dir, { skipsPageCheck: true });
     return read(folder);
   } catch (error) {
-    if (!(error instanceof SeqError)) throw error;
+    if (!(error instanceof SeqError) || isSystemError(error.cause)) throw error;
     return undefined;
   } finally {
     await folder?.close();

@@ -1,7 +1,6 @@
 // What `lanes.mdb` knows of the journal. The checkpoint names the journal and the first frame that LMDB may lack. It is
 // written after the journal's file is whole, and removed before that file goes. While it exists, each chain that may
 // have blocks in the journal has a format that earlier releases refuse.
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { SeqError } from '../../../base/errors.js';
@@ -10,13 +9,14 @@ import { itemDigest } from '../../../format/items.js';
 import { META, written, type ChainFile } from '../chain-file.js';
 import { laneFile, lanesIn, type Environment } from '../environment.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, TRIMMED_FORMAT } from '../records.js';
-import { absent } from '../store-errors.js';
+import { absent, existsInStore } from '../store-errors.js';
 import { journalAlone } from './errors.js';
 
 export const journalPath = (dir: string): string => join(dir, 'journal');
 
 /** The error for a directory that has no LMDB file with a chain. */
-export const noStore = (dir: string): SeqError => (existsSync(journalPath(dir)) ? journalAlone(dir) : absent(dir));
+export const noStore = (dir: string): SeqError =>
+  existsInStore(dir, journalPath(dir)) ? journalAlone(dir) : absent(dir);
 
 export interface Checkpoint {
   /** Random, in hex. Pages of another journal have another one. */

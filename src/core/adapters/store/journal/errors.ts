@@ -1,8 +1,8 @@
 // The errors and warnings of a store's journal.
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { SeqError } from '../../../base/errors.js';
 import { advice, program } from '../../../base/steps.js';
+import { existsInStore } from '../store-errors.js';
 
 /** An operator makes this file to open a store whose journal is damaged. The next writer removes it. */
 export const acceptLossPath = (dir: string): string => join(dir, 'accept-journal-loss');
@@ -10,7 +10,7 @@ export const acceptLossPath = (dir: string): string => join(dir, 'accept-journal
 /** For whoever only reads a store. A writer uses the file up, and reports that itself. */
 export function readerWarning(dir: string): string | undefined {
   const path = acceptLossPath(dir);
-  if (!existsSync(path)) return undefined;
+  if (!existsInStore(dir, path)) return undefined;
   return `${path} exists, so a damaged journal is read only up to the damage, and acknowledged blocks may be missing`;
 }
 

@@ -1,7 +1,8 @@
 // The one reader of the journal: for a start, and for other processes beside a running writer. It gives the blocks of
 // every whole frame from the checkpoint on. A frame is written only after the one before it is synced. So a frame that
 // cannot be read is torn if it is the last one, and nobody has a receipt for it. Any other is damaged.
-import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { exists, readIfExists } from '../../../base/missing-file.js';
 import { lastHeight, readHeader, syncIfPossible, type ChainFile } from '../chain-file.js';
 import type { Environment } from '../environment.js';
 import { acceptLossPath, damagedJournal, journalOutruns } from './errors.js';
@@ -24,7 +25,7 @@ export function entriesAbove(file: ChainFile, dir: string, entries: readonly Jou
   const next = above[0]?.block;
   if (next === undefined) return above;
   if (next.height === stored + 1 && (stored === 0 || next.parent === readHeader(file, stored)?.hash)) return above;
-  if (existsSync(acceptLossPath(dir))) return [];
+  if (exists(acceptLossPath(dir))) return [];
   throw damagedJournal(dir, `the journal's block ${next.height} does not follow block ${stored} of lanes.mdb`);
 }
 
@@ -93,7 +94,7 @@ export class JournalReader implements JournalTail {
   }
 
   private report(damage: string): void {
-    if (!existsSync(acceptLossPath(this.dir))) throw damagedJournal(this.dir, damage);
+    if (!exists(acceptLossPath(this.dir))) throw damagedJournal(this.dir, damage);
   }
 }
 
@@ -115,7 +116,7 @@ class Frames {
     readonly id: string,
   ) {
     this.idBytes = Buffer.from(id, 'hex');
-    this.fd = openIfThere(path);
+    this.fd = readIfExists(() => openSync(path, 'r'));
   }
 
   forgetBelow(frame: number): void {
@@ -189,14 +190,5 @@ class Frames {
 
   private pairAt(fd: number, page: number): Buffer {
     return this.pair.subarray(0, readSync(fd, this.pair, 0, PAIR_BYTES, offsetOf(page)));
-  }
-}
-
-function openIfThere(path: string): number | undefined {
-  try {
-    return openSync(path, 'r');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
   }
 }

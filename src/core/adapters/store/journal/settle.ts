@@ -1,7 +1,8 @@
 // Moves the blocks of a journal that a writer has left behind into LMDB, and removes the journal. The checkpoint stays
 // until LMDB has all of them, so this can be interrupted at any moment, and a full disk loses nothing.
-import { closeSync, existsSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
+import { closeSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { exists } from '../../../base/missing-file.js';
 import { lastHeight, readAbout, readHeader, syncDirectory } from '../chain-file.js';
 import { Commits } from '../commits.js';
 import { laneFile, type Environment } from '../environment.js';
@@ -28,7 +29,7 @@ const setAsidePath = (dir: string): string => `${journalPath(dir)}.damaged`;
  */
 export function setAsideStray(dir: string, watcher: JournalWatcher): void {
   const path = journalPath(dir);
-  if (!existsSync(path)) return;
+  if (!exists(path)) return;
   // The first frame is empty.
   const second = Buffer.alloc(PAIR_BYTES);
   const fd = openSync(path, 'r');
@@ -46,7 +47,7 @@ export function setAsideStray(dir: string, watcher: JournalWatcher): void {
 export async function settleJournal(environment: Environment, dir: string, watcher: JournalWatcher): Promise<void> {
   const path = journalPath(dir);
   const hasJournal = readCheckpoint(environment) !== undefined || journaledChains(environment).length > 0;
-  const isAccepted = existsSync(acceptLossPath(dir));
+  const isAccepted = exists(acceptLossPath(dir));
   if (hasJournal) {
     const chains = readChains(environment, dir);
     // The other stores must not count on this one for what it has acknowledged.
@@ -59,7 +60,7 @@ export async function settleJournal(environment: Environment, dir: string, watch
     await removeCheckpoint(environment, dir);
   }
   if (isAccepted) {
-    if (existsSync(path)) renameSync(path, setAsidePath(dir));
+    if (exists(path)) renameSync(path, setAsidePath(dir));
     rmSync(acceptLossPath(dir));
     syncDirectory(dir);
   }
