@@ -232,7 +232,7 @@ export function startFault(world: Faulty, fault: Fault): void {
       const mayLose = members.length - quorumOf(members.length);
       let forgot = members.filter((one) => !one.intact).length;
       if (forgot > mayLose) return;
-      const order = [...world.nodes].sort(() => world.prng.unit() - 0.5);
+      const order = world.prng.shuffled(world.nodes);
       const keeps = new Map(
         order.map((one) => {
           const loses = fault.lose > 0 && one.intact && forgot < mayLose && members.includes(one);

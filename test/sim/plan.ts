@@ -267,7 +267,7 @@ function drawTwoServers(
   ttl: number,
   to: OtherServer,
 ): Drawn[] {
-  const [contested, ...rest] = Array.from({ length: nodes }, (_, i) => `r${i + 1}`).sort(() => prng.unit() - 0.5);
+  const [contested, ...rest] = prng.shuffled(Array.from({ length: nodes }, (_, i) => `r${i + 1}`));
   const half = Math.floor(rest.length / 2);
   const stays = prng.pick(processes).id;
   const awayAt = Math.round(ttl * prng.between(0.1, 1));
@@ -322,7 +322,7 @@ function drawTwoServers(
  * A node returns to a state from before a block that needs its copy to be committed. The other copies are out of reach.
  */
 function drawRewind(prng: Prng, nodes: number, ttl: number): Drawn[] {
-  const order = Array.from({ length: nodes }, (_, i) => `r${i + 1}`).sort(() => prng.unit() - 0.5);
+  const order = prng.shuffled(Array.from({ length: nodes }, (_, i) => `r${i + 1}`));
   const minority = Math.floor((nodes - 1) / 2);
   const forMs = Math.round(ttl * prng.between(1.5, 4));
   const ageMs = Math.round(ttl * prng.between(0.3, 1.5));
@@ -414,7 +414,7 @@ function drawOperatorTask(
 function drawActs(prng: Prng, nodes: number): Act[] {
   const all = Array.from({ length: nodes }, (_, i) => `r${i + 1}`);
   return Array.from({ length: prng.int(2, 5) }, (_, i): Act => {
-    const reach = [...all].sort(() => prng.unit() - 0.5).slice(0, prng.chance(0.3) ? nodes : Math.floor(nodes / 2) + 1);
+    const reach = prng.shuffled(all).slice(0, prng.chance(0.3) ? nodes : Math.floor(nodes / 2) + 1);
     const until = prng.pick(['written', 'written', 'committed', 'led'] as const);
     return {
       reach,
@@ -636,7 +636,7 @@ function faultDrawer(
     kinds.push([
       8,
       () => {
-        const order = Array.from({ length: nodes }, (_, i) => `r${i + 1}`).sort(() => prng.unit() - 0.5);
+        const order = prng.shuffled(Array.from({ length: nodes }, (_, i) => `r${i + 1}`));
         const minority = Math.floor((nodes - 1) / 2);
         const lacking = order.slice(0, minority);
         const hidden = order.slice(minority, 2 * minority);

@@ -52,4 +52,28 @@ export class Prng implements Random {
   pick<T>(from: readonly T[]): T {
     return from[Math.floor(this.unit() * from.length)]!;
   }
+
+  /**
+   * A binary insertion sort whose comparisons are coin tosses. Every order is possible, but not equally likely. It draws
+   * as the built-in sort of Node.js 20 does, so that the seeds of fixed bugs keep their histories.
+   */
+  shuffled<T>(from: readonly T[]): T[] {
+    if (from.length < 2) return [...from];
+    const isDescending = this.chance(0.5);
+    let runLength = 2;
+    while (runLength < from.length && this.chance(0.5) === isDescending) runLength++;
+    const result = from.slice(0, runLength);
+    if (isDescending) result.reverse();
+    for (const item of from.slice(runLength)) {
+      let low = 0;
+      let high = result.length;
+      while (low < high) {
+        const middle = (low + high) >> 1;
+        if (this.chance(0.5)) high = middle;
+        else low = middle + 1;
+      }
+      result.splice(low, 0, item);
+    }
+    return result;
+  }
 }

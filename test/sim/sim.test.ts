@@ -4,6 +4,7 @@
 // (broken.test.ts tests the simulation itself).
 import { describe, expect, it } from 'vitest';
 import { commitSeed } from '../support/commit-seed.js';
+import { withInsertionSort } from '../support/insertion-sort.js';
 import { check } from './checkers/index.js';
 import type { Anomaly } from './history.js';
 import { minimise } from './minimise.js';
@@ -74,11 +75,16 @@ describe('simulation', () => {
     expect(check((await run(drawScenario(26, { memory: false, writeErrors: true }))).history)).toEqual([]);
   });
 
-  it('the same seed twice → exactly the same history', async () => {
+  it('the same seed twice, with two sort algorithms → exactly the same history', async () => {
     const scenario = drawScenario(77, { memory: true });
     const one = await run(scenario);
-    const two = await run(scenario);
+    const two = await withInsertionSort(() => run(scenario));
     expect(two.history).toEqual(one.history);
     expect(one.history.entries.length).toBeGreaterThan(500);
+  });
+
+  it('two sort algorithms → the same scenarios', async () => {
+    const draw = () => Array.from({ length: 200 }, (_, seed) => drawScenario(seed, { memory: true, members: true }));
+    expect(await withInsertionSort(draw)).toEqual(draw());
   });
 });
