@@ -51,6 +51,7 @@ export const LONG = {
   'test/integration/one-or-many.test.ts': COMMANDS,
   'test/released/data.test.ts': COMMANDS,
   'test/released/application.test.ts': COMMANDS,
+  'test/released/recovered-fleet.test.ts': COMMANDS,
   'test/released/program.test.ts': COMMANDS,
   'test/released/upgrade.test.ts': COMMANDS,
   'test/integration/repair-once.test.ts': SEARCH,

@@ -51,6 +51,19 @@ export interface ApplicationData {
   nodes: NodeDump[];
 }
 
+export interface RecoveredFleetData {
+  home: string;
+  flags: string[];
+  /** Of the open lane, from both generations. */
+  submissions: Submission[];
+  blocks: Block[];
+  /** The fields of its `/status` that say which generation it is in. */
+  lineage: object;
+  /** What `seq history --since` printed. */
+  timeline: Record<string, unknown>[];
+  nodes: NodeDump[];
+}
+
 export interface LabData {
   home: string;
   ports: number[];
@@ -80,7 +93,7 @@ export const readData = <T>(commit: string, name: string): T =>
 export function writeData(
   commit: string,
   name: string,
-  data: ClusterData | ApplicationData | LabData | ConfigData,
+  data: ClusterData | ApplicationData | RecoveredFleetData | LabData | ConfigData,
 ): void {
   execFileSync('tar', ['-czf', fileOf(commit, `${name}.tar.gz`), '--exclude=.cache', '-C', data.home, '.']);
   writeFileSync(fileOf(commit, `${name}.json`), `${JSON.stringify(data, null, 1)}\n`);
@@ -90,19 +103,24 @@ export function writeData(
 export async function unpack(commit: string, name: string, home: string, pairs: [string, string][]): Promise<void> {
   execFileSync('tar', ['-xzf', fileOf(commit, `${name}.tar.gz`), '--no-same-owner', '-C', home]);
   for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' }).map((one) => join(home, one))) {
-    if (file.endsWith('/lanes.mdb')) await standInForOriginal(file);
+    if (file.endsWith('/lanes.mdb')) await standInForOriginal(file, pairs);
     if (/\.(json|yaml|conf|aof)$/.test(file) && !/\/(snapshots|seq-backup-\d+)\//.test(file) && statSync(file).isFile())
       writeFileSync(file, replaced(readFileSync(file, 'latin1'), pairs), 'latin1');
   }
 }
 
 /** A store notes the inode and the birth of its file, and a copy would rightly count as a new store on the roster. */
-async function standInForOriginal(path: string): Promise<void> {
+async function standInForOriginal(path: string, pairs: [string, string][]): Promise<void> {
   const file = open({ path, noSubdir: true, maxDbs: 8 });
   const meta = file.openDB<Buffer, Buffer>('meta', { encoding: 'binary', keyEncoding: 'binary' });
-  const key = Buffer.from('\0roster');
-  const record = meta.get(key)?.toString();
-  if (record !== undefined) await meta.put(key, Buffer.from(record.replace(/^\d+ \d+/, `${statSync(path).ino} 0`)));
+  const identity = `${statSync(path).ino} 0`;
+  const edit = async (name: string, change: (record: string) => string): Promise<void> => {
+    const key = Buffer.from(`\0${name}`);
+    const record = meta.get(key)?.toString();
+    if (record !== undefined) await meta.put(key, Buffer.from(change(record).replace(/^\d+ \d+/, identity)));
+  };
+  await edit('roster', (record) => record);
+  await edit('node list', (record) => replaced(record, pairs));
   await file.close();
 }
 

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIFTH, FOURTH, SECOND, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, FIFTH, FOURTH, SECOND, SIXTH, THIRD } from '../../scripts/releases.mjs';
 import { root } from '../support/spawn-seq.js';
 import { answerOf, onStage, PATIENT, routesOf, type Receipt } from './stage.js';
 
@@ -54,20 +54,23 @@ test.each([
   }),
 );
 
-test.each([FOURTH, FIFTH])('the cluster and the store of a killed sequencer → %s leads them as they are', (commit) =>
-  onStage(async (stage) => {
-    const nodes = [...stage.nodeFlags, ...PATIENT];
-    // A new cluster would start at a format level that the old release cannot lead.
-    await stage.succeed(builtRelease(commit), ['cluster', 'init', '--auto-recover', ...nodes]);
-    const flags = [...stage.nodeFlags, ...TIMING, '--store', join(stage.home, 'store')];
-    const receipts = [];
-    for (const [at, program] of [root, builtRelease(commit), root].entries()) {
-      const sequencer = await stage.start(program, 'a', flags);
-      const routes = routesOf(sequencer.address, null);
-      receipts.push(await positionOf(routes, `key-${at}`));
-      for (const [key, receipt] of receipts.entries()) expect(await positionOf(routes, `key-${key}`)).toEqual(receipt);
-      sequencer.child.kill('SIGKILL');
-      await sequencer.ended;
-    }
-  }),
+test.each([FOURTH, FIFTH, SIXTH])(
+  'the cluster and the store of a killed sequencer → %s leads them as they are',
+  (commit) =>
+    onStage(async (stage) => {
+      const nodes = [...stage.nodeFlags, ...PATIENT];
+      // A new cluster would start at a format level that the old release cannot lead.
+      await stage.succeed(builtRelease(commit), ['cluster', 'init', '--auto-recover', ...nodes]);
+      const flags = [...stage.nodeFlags, ...TIMING, '--store', join(stage.home, 'store')];
+      const receipts = [];
+      for (const [at, program] of [root, builtRelease(commit), root].entries()) {
+        const sequencer = await stage.start(program, 'a', flags);
+        const routes = routesOf(sequencer.address, null);
+        receipts.push(await positionOf(routes, `key-${at}`));
+        for (const [key, receipt] of receipts.entries())
+          expect(await positionOf(routes, `key-${key}`)).toEqual(receipt);
+        sequencer.child.kill('SIGKILL');
+        await sequencer.ended;
+      }
+    }),
 );

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIFTH, FOURTH, SECOND, THIRD } from '../../scripts/releases.mjs';
+import { builtRelease, FIFTH, FOURTH, SECOND, SIXTH, THIRD } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, receiptsOf } from './data.js';
@@ -96,6 +96,8 @@ test.each([
   { commit: FOURTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
   { commit: FIFTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
   { commit: FIFTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
+  { commit: SIXTH, name: 'one lane with a roster', lanes: [null], init: ['--auto-recover'] },
+  { commit: SIXTH, name: 'a fleet with a roster', lanes: ['orders', 'payments'], init: ['--auto-recover'] },
 ])('mixed with $commit: $name → they lead in turns, and nothing is lost or doubled', ({ commit, lanes, init }) =>
   onStage(async (stage) => {
     const cluster = clusterOn(stage, commit, lanes);

@@ -3,12 +3,13 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIRST } from '../../scripts/releases.mjs';
+import { builtRelease, FIRST, RELEASES, SIXTH } from '../../scripts/releases.mjs';
 import { APPLICATIONS, writeApplication } from './application.js';
 import { blocksOf, CLUSTERS, receiptsOf, writeData, type Block, type ClusterData } from './data.js';
 import { commandsOf, declaredSurface } from './declared-surface.js';
 import { liveSurface } from './live-surface.js';
 import { dumpNode } from './node-dump.js';
+import { RECOVERED_FLEET, writeRecoveredFleet } from './recovered-fleet.js';
 import { answerOf, ndjson, onStage, PATIENT, routesOf, type Stage } from './stage.js';
 import { surfaceFile } from './surface.js';
 
@@ -82,6 +83,10 @@ async function writeCluster(stage: Stage, name: (typeof CLUSTERS)[number]): Prom
 
 test.each('snapshot' in commandsOf(program) ? APPLICATIONS : [])('data: %s', (name) =>
   onStage(async (stage) => writeData(commit, name, await writeApplication(stage, program, name !== 'application'))),
+);
+
+test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SIXTH))(`data: ${RECOVERED_FLEET}`, () =>
+  onStage(async (stage) => writeData(commit, RECOVERED_FLEET, await writeRecoveredFleet(stage, program))),
 );
 
 test('data: lab', () =>

@@ -25,6 +25,9 @@ const BY_CHANCE = [
   / metrics \| seq_(finding|backfilled_blocks_total)\{/,
   // A hand-over shows only for a moment after the stepdown.
   /^one lane: seq status.* \| \.data\.handover[.:]/,
+  // These need a measurement within the last seconds. The declared surface has the fields of their schemas.
+  / metrics \| seq_(lane_wait|load_latency|load_event_loop_delay)_seconds\{/,
+  /: seq .* \| \S*\.(load\.latency\.|load\.eventLoopDelayMs: number|storeFreeBytes)/,
 ];
 
 const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.test(subject);
