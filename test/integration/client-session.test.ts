@@ -74,6 +74,32 @@ describe('many calls', () => {
     expect(keysOf(api)).toEqual(['used', 'a', 'b', 'c']);
   });
 
+  test.each(['submit', 'submitEach'] as const)(
+    'session: %s is repeated after ITEM_SET_ASIDE → its order holds, and other calls succeed',
+    async (method) => {
+      const { api, client } = await start(new FakeSequencer(), { giveUpMs: 0 });
+      let poison = /k2|p/;
+      const submitInOrder = async (items: readonly Item[], order?: BatchOrder): Promise<SubmitOutcome[]> => {
+        let isStopped = order?.after !== undefined;
+        return items.map((one) => {
+          if (!poison.test(one.key!))
+            return isStopped ? { outcome: 'refused', reason: 'not-leader', why: 'w' } : api.commit([one])[0]!;
+          isStopped ||= order?.stopsAtSetAside === true;
+          return { outcome: 'refused', reason: 'set-aside', why: 'w' };
+        });
+      };
+      Object.assign(api, { submitInOrder, submit: submitInOrder });
+      const send = () => outcome(client[method](numbered(5).map(item)));
+      const calls = [send(), ...['a', 'bpx', 'cd'].map((keys) => outcome(client.submit([...keys].map(item))))];
+      const codes = (await Promise.all(calls)).map((one) => one.split(' ')[0]);
+      expect(codes).toEqual(['ITEM_SET_ASIDE', 'ok', 'ITEM_SET_ASIDE', 'ok']);
+      poison = /^$/;
+      expect(await send()).toBe('ok');
+      expect(keysOf(api).filter((key) => key!.startsWith('k'))).toEqual(numbered(5));
+      expect(keysOf(api).filter((key) => !key!.startsWith('k'))).toEqual([...'abcd']);
+    },
+  );
+
   test('session: a proxy refuses the body for one large item → only its call fails', async () => {
     const { api, url } = await start();
     const proxy = await startHttpProxy(url);

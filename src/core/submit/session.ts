@@ -28,8 +28,6 @@ export interface SessionTiming extends PostTiming {
 export interface SessionOptions {
   /** A call fails at the first failed attempt after this time without a receipt for any call. */
   giveUpMs: number;
-  /** The leader takes no new item behind one that is set aside. Only for a session with one call at a time. */
-  stopsAtSetAside?: boolean;
   timing?: Partial<SessionTiming> | undefined;
 }
 
@@ -246,10 +244,7 @@ export class Session {
     if (batch === undefined) return false;
     const id = `${this.#name}.${(this.#batches += 1)}`;
     const before = this.#flights.at(-1)?.options.id;
-    const wait = batch.parts.some(({ call }) => call.caller.wantsResults) ? `${link.query ? '&' : '?'}wait=result` : '';
-    const stop = this.options.stopsAtSetAside ? '&stop=set-aside' : '';
-    const after = before === undefined ? '' : `&after=${before}`;
-    const query = `${link.query}${wait}${link.overlaps ? `&batch=${id}${stop}` : ''}${after}`;
+    const query = formatQuery(link, batch, id, before);
     const isConditional = before !== undefined;
     this.#flights.push(
       new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing }),
@@ -295,10 +290,14 @@ export class Session {
     if (isAnew) return first;
     let miss: Miss | undefined;
     let at = 0;
+    const setAsideAt = verdicts.findIndex((one) => !isReceipt(one) && one.code === 'ITEM_SET_ASIDE');
     for (const part of batch.parts) {
+      const isBehindSetAside = setAsideAt >= 0 && setAsideAt < at;
       const own = verdicts.slice(at, (at += part.to - part.from));
       const found = this.#settlePart(part, own, duplicates, options.url);
-      if (found && (miss === undefined || miss.innocent)) miss = found;
+      if (found === undefined || (miss !== undefined && !miss.innocent)) continue;
+      // The leader stopped at another call's item, so this attempt does not count against this call.
+      miss = isBehindSetAside && found.code === 'NOT_LEADER' ? { ...found, innocent: true } : found;
     }
     return miss;
   }
@@ -436,6 +435,16 @@ export class Session {
     this.#calls.delete(call);
     return (call.isOver = true);
   }
+}
+
+function formatQuery(link: Link, { parts }: Batch, id: string, after: string | undefined): string {
+  let { query } = link;
+  if (parts.some(({ call }) => call.caller.wantsResults)) query += '&wait=result';
+  if (link.overlaps) query += `&batch=${id}`;
+  // Otherwise a call's later items would overtake one that is set aside, and repeating the call would reorder them.
+  if (parts.some(({ call, from }) => call.items.length - from > 1)) query += '&stop=set-aside';
+  if (after !== undefined) query += `&after=${after}`;
+  return query.replace(/^&/, '?');
 }
 
 function isPassed({ caller }: Call, verdict: Verdict): boolean {

@@ -90,7 +90,7 @@ export async function submitItems(options: SubmitOptions): Promise<SubmitSummary
 }
 
 async function submitThrough(sequencers: Sequencers, options: SubmitOptions): Promise<SubmitSummary> {
-  const session = new Session(sequencers, { ...options, stopsAtSetAside: true });
+  const session = new Session(sequencers, options);
   const startedAt = performance.now();
   const { signal } = options;
   const known = { duplicates: 0, resent: 0, refused: 0 };
