@@ -98,17 +98,22 @@ async function openLoop(on: Measuring, times: number, { urls, leaderPid }: Build
   for (const [what, value, unit, goal] of rows) on.figure({ what: `${times}× load: ${what}`, value, unit, goal });
 }
 
-async function submitThroughFailover(on: Measuring, { urls, home, leaderPid, command }: Build): Promise<void> {
+async function submitThroughFailover(on: Measuring, { urls, home, pids, command }: Build): Promise<void> {
   const count = Number(process.env['BENCH_ITEMS'] ?? on.pick(50_000, 3000));
   const lines = Array.from({ length: count }, (_, at) => `item ${at}`);
   writeFileSync(join(home, 'items'), `${lines.join('\n')}\n`);
   const startedAt = performance.now();
-  const killed = sleep(0.4 * count * ITEM_MS).then(() => process.kill(leaderPid, 'SIGKILL'));
-  await Promise.all([command('submit', join(home, 'items')), killed]);
+  const killed = sleep(0.4 * count * ITEM_MS).then(async () => {
+    // The first block is not limited yet, and may have cost the first leader its term.
+    const leader = (await fetch(`${urls[1]}/leader`)).ok ? 1 : 0;
+    process.kill(pids[leader]!, 'SIGKILL');
+    return urls[1 - leader]!;
+  });
+  const [, survivor] = await Promise.all([command('submit', join(home, 'items')), killed]);
   const value = performance.now() - startedAt;
   on.figure({ what: `seq submit of ${count} items at ${ITEM_MS} ms each, with a failover`, value, unit: 'ms' });
-  const { height } = (await (await fetch(`${urls[1]}/v1/status`)).json()) as { height: number };
-  const feed = await (await fetch(`${urls[1]}/v1/items?to=${height}`)).text();
+  const { height } = (await (await fetch(`${survivor}/v1/status`)).json()) as { height: number };
+  const feed = await (await fetch(`${survivor}/v1/items?to=${height}`)).text();
   const chain = feed.split('\n').flatMap((line) => (line === '' ? [] : JSON.parse(line).data));
   const wrong = lines.filter((line, at) => chain[at] !== line).length + Math.max(0, chain.length - count);
   on.figure({ what: 'items missing, repeated or out of order', value: wrong, unit: '', goal: atMost(0) });

@@ -60,16 +60,17 @@ async function start({ kind, lanes = ['busy'], ids = 'a', eager = true, maxQueue
 describe.each(KINDS)('%s', (kind) => {
   test.each([
     { items: 2500, itemMs: 5, eager: true, withinMs: 13_000 },
-    { items: 2500, itemMs: 5, eager: false, withinMs: 14_000 },
+    { items: 2500, itemMs: 5, eager: false, measuredItems: 12, withinMs: 14_000 },
+    { items: 200, itemMs: 100, eager: false, withinMs: 22_000 },
     { items: 200, itemMs: 100, eager: true, withinMs: 21_000 },
     { items: 10_000, itemMs: 0.001, eager: false, withinMs: 1200 },
     // Smaller blocks would not help these.
     { items: 2500, itemMs: 0, fixedMs: 400, eager: true, withinMs: 3500 },
     { items: 2500, itemMs: 0, fixedMs: 400, eager: true, lanes: ['busy', 'idle'], withinMs: 5000 },
     { items: 20_000, itemMs: 1, fixedMs: 50, eager: true, withinMs: 21_500 },
-  ])('a burst %j → applied in one term', async ({ items, withinMs, ...setup }) => {
+  ])('a burst %j → applied in one term', async ({ items, withinMs, measuredItems = 1, ...setup }) => {
     const { clock, submit, termEnds } = await start({ kind, ...setup });
-    submit(itemsOf(1));
+    submit(itemsOf(measuredItems));
     await clock.advance(1500);
     const burst = submit(itemsOf(items));
     await clock.advance(30_000);
@@ -146,9 +147,89 @@ describe.each(KINDS)('%s', (kind) => {
   });
 });
 
+describe.each(KINDS)('%s without --eager', (kind) => {
+  const heightsOf = ({ outcomes }: { outcomes: SubmitOutcome[] }) => [
+    ...new Set(outcomes.map((one) => (one.outcome === 'committed' ? one.receipt.height : NaN))),
+  ];
+
+  test.each([
+    { before: [], items: 300 },
+    { before: [], items: 10_000 },
+    { before: [1, 1, 1], items: 3000, fixedMs: 20 },
+    { before: [1, 4], items: 3000, fixedMs: 300 },
+    { before: [], items: 3000, itemMs: 0.2 },
+    { before: [1], items: 300, fixedMs: 2, lanes: [...'abcdefgh'] },
+    { before: ['hiccup', 1], items: 3000, fixedMs: 2 },
+  ])('a fast child %j → one block for each block time', async ({ before, items, lanes = ['busy'], ...setup }) => {
+    const { clock, submit } = await start({ kind, lanes, eager: false, itemMs: 0.001, slowMs: 400, ...setup });
+    for (const count of before) {
+      submit(typeof count === 'number' ? itemsOf(count) : keyed('slow'), lanes[0]);
+      await clock.advance(2000);
+    }
+    const requests = lanes.map((): ReturnType<typeof submit>[] => []);
+    for (let second = 0; second < 5; second++) {
+      lanes.forEach((lane, at) => requests[at]!.push(submit(itemsOf(items), lane)));
+      await clock.advance(1020);
+    }
+    await clock.advance(2000);
+    for (const heights of requests.map((ofLane) => ofLane.flatMap(heightsOf)))
+      expect(heights.map((height) => height - heights[0]!)).toEqual([0, 1, 2, 3, 4]);
+  });
+
+  test.each([
+    { ids: 'a', cheapItems: 0 },
+    { ids: 'ab', cheapItems: 0 },
+    { ids: 'a', cheapItems: 7000 },
+    { ids: 'ab', cheapItems: 0, lanes: ['busy', 'idle'] },
+  ])('an unforeseen slow burst %j → applied, and the next one costs no term', async ({ cheapItems, ...setup }) => {
+    const site = await start({ kind, eager: false, itemMs: 0, ...setup });
+    const { clock, submit, termEnds } = site;
+    const sendBurst = async (count: number, itemMs: number) => {
+      for (const child of site.children.values()) child.behaviour.itemMs = itemMs;
+      const items = keyed(...Array.from({ length: count }, (_, at) => `${clock.now()}-${at}`));
+      let request = submit(items);
+      for (let second = 0; second < 30; second++) {
+        await clock.advance(1000);
+        if (request.outcomes.map(nameOf).includes('not-leader')) request = submit(items);
+      }
+      const heights = heightsOf(request);
+      expect(new Set(request.outcomes.map(nameOf))).toEqual(new Set(['committed']));
+      expect(await site.sequencerOf('busy').machine!.includes(heights.at(-1)!, 0)).toBe('');
+      return heights;
+    };
+    if (cheapItems > 0) await sendBurst(cheapItems, 0);
+    await sendBurst(2500, 5);
+    const lostTerms = termEnds().length;
+    const replicas = setup.ids.length * (setup.lanes?.length ?? 1);
+    expect(termEnds().filter((code) => code !== 'REQUESTED').length).toBeLessThanOrEqual(replicas);
+    await sendBurst(300, 0);
+    await sendBurst(2500, 5);
+    expect(termEnds()).toHaveLength(lostTerms);
+    await sendBurst(300, 0);
+    await clock.advance(600_000);
+    expect(await sendBurst(3000, 0)).toHaveLength(1);
+  });
+
+  test('overload of a child that was measured in another lane → no term ends, and that lane is served', async () => {
+    const lanes = [...'abcd'];
+    const site = await start({ kind, eager: false, itemMs: 5, lanes: [...lanes, 'quiet'], maxQueueMs: 2000 });
+    const quiet = [site.submit(itemsOf(12), 'quiet')];
+    await site.clock.advance(2000);
+    const requests = [];
+    for (let second = 0; second < 20; second++) {
+      requests.push(...lanes.map((lane) => site.submit(itemsOf(500), lane)));
+      quiet.push(site.submit(itemsOf(1), 'quiet'));
+      await site.clock.advance(1000);
+    }
+    await site.clock.advance(15_000);
+    expect(site.termEnds()).toEqual([]);
+    expect(new Set(requests.flatMap(({ outcomes }) => outcomes.map(nameOf)))).toEqual(new Set(['committed', 'busy']));
+    expect(Math.max(...quiet.map(({ appliedMs }) => appliedMs))).toBeLessThan(4000);
+  });
+});
+
 test.each([
   { kind: 'apply', pauseMs: 0, items: 3000, itemMs: 5, eager: true },
-  { kind: 'apply', pauseMs: 0, items: 3000, itemMs: 5, eager: false },
   { kind: 'apply', pauseMs: 500, items: 700, itemMs: 30, eager: true },
   { kind: 'exec', pauseMs: 500, items: 2000, itemMs: 5, eager: true },
 ] as const)('cheap items turn expensive %j → applied in one term', async ({ pauseMs, items, itemMs, ...setup }) => {

@@ -3,6 +3,7 @@
 // that has used the least of the child's time goes first (start-time fair queuing).
 import { BlockCost } from './block-cost.js';
 import type { ChildTraits } from './pending-requests.js';
+import { ProvenCost } from './proven-cost.js';
 
 /** No turn is granted while the child has this much work from earlier turns. */
 export const WINDOW_MS = 200;
@@ -21,6 +22,9 @@ export interface TurnTaker {
 export class ChildTurns {
   /** Measured over all lanes. It stands in for the cost of a lane that has not been measured. */
   readonly cost: BlockCost = new BlockCost();
+  readonly provenCost: ProvenCost = new ProvenCost();
+  /** When the child last took far too long for a block of any lane. */
+  overranAt = -Infinity;
   /** Counts the blocks with items that the child has applied. */
   progress = 0;
   /** With the start of each turn on the virtual clock. */

@@ -6,11 +6,16 @@ import type { Height } from '../protocol/types.js';
 import { BlockCeiling } from './block-ceiling.js';
 import { BlockCost, FIRST_BLOCK_ITEMS, MIN_GROWTH_ITEMS } from './block-cost.js';
 import { BUSY_LANE_MS, WINDOW_MS, type ChildTurns, type TurnTaker } from './child-turns.js';
+import { ProvenCost } from './proven-cost.js';
 
 /** The work in a block of a lane that has the child to itself. */
 const LONE_BLOCK_MS = { usual: 1000, max: 2000 };
 /** Items get this many times the fixed time of a block if possible, so that splitting costs less than 5 %. */
 const ITEMS_PER_FIXED_TIME = 20;
+/** The child is falling behind if a block of this age is still unapplied when the next one is due. */
+const LATE_BLOCK_MS = 500;
+/** A block that takes this long is an overrun, after which all blocks are limited for a while. */
+const OVERRUN = { blockMs: 5000, limitsForMs: 600_000 };
 
 export interface PaceOptions {
   clock: Clock;
@@ -35,6 +40,11 @@ export class LanePace implements ChildPace, TurnTaker {
   workedMs = 0;
   private cost = new BlockCost();
   private readonly ceiling = new BlockCeiling();
+  private readonly provenCost = new ProvenCost();
+  /** The child's time limits the block of the current turn. */
+  private isLimited = false;
+  /** The last turn was limited, and left items in the queue. */
+  private hasBacklog = false;
   private firstItems = FIRST_BLOCK_ITEMS;
   /** A producer that takes nothing may be waiting for a larger batch. */
   private minItems = 1;
@@ -58,6 +68,7 @@ export class LanePace implements ChildPace, TurnTaker {
   requestTurn(request: TurnRequest): number | Promise<number> {
     const { turns, clock } = this.options;
     this.dropUnusedTurn();
+    this.isLimited = this.needsLimit(request);
     let immediate: number | undefined;
     const waiting = (this.waiting = { request, resolve: (items: number): void => void (immediate = items) });
     turns.enqueue(this);
@@ -79,13 +90,17 @@ export class LanePace implements ChildPace, TurnTaker {
 
   /** One block may wait behind the one in work, so that the child is never idle. So may several small ones. */
   hasRoom(): boolean {
+    if (!this.isLimited) return true;
     if (this.granted.length <= (this.cost.covers(this.grantedItems) ? 1 : 0)) return true;
     if (this.options.isShared() && this.grantedMs >= WINDOW_MS) return false;
     return this.grantedItems < this.countMaxItems(this.waiting!.request);
   }
 
   grant(): number {
-    return this.estimateMs(this.endWait(this.countMaxItems(this.waiting!.request)));
+    const { request } = this.waiting!;
+    if (this.isLimited) return this.estimateMs(this.endWait(this.countMaxItems(request)));
+    // The estimate for an unmeasured burst may be minutes, which would cost the lane its later turns.
+    return Math.min(this.estimateMs(this.endWait(Infinity)), this.computeBudgetMs(request));
   }
 
   proposed(height: Height, items: number): void {
@@ -118,6 +133,7 @@ export class LanePace implements ChildPace, TurnTaker {
   /** The producer ran out of time for this many items, so the measurements are wrong. */
   overran(items: number): void {
     if (items === 0) return;
+    this.options.turns.overranAt = this.options.clock.now();
     this.cost = new BlockCost();
     this.minItems = 1;
     this.firstItems = Math.min(FIRST_BLOCK_ITEMS, Math.ceil(items / FIRST_BLOCK_ITEMS));
@@ -159,8 +175,24 @@ export class LanePace implements ChildPace, TurnTaker {
   }
 
   private record(items: number, ms: number): void {
+    const { turns, clock } = this.options;
     this.cost.record(items, ms);
-    this.options.turns.cost.record(items, ms);
+    turns.cost.record(items, ms);
+    const itemsMs = ms - this.cost.fixedMs;
+    this.provenCost.record(items, itemsMs);
+    turns.provenCost.record(items, itemsMs);
+    if (items > 0 && itemsMs >= OVERRUN.blockMs) turns.overranAt = clock.now();
+  }
+
+  /** Without `--eager`, applications rely on one block per block time, so only evidence of a slow child splits one. */
+  private needsLimit(request: TurnRequest): boolean {
+    if (request.blockTimeMs === 0 || this.hasBacklog) return true;
+    const { turns, clock } = this.options;
+    const now = clock.now();
+    if (now - turns.overranAt < OVERRUN.limitsForMs) return true;
+    if (now - (this.granted[0]?.proposedAt ?? now) >= LATE_BLOCK_MS) return true;
+    const itemMs = this.provenCost.itemMs ?? turns.provenCost.itemMs ?? 0;
+    return request.queued() * itemMs > this.computeBudgetMs(request);
   }
 
   private reschedule(): void {
@@ -171,7 +203,9 @@ export class LanePace implements ChildPace, TurnTaker {
   /** Returns the number of items that the turn is expected to take. */
   private endWait(maxItems: number): number {
     const { waiting } = this;
-    const items = Math.min(maxItems, waiting?.request.queued() ?? 0);
+    const queued = waiting?.request.queued() ?? 0;
+    const items = Math.min(maxItems, queued);
+    this.hasBacklog = this.isLimited && items < queued;
     this.waiting = undefined;
     this.options.turns.remove(this);
     if (items > 0) this.granted.push({ height: Infinity, items, proposedAt: Infinity });
