@@ -7,14 +7,20 @@ import { HttpError } from '../../routing/envelope.js';
 
 const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
 
+/** Reading a certificate is too expensive for every request. */
+const certifiedSockets = new WeakSet<TLSSocket>();
+
 export function requireCertificate({ raw }: FastifyRequest): void {
-  const { authorized, authorizationError } = raw.socket as TLSSocket;
-  if (authorized) return;
+  const socket = raw.socket as TLSSocket;
+  if (certifiedSockets.has(socket)) return;
+  const { authorized, authorizationError } = socket;
+  // Node.js also reports a resumed TLS 1.3 session as authorized if that session never had a certificate.
+  if (authorized && !socket.destroyed && 'raw' in socket.getPeerCertificate()) return void certifiedSockets.add(socket);
   throw new HttpError({
     status: 403,
     code: 'CERTIFICATE_NEEDED',
     message: "a client certificate signed by this server's CA is required",
-    why: `the client presented no valid certificate: ${String(authorizationError)}`,
+    why: `the client presented no valid certificate: ${authorized ? 'its TLS session has none' : String(authorizationError)}`,
     next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
     retryable: false,
   });
