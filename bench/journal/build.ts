@@ -1,11 +1,12 @@
 // Any build of seq as a product: three servers, two sequencers with --eager, and by default today's client.
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { httpCall } from '../../src/core/base/http-call.js';
 import { placementOrder } from '../../src/core/fleet/placement.js';
 import * as currentLibrary from '../../src/index.js';
 import { freePorts } from '../../src/lab/free-port.js';
@@ -46,6 +47,8 @@ export interface BuildOptions {
   /** Of `seq run`, instead of `--eager` and a long lease. */
   flags?: string[];
   blockTime?: string;
+  /** PEM files with which the sequencers of one lane serve TLS. The benchmark then brings its own callers. */
+  tls?: { ca: string; cert: string; key: string };
 }
 
 /** The leader to which a caller connects. */
@@ -71,7 +74,7 @@ async function waitForPlacement(lanes: string[], urls: string[]): Promise<Target
 
 export async function startBuild(options: BuildOptions): Promise<Build> {
   const { name, bin, node = process.execPath, lanes = 0, flags = ['--eager', '--ttl', '6s'] } = options;
-  const { processes = lanes > 0 ? 1 : 2, persist = 'none', library, blockTime = '1s' } = options;
+  const { processes = lanes > 0 ? 1 : 2, persist = 'none', library, blockTime = '1s', tls } = options;
   const { SequencerClient } =
     library === undefined ? currentLibrary : ((await import(pathToFileURL(library).href)) as typeof currentLibrary);
   const servers = await Servers.start(3, persist);
@@ -90,13 +93,18 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
   const names = Array.from({ length: lanes }, (_, at) => `lane-${at}`);
   await command('cluster', 'init');
   if (lanes > 0) await command('lane', 'add', ...names);
-  const urls = (await freePorts(processes)).map((port) => `http://127.0.0.1:${port}`);
+  const urls = (await freePorts(processes)).map((port) => `${tls ? 'https' : 'http'}://127.0.0.1:${port}`);
+  const probe = { tls: tls && { ca: readFileSync(tls.ca) }, limitMs: 5000, connectMs: 5000, maxReplyBytes: 2 ** 20 };
   for (const [at, url] of urls.entries()) {
     const own = ['--id', `seq-${at}`, '--store', join(home, `store-${at}`), '--http', new URL(url).host];
     own.push('--block-time', blockTime, ...(lanes > 0 ? ['--lanes', '*'] : []));
+    if (tls) own.push('--http-ca', tls.ca, '--http-cert', tls.cert, '--http-key', tls.key);
     sequencers.push(spawn(node, [bin, 'run', ...own, ...flags], { env, stdio: 'ignore' }));
     // The first one leads before the second one starts.
-    const isUp = async () => (await fetch(url + (at === 0 ? '/leader' : '/readyz')).catch(() => {}))?.ok || undefined;
+    const isUp = async () => {
+      const answer = await httpCall({ ...probe, url, path: at === 0 ? '/leader' : '/readyz' });
+      return (answer.outcome === 'answered' && answer.status === 200) || undefined;
+    };
     await waitUntil({ what: `${name} to start`, timeoutMs: 60_000, everyMs: 100 }, isUp);
   }
   const targets: Target[] = lanes > 0 ? await waitForPlacement(names, urls) : [{ url: urls[0]! }];

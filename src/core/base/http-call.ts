@@ -23,6 +23,8 @@ export interface HttpCall extends HttpRequest {
    * a body long before it has arrived: allow for that with `transferMs`.
    */
   sliding?: boolean;
+  /** On a kept connection, the timeout for the first response, which may be `100 Continue`. A firewall may drop one. */
+  reusedMs?: number;
   onStep?: (step: CallStep) => void;
   maxReplyBytes: number;
   /** Keeps connections between calls. Without it, every call opens a new connection. */
@@ -81,11 +83,13 @@ export class HttpExchange implements Borrower, RequestListener {
   #endpoint!: Endpoint;
   #requestHead = '';
   #connection: Connection | undefined;
+  /** Runs until a new connection is established, or a kept one has responded. */
   #connectTimer: NodeJS.Timeout | undefined;
   #answerTimer: NodeJS.Timeout | undefined;
   #steps = 0;
   #isConnected = false;
   #isReused = false;
+  #hasResponded = false;
   #responseHead: ResponseHead | undefined;
   readonly #chunks: Buffer[] = [];
   #receivedBytes = 0;
@@ -108,7 +112,7 @@ export class HttpExchange implements Borrower, RequestListener {
 
   /** The timeouts begin here, because the wait behind this process's other calls is not the host's fault. */
   onConnection(connection: Connection): void {
-    const { limitMs, connectMs, body } = this.call;
+    const { limitMs, connectMs, reusedMs, body } = this.call;
     const { host } = this.#endpoint;
     this.#connection = connection;
     connection.send(this.#requestHead, body, this);
@@ -117,6 +121,11 @@ export class HttpExchange implements Borrower, RequestListener {
       () => this.#onTimeout(`${host} did not answer within ${limitMs} ms`, () => false),
       limitMs,
     );
+    if (this.#isReused && reusedMs !== undefined)
+      this.#connectTimer = setTimeout(
+        () => this.#onTimeout(`no data arrived from ${host} for ${reusedMs} ms`, () => this.#hasResponded),
+        reusedMs,
+      );
     if (this.#isConnected) return;
     this.#connectTimer = setTimeout(
       () => this.#onTimeout(`connecting to ${host} took longer than ${connectMs} ms`, () => this.#isConnected),
@@ -132,11 +141,12 @@ export class HttpExchange implements Borrower, RequestListener {
     if (this.isSettled) return;
     this.#isReused ||= step === 'reused';
     this.#isConnected ||= step !== 'connecting';
+    this.#hasResponded ||= step === 'continued' || step === 'received';
     this.call.onStep?.(step);
     if (!this.call.sliding) return;
     this.#steps += 1;
     this.#answerTimer?.refresh();
-    if (!this.#isConnected) this.#connectTimer?.refresh();
+    if (this.#isReused ? !this.#hasResponded : !this.#isConnected) this.#connectTimer?.refresh();
   }
 
   onContinue(): void {

@@ -2,18 +2,12 @@
 // nothing before it has reported `connected`. Timeouts belong to its users.
 // docs/decisions/0020-http-client-on-sockets.md explains why it uses neither node:http nor undici.
 import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
 import { MalformedResponse, ResponseParser, type ResponseListener } from './http-parser.js';
 import type { Endpoint } from './http-request.js';
 import { resolver } from './resolver.js';
+import { connectTls, type ClientTls } from './tls-connect.js';
 
-/** How a server over TLS is trusted, and what is shown to one that asks for a certificate. All of it is PEM. */
-export interface ClientTls {
-  /** The authority of a server whose certificate no known authority has signed. */
-  ca?: string | Buffer;
-  cert?: string | Buffer;
-  key?: string | Buffer;
-}
+export type { ClientTls };
 
 /** A call begins with `reused`, or with `connecting` (once for each of its stages) and `connected`. */
 export type CallStep = 'reused' | 'connecting' | 'connected' | 'sent' | 'continued' | 'received';
@@ -61,7 +55,7 @@ export class Connection {
   ) {
     const options = { host, port, lookup: resolver.lookup };
     const servername = isIP(host) === 0 ? host : undefined;
-    const socket = (this.socket = isSecure ? connectTls({ ...options, servername, ...tls }) : connect(options));
+    const socket = (this.socket = isSecure ? connectTls({ ...options, servername }, tls) : connect(options));
     socket.once('lookup', () => this.#active?.listener.onStep('connecting'));
     socket.once('connect', () => {
       socket.setNoDelay(true);

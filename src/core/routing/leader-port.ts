@@ -18,6 +18,8 @@ interface LeaderRequest {
 export interface ForwardRequest extends LeaderRequest {
   body: Buffer;
   headers: Record<string, string>;
+  /** The request is safe to repeat, so it may use a keep-alive connection, on which "not sent" cannot be proved. */
+  isPooled: boolean;
   /** Called once the leader may have received a part of the request. */
   onConnected(): void;
 }

@@ -6,7 +6,7 @@ import type { Answered, HttpAnswer } from '../base/http-answer.js';
 import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { readForwarded } from './forwarded-answer.js';
-import type { LeaderPort } from './leader-port.js';
+import type { ForwardRequest, LeaderPort } from './leader-port.js';
 
 export interface RoutingOptions {
   api: SequencerApi;
@@ -149,7 +149,8 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       continue;
     }
     if (taker?.leader && !skips(passed, taker, clock.now())) {
-      const answer = await passOn(submission, taker.leader, options, endAt - clock.now());
+      const isPooled = keyed && mayBeIn === '';
+      const answer = await passOn(submission, taker.leader, options, { timeoutMs: endAt - clock.now(), isPooled });
       if (answer.outcome === 'answered') {
         const read = readForwarded(answer, taker.leader, items.length);
         const why = read.outcome === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
@@ -165,6 +166,8 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
       } else if (answer.outcome === 'unknown') {
         if (!keyed || submission.caller.signal.aborted) throw new HttpError(outcomeUnknown(answer.why, keyed));
         mayBeIn = answer.why;
+        // A keep-alive connection may have died while the leader is well, so a new one is tried at once.
+        if (isPooled && clock.now() < endAt) continue;
       } else {
         refusal = unavailable('NO_LEADER', `the leader ${taker.leader.id} could not be reached`, answer.why, 500);
       }
@@ -268,7 +271,7 @@ async function passOn(
   submission: Submission,
   leader: { id: string; url: string },
   options: RoutingOptions,
-  limitMs: number,
+  { timeoutMs, isPooled }: Pick<ForwardRequest, 'timeoutMs' | 'isPooled'>,
 ): Promise<HttpAnswer> {
   const { api, clock, leaders } = options;
   const { body, headers, items } = submission;
@@ -296,7 +299,8 @@ async function passOn(
       chain: `${cluster}/${lane}`,
       body,
       headers,
-      timeoutMs: limitMs,
+      timeoutMs,
+      isPooled,
       signal: broken.signal,
       onConnected: () => void (isConnected = true),
     });

@@ -1,5 +1,5 @@
-// Implements LeaderPort over HTTP. Each forwarded submission has its own connection, so that "not sent" is certain.
-// Requests for the head change nothing, so they share keep-alive connections.
+// Implements LeaderPort over HTTP. Requests that are safe to repeat share keep-alive connections. Any other submission
+// has its own connection, so that "not sent" is certain.
 import { limitsByOrigin } from '../../base/growing-limit.js';
 import type { HttpAnswer } from '../../base/http-answer.js';
 import { transferMs } from '../../base/http-call.js';
@@ -12,9 +12,13 @@ import { HOP_HEADER, type ForwardRequest, type HeadRequest, type LeaderPort } fr
 const HEAD_CONNECTIONS = 64;
 /** The minimum timeout on a keep-alive connection. A longer silence suggests that a firewall has dropped it. */
 const MIN_KEEP_ALIVE_TIMEOUT_MS = 1000;
+const EXPECTATION_FAILED = 417;
 
 export class HttpLeaders implements LeaderPort {
-  private readonly agents = new Agents({}, HEAD_CONNECTIONS);
+  private readonly headPool = new Agents({}, HEAD_CONNECTIONS);
+  /** The callers' own connections bound it. A limit here would make one lane wait for the blocks of another. */
+  private readonly submitPool = new Agents({}, Infinity);
+  private readonly keepAliveTimeoutOf = limitsByOrigin(MIN_KEEP_ALIVE_TIMEOUT_MS);
   private readonly connectTimeoutOf;
 
   /** `access` is called for each request, so that a rotated token or certificate is used at once. */
@@ -25,7 +29,10 @@ export class HttpLeaders implements LeaderPort {
     this.connectTimeoutOf = limitsByOrigin(minConnectMs);
   }
 
-  async forward({ url, chain, body, headers, timeoutMs, signal, onConnected }: ForwardRequest): Promise<HttpAnswer> {
+  async forward(request: ForwardRequest): Promise<HttpAnswer> {
+    const { url, chain, body, headers, timeoutMs, signal, isPooled } = request;
+    const keepAliveTimeout = this.keepAliveTimeoutOf(url);
+    const reusedMs = keepAliveTimeout.ms;
     const connectTimeout = this.connectTimeoutOf(url);
     const connectMs = connectTimeout.ms;
     const beganAt = performance.now();
@@ -35,7 +42,10 @@ export class HttpLeaders implements LeaderPort {
       url,
       query: { chain },
       body,
-      headers: { ...headers, [HOP_HEADER]: '1' },
+      // `100 Continue` shows that the connection is alive, long before the block is committed.
+      headers: { ...headers, [HOP_HEADER]: '1', ...(isPooled && { expect: '100-continue' }) },
+      agents: isPooled ? this.submitPool : undefined,
+      reusedMs,
       timeoutMs: timeoutMs + transferMs(body.length),
       connectMs,
       sliding: true,
@@ -43,50 +53,43 @@ export class HttpLeaders implements LeaderPort {
       onStep(step) {
         if (step === 'connecting' || isConnected) return;
         isConnected = true;
-        onConnected();
+        request.onConnected();
       },
     });
-    if (answer.outcome === 'answered') connectTimeout.answeredAfter(performance.now() - beganAt);
-    else if (answer.timedOut && !isConnected) connectTimeout.missed(connectMs);
-    return answer;
+    if (answer.outcome !== 'answered') {
+      if (answer.timedOut && isConnected) keepAliveTimeout.missed(reusedMs);
+      else if (answer.timedOut) connectTimeout.missed(connectMs);
+      return answer;
+    }
+    for (const timeout of [connectTimeout, keepAliveTimeout]) timeout.answeredAfter(performance.now() - beganAt);
+    // A proxy in front of the leader has refused the Expect header.
+    return isPooled && answer.status === EXPECTATION_FAILED ? this.forward({ ...request, isPooled: false }) : answer;
   }
 
   async head({ url, chain, timeoutMs, previousMs, signal }: HeadRequest): Promise<HttpAnswer> {
     const connectTimeout = this.connectTimeoutOf(url);
     const connectMs = connectTimeout.ms;
     const beganAt = performance.now();
-    const cancel = new AbortController();
-    const onAbort = (): void => cancel.abort(signal.reason);
-    signal.addEventListener('abort', onAbort, { once: true });
-    const keepAliveMs = Math.max(MIN_KEEP_ALIVE_TIMEOUT_MS, 2 * previousMs);
-    let keepAliveTimer: NodeJS.Timeout | undefined;
-    const dropConnections = (): void => {
-      this.agents.dropIdle();
-      cancel.abort(`no data arrived on the connection to the leader for ${Math.round(keepAliveMs)} ms`);
-    };
     const answer = await sendToRoute('getHead', {
       ...this.access(),
       url,
       // The reader waits for its own store anyway.
       query: { synced: false, chain },
       headers: { [HOP_HEADER]: '1' },
-      agents: this.agents,
-      signal: cancel.signal,
-      onStep(step) {
-        if (step === 'reused') keepAliveTimer = setTimeout(dropConnections, keepAliveMs);
-      },
+      agents: this.headPool,
+      signal,
+      reusedMs: Math.max(MIN_KEEP_ALIVE_TIMEOUT_MS, Math.ceil(2 * previousMs)),
       timeoutMs: Math.max(timeoutMs, connectMs),
       connectMs,
       sliding: true,
     });
-    signal.removeEventListener('abort', onAbort);
-    clearTimeout(keepAliveTimer);
     if (answer.outcome === 'answered') connectTimeout.answeredAfter(performance.now() - beganAt);
     else if (answer.timedOut) connectTimeout.missed(connectMs);
     return answer;
   }
 
   close(): void {
-    this.agents.close();
+    this.headPool.close();
+    this.submitPool.close();
   }
 }

@@ -24,6 +24,7 @@ import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { feedRoutes } from './feed-routes.js';
 import { FeedSlots } from './feed-slots.js';
+import { FollowerConnections } from './follower-connections.js';
 import { LargeBlocks } from './large-blocks.js';
 import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
 import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies } from './load.js';
@@ -138,7 +139,7 @@ export interface HttpServer {
   readonly port: number;
   /** The address of health and metrics alone. '' when there is none. */
   readonly adminUrl: string;
-  /** New connections get this certificate. Open ones go on. */
+  /** New connections get this certificate. Open ones go on, except those of followers. */
   useCertificate(tls: ServerTls): void;
   /** Call it with every SeqEvent of the engine. It feeds the counters of /metrics. */
   observe(event: SeqEvent, lane?: string): void;
@@ -175,6 +176,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
   const app = createApp(options, access, bounds, true);
+  const followers = new FollowerConnections(app.server);
+  closing.signal.addEventListener('abort', () => followers.closeAll());
   const rest = new Rest();
   const pace = new Pace(READING_SLICE_MS, rest);
   paceCostlyRoutes(app, pace);
@@ -273,6 +276,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       useCertificate(tls) {
         for (const one of apps)
           if (one.server instanceof TlsServer) one.server.setSecureContext(secureContext(tls, one === app));
+        followers.closeAll();
       },
       observe: (event, lane) => metrics.observe(event, lane),
       callers: () => ({ submissions: submissions.shares.total, readers: feeds.open }),

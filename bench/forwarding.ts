@@ -1,0 +1,71 @@
+// What does it cost that a load balancer sends a request to a follower? Measures the CPU time of both sequencers for
+// one-item requests over TLS, in alternating rounds at the leader and at the follower.
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { Agents } from '../src/core/base/http-pool.js';
+import { sendToRoute } from '../src/core/nodes/call-route.js';
+import { makeCertificates } from '../test/support/certificates.js';
+import { DATA, nextKey } from './client/product.js';
+import { quantile } from './harness/statistics.js';
+import { atMost, type Bench, type Measuring } from './harness/words.js';
+import { startBuild, type Build } from './journal/build.js';
+import { exactCpuMs } from './support/process.js';
+import { SEQ } from './support/program.js';
+
+const CALLERS = 8;
+const ROUND_MS = 1000;
+const WARM_UP_ROUNDS = 2;
+
+async function compare(on: Measuring, { urls, pids }: Build, agents: Agents, kind: 'keyed' | 'keyless'): Promise<void> {
+  const cpuMs = (): number => pids.reduce((sum, pid) => sum + exactCpuMs(pid), 0);
+  const measureRequestMs = async (url: string): Promise<number> => {
+    const beforeMs = cpuMs();
+    const endAt = performance.now() + ROUND_MS;
+    let requests = 0;
+    const call = async (): Promise<void> => {
+      for (; performance.now() < endAt; requests++) {
+        const headers = kind === 'keyed' ? { 'idempotency-key': nextKey() } : undefined;
+        const answer = await sendToRoute('submit', { url, agents, headers, body: DATA, timeoutMs: 30_000 });
+        if (answer.outcome !== 'answered') throw new Error(answer.why);
+        if (answer.status !== 200) throw new Error(answer.body.toString());
+        if ('seq-leader' in answer.headers !== (url === urls[1])) throw new Error('the leader has changed');
+      }
+    };
+    await Promise.all(Array.from({ length: CALLERS }, call));
+    return (cpuMs() - beforeMs) / requests;
+  };
+  const rounds: { direct: number; forwarded: number; ratio: number }[] = [];
+  for (let round = -WARM_UP_ROUNDS; round < on.pick(7, 3); round++) {
+    const direct = await measureRequestMs(urls[0]!);
+    const forwarded = await measureRequestMs(urls[1]!);
+    if (round >= 0) rounds.push({ direct, forwarded, ratio: forwarded / direct });
+  }
+  const median = (field: keyof (typeof rounds)[0]): number =>
+    quantile(
+      rounds.map((round) => round[field]),
+      0.5,
+    );
+  const what = `CPU time per ${kind} request over TLS`;
+  for (const way of ['direct', 'forwarded'] as const)
+    on.figure({ what: `${what}, ${way}`, value: median(way), unit: 'ms' });
+  const goal = kind === 'keyed' ? atMost(2) : undefined;
+  on.figure({ what: `${what}, forwarded over direct`, value: median('ratio'), unit: '×', goal });
+}
+
+export const bench: Bench = {
+  title: 'forwarding from a follower to its leader',
+  limitS: 120,
+  async run(on) {
+    const directory = makeCertificates(['seq']);
+    process.once('exit', () => rmSync(directory, { recursive: true }));
+    const tls = { ca: join(directory, 'ca.crt'), cert: join(directory, 'seq.crt'), key: join(directory, 'seq.key') };
+    const agents = new Agents({ ca: readFileSync(tls.ca) }, CALLERS);
+    const build = await startBuild({ name: 'this build', bin: SEQ, tls });
+    try {
+      for (const kind of ['keyed', 'keyless'] as const) if (on.wants(kind)) await compare(on, build, agents, kind);
+    } finally {
+      agents.close();
+      await build.stop();
+    }
+  },
+};

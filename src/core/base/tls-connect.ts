@@ -1,0 +1,50 @@
+// Opens TLS connections cheaply. Parsed certificates and sessions are cached by the content of the certificates, so a
+// connection after a rotation starts with a full handshake.
+import { createHash } from 'node:crypto';
+import { connect, createSecureContext, type ConnectionOptions, type SecureContext, type TLSSocket } from 'node:tls';
+
+/** How a server over TLS is trusted, and what is shown to one that asks for a certificate. All of it is PEM. */
+export interface ClientTls {
+  /** The authority of a server whose certificate no known authority has signed. */
+  ca?: string | Buffer;
+  cert?: string | Buffer;
+  key?: string | Buffer;
+}
+
+interface CachedContext {
+  secureContext: SecureContext;
+  /** By host and port, because a resumed session skips the check of the server's name. */
+  sessions: Map<string, Buffer>;
+}
+
+const MAX_CONTEXTS = 16;
+const MAX_SESSIONS = 256;
+
+const contexts = new Map<string, CachedContext>();
+
+/** Throws for a certificate or key that cannot be used. */
+export function connectTls(options: ConnectionOptions, tls: ClientTls = {}): TLSSocket {
+  const { secureContext, sessions } = contextOf(tls);
+  const address = `${options.host} ${options.port}`;
+  const socket = connect({ ...options, secureContext, session: sessions.get(address) });
+  socket.on('session', (session: Buffer) => {
+    // Renewing a ticket from a resumed session would postpone the next check of the certificates for ever.
+    if (!socket.authorized || socket.isSessionReused()) return;
+    if (sessions.size >= MAX_SESSIONS) sessions.clear();
+    sessions.set(address, session);
+  });
+  socket.once('error', () => sessions.delete(address));
+  return socket;
+}
+
+function contextOf({ ca, cert, key }: ClientTls): CachedContext {
+  const hash = createHash('sha256');
+  for (const pem of [ca, cert, key]) hash.update(`${pem?.length}:`).update(pem ?? '');
+  const digest = hash.digest('base64');
+  const cached = contexts.get(digest);
+  if (cached) return cached;
+  const context: CachedContext = { secureContext: createSecureContext({ ca, cert, key }), sessions: new Map() };
+  if (contexts.size >= MAX_CONTEXTS) contexts.clear();
+  contexts.set(digest, context);
+  return context;
+}
