@@ -5,7 +5,7 @@ import type { FastifyRequest } from 'fastify';
 import { isLoopback } from '../../base/loopback.js';
 import { HttpError } from '../../routing/envelope.js';
 
-const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
+export const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
 
 /** Reading a certificate is too expensive for every request. */
 const certifiedSockets = new WeakSet<TLSSocket>();

@@ -382,7 +382,7 @@ export function pathsOf({ path, ofLane }: Route): string[] {
 const BY_PATH = new Map(ROUTES.flatMap((route) => pathsOf(route).map((path) => [`${route.method} ${path}`, route])));
 
 export function routeAt(method: string, path: string | undefined): Route | undefined {
-  return BY_PATH.get(`${method === 'HEAD' ? 'GET' : method} ${path}`);
+  return BY_PATH.get(`${method === 'HEAD' || method === 'OPTIONS' ? 'GET' : method} ${path}`);
 }
 
 /** The route that the router chose. The text of the URL decides nothing, because one path has many spellings. */

@@ -26,7 +26,7 @@ import { feedRoutes } from './feed-routes.js';
 import { FeedSlots } from './feed-slots.js';
 import { FollowerConnections } from './follower-connections.js';
 import { LargeBlocks } from './large-blocks.js';
-import { refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
+import { HEALTH_PROBES, refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
 import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies } from './load.js';
 import { openApiText } from './openapi/document.js';
 import { Pace, Rest } from './pace.js';
@@ -378,9 +378,11 @@ function createApp(
   limitSlowBodies(app.server, bounds.requestMs, (socket) =>
     refuseUnread(socket, id, { code: TIMED_OUT, message: 'timed out while receiving the request body' }),
   );
-  app.addHook('onRoute', ({ method, url }) => {
+  app.addHook('onRoute', ({ method, url, handler }) => {
     for (const one of [method].flat())
       if (routeAt(one, url) === undefined) throw new Error(`${one} ${url} is not in the table of routes.ts`);
+    // HAProxy's health checks use OPTIONS by default.
+    if (method === 'GET' && HEALTH_PROBES.has(url)) app.options(url, handler);
   });
   // Bodies stay streams: routes read them within their own bounds. An item is bytes, whatever its Content-Type says.
   app.removeAllContentTypeParsers();
