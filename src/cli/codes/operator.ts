@@ -367,10 +367,8 @@ export const OPERATOR = {
     ],
   },
   CLUSTER_MOVES: {
-    meaning:
-      'No repair plan could be made, because the nodes kept changing while they were read, although there is no ' +
-      'leader.',
-    causes: ['an election is in progress', 'a person or another program is writing to the nodes'],
+    meaning: 'No repair plan could be made, because the nodes kept changing while they were read.',
+    causes: ['an election or a re-admission is in progress', 'a person or another program is writing to the nodes'],
     todo: ['run `seq status` to see whether there is a leader now', 'then run the command again'],
   },
   CHOICE_NEEDED: {

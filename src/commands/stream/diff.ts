@@ -12,7 +12,7 @@ import { EXIT } from '../../core/base/errors.js';
 export default class StreamDiff extends SeqCommand {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
   static override description =
-    '--on selects one node or two. Each difference is read twice, so a block that is still being ' +
+    '--on selects one node or two. A block that is still being ' +
     'written is not reported. Heights that either side has trimmed are skipped. Stream entries that ' +
     'seq did not write are listed.';
   static override examples = [

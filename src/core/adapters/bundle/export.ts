@@ -11,7 +11,7 @@ import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import { summarize } from '../../inspect/view/model.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
-import { probeNodes } from '../../inspect/view/inspect.js';
+import { inspectWithProbes, probeNodes } from '../../inspect/view/inspect.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { heldRange, readChunks, type Chunk } from '../../inspect/stream/chunks.js';
 import type { MatrixOptions } from '../../inspect/stream/matrix.js';
@@ -70,7 +70,7 @@ export async function exportBundle(options: ExportOptions): Promise<Exported> {
     signal?.throwIfAborted();
   }
   const first = markForeign(await probeNodes(options), options.expectedCluster);
-  const second = markForeign(await probeNodes(options), options.expectedCluster);
+  const { probes: second } = await inspectWithProbes({ ...options, settle: true, maxWatchMs: 0 });
   await readMoved(options, before, second, wanted, counts);
   signal?.throwIfAborted();
   const view = summarize(second, options);

@@ -16,7 +16,7 @@ import { changeOf, requireExpectedOf, type NodeChange } from '../../nodes/change
 import type { ChangeOptions } from './operator-change.js';
 
 export async function readEpochs(options: InspectOptions): Promise<EpochView> {
-  const { view, probes } = await inspectWithProbes(options);
+  const { view, probes } = await inspectWithProbes({ ...options, settle: true });
   refuseNoAnswer(view);
   return epochsOf(view, probes);
 }

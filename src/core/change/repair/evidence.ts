@@ -1,9 +1,8 @@
 // Gathers the evidence for a repair plan: one probe of every node, their streams read in bounded pieces, and a second
-// probe. It only reads. Without a leader, nothing may change between the probes. With a leader, only what is found
-// twice counts, because a block that is being written is no divergence.
+// probe. It only reads. Without a leader, nothing may change between the probes. With a leader, the blocks that
+// are in flight are left out.
 import { seq } from '../../base/steps.js';
 import { familyOf } from '../../format/generation.js';
-import { pause } from '../../nodes/pause.js';
 import { genesisHash } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import type { Clock, NodePort } from '../../base/ports.js';
@@ -13,7 +12,7 @@ import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes, probeNodes } from '../../inspect/view/inspect.js';
 import { PackedChain, RepairScan, type Contest, type Scanned } from './scan.js';
-import { heldRange, readChunks } from '../../inspect/stream/chunks.js';
+import { heldRange, readChunks, settledRange } from '../../inspect/stream/chunks.js';
 import type { Archive } from '../../read/tail-archive.js';
 import { askStores, type StoreCopy } from './store-copies.js';
 
@@ -54,30 +53,20 @@ export interface EvidenceOptions {
 }
 
 const ATTEMPTS = 3;
-const SECOND_PROBE_MS = 250;
 
 export async function gatherEvidence(options: EvidenceOptions): Promise<RepairEvidence> {
-  for (let attempt = 1; ; attempt++) {
-    const first = await gatherOnce(options);
-    if (first === null) {
-      if (attempt < ATTEMPTS) continue;
-      throw new SeqError({
-        code: 'CLUSTER_MOVES',
-        message: `there is no leader, but the nodes changed during each of ${ATTEMPTS} attempts to read them`,
-        why: 'an election is in progress, or something else is writing to the nodes',
-        changed: 'nothing',
-        next: [seq('status')],
-        retryable: true,
-      });
-    }
-    if (first.view.leader === null || !anything(first)) return withStores(first, options);
-    await pause(options.clock, SECOND_PROBE_MS);
-    options.signal?.throwIfAborted();
-    const second = await gatherOnce(options);
-    if (second !== null && second.view.leader?.owner === first.view.leader.owner)
-      return withStores(inBoth(first, second), options);
-    if (attempt === ATTEMPTS && second !== null) return withStores(second, options);
+  for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
+    const evidence = await gatherOnce(options);
+    if (evidence !== null) return withStores(evidence, options);
   }
+  throw new SeqError({
+    code: 'CLUSTER_MOVES',
+    message: `the nodes changed during each of ${ATTEMPTS} attempts to read them`,
+    why: 'an election or a re-admission is in progress, or something else is writing to the nodes',
+    changed: 'nothing',
+    next: [seq('status')],
+    retryable: true,
+  });
 }
 
 /**
@@ -88,18 +77,19 @@ export function sequencerLeads({ leader, sequencers }: ClusterView): boolean {
   return leader !== null && (!leader.id.startsWith('repair.') || sequencers.some(({ id }) => id === leader.id));
 }
 
-/** Null when the nodes changed although nobody leads. */
+/** Null when the nodes changed although nobody leads, or when a node's stream was replaced during the read. */
 async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | null> {
   const { nodes, clock, limitMs } = options;
-  const { view, probes } = await inspectWithProbes(options);
+  const { view, probes } = await inspectWithProbes({ ...options, settle: true });
   refuseNoAnswer(view);
   const views = new Map(
     probes.flatMap((o): [string, NodeView][] => (o.reply.outcome === 'accepted' ? [[o.id, o.reply.value]] : [])),
   );
-  const held = heldRange(probes);
+  const leads = sequencerLeads(view);
+  const held = leads ? settledRange(view, probes) : heldRange(probes);
   const genesis = genesisHash(familyOf(view.cluster), options.lane);
   const from = held?.from ?? 1;
-  const to = sequencerLeads(view) ? Math.min(held?.to ?? 0, view.committed?.height ?? 0) : (held?.to ?? 0);
+  const to = leads ? Math.min(held?.to ?? 0, view.committed?.height ?? 0) : (held?.to ?? 0);
   const floors = [...views.values()].filter((one) => one.admission === 'admitted').map((one) => one.floor);
   const chain = new PackedChain(Math.max(0, Math.min(from - 1, ...floors)), Math.max(to, ...floors, 0));
   chain.set(0, genesis);
@@ -118,11 +108,11 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
       o.reply.outcome === 'accepted' ? [[o.id, o.reply.value]] : [],
     ),
   );
-  if (
-    view.leader === null &&
-    [...views].some(([id, before]) => later.has(id) && mark(before) !== mark(later.get(id) as NodeView))
-  )
-    return null;
+  const hasChanged = (before: NodeView, now = before): boolean =>
+    view.leader === null
+      ? mark(before) !== mark(now)
+      : before.admission === 'admitted' && before.incarnation !== now.incarnation;
+  if ([...views].some(([id, before]) => hasChanged(before, later.get(id)))) return null;
 
   const known =
     view.committed !== null && view.committed.hash !== null
@@ -139,8 +129,9 @@ async function gatherOnce(options: EvidenceOptions): Promise<RepairEvidence | nu
           ? 'its stream could not be read to the end'
           : '';
     const seen = why === '' ? now : null;
+    const keepsUp = leads && !view.nodes.find(({ id }) => id === o.id)?.lag;
     const lacks =
-      seen === null || seen.admission !== 'admitted'
+      keepsUp || seen === null || seen.admission !== 'admitted'
         ? 0
         : Math.max(0, top.height - (scanned.orphan === null ? seen.head : scanned.orphan.height - 1));
     // An orphan that was replaced during the read is no orphan any more.
@@ -182,33 +173,6 @@ function fillFloor(
   );
   const height = Math.max(0, ...sound.map((node) => (node.view as NodeView).floor));
   return { height, hash: chain.get(height) ?? genesis };
-}
-
-function anything(evidence: RepairEvidence): boolean {
-  return (
-    evidence.contests.length > 0 ||
-    evidence.nodes.some((node) => node.damaged > 0 || node.orphan !== null || node.lacks > 0)
-  );
-}
-
-/** Keeps only what both probes found, so that blocks under way do not count. */
-function inBoth(first: RepairEvidence, second: RepairEvidence): RepairEvidence {
-  const nodes = second.nodes.map((node): EvidenceNode => {
-    const before = first.nodes.find((one) => one.id === node.id) as EvidenceNode;
-    const damage = node.damage.filter((one) => before.damage.some((other) => other.height === one.height));
-    return {
-      ...node,
-      damage,
-      damaged: damage.length === 0 ? 0 : node.damaged,
-      orphan: before.orphan?.hash === node.orphan?.hash ? node.orphan : null,
-      // A leader fills nodes by itself. So a node is behind only if it lacks blocks committed at the first probe.
-      lacks: node.view !== null && node.view.head < first.top.height ? node.lacks : 0,
-    };
-  });
-  const contests = second.contests.filter((one) =>
-    first.contests.some((other) => other.height === one.height && other.kind === one.kind),
-  );
-  return { ...second, nodes, contests };
 }
 
 async function withStores(evidence: RepairEvidence, options: EvidenceOptions): Promise<RepairEvidence> {

@@ -524,7 +524,8 @@ function digestOf(evidence: RepairEvidence, plan: Omit<RepairPlan, 'digest'>): s
     node.id,
     node.why !== '',
     node.view === null ? '' : leads ? [node.view.admission, node.view.runId, node.view.incarnation] : mark(node.view),
-    node.damage,
+    // The lowest damaged heights change with every trim.
+    leads ? node.damaged > 0 : node.damage,
     node.orphan,
   ]);
   const steps = plan.steps.map((step) =>

@@ -71,7 +71,7 @@ export class PackedChain {
 export class RepairScan {
   readonly nodes = new Map<string, Scanned>();
   readonly contests: Contest[] = [];
-  /** Committed, and on no node that counts. */
+  /** Committed, not trimmed, and on no node that counts. */
   readonly nowhere: Height[] = [];
   top: { height: Height; hash: Hash } | null = null;
   /** Nodes that did not answer every piece. */
@@ -93,7 +93,7 @@ export class RepairScan {
       if (verdict.evidence !== null && verdict.hash !== null) {
         this.chain.set(height, verdict.hash);
         this.top = { height, hash: verdict.hash };
-        if (verdict.holders.length === 0 && verdict.verdict !== 'trimmed') this.nowhere.push(height);
+        if (verdict.holders.length === 0 && verdict.trimmed.length === 0) this.nowhere.push(height);
       }
       for (const bad of verdict.damaged) this.damage(bad.node, height, bad.why);
       for (const node of verdict.missing) this.damage(node, height, 'there is a hole', true);
@@ -122,7 +122,7 @@ export class RepairScan {
 
   private orphan(node: string, height: Height, { hash, epoch }: { hash: Hash; epoch: Epoch }, chunk: Chunk): void {
     const scanned = this.nodes.get(node) as Scanned;
-    if (this.views.get(node)?.head === height)
+    if (height >= (this.views.get(node) as NodeView).head)
       scanned.orphan = { height, hash, epoch, owner: ownerOf(chunk, node, height) };
     else this.damage(node, height, `block ${hash.slice(0, 8)} differs from the committed block`);
   }

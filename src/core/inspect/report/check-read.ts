@@ -1,6 +1,6 @@
 // Runs the checks over a set of lanes. They read every node, and the newest heights when the streams are checked. Each
 // check has one answer: that of its worst lane.
-import { heldRange, readChunks } from '../stream/chunks.js';
+import { readChunks, settledRange } from '../stream/chunks.js';
 import { rowsOf, type MatrixRow } from '../stream/matrix.js';
 import { readStrays } from '../stream/strays.js';
 import type { LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
@@ -78,7 +78,7 @@ async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): P
   const { checks, depth, limits } = request;
   const reading = { ...set.options, nodes, probes };
   const rows: MatrixRow[] = [];
-  const held = heldRange(probes);
+  const held = settledRange(view, probes);
   if (checks.includes('stream') && held !== null) {
     const from = Math.max(held.from, held.to - depth + 1);
     for await (const chunk of readChunks({ ...reading, from, to: held.to, newestFirst: false }))

@@ -3,14 +3,17 @@
 // memory does not grow with the streams, nor, beyond one piece, with the size of blocks. A piece that does not come in
 // time may only be too large, so it is asked for again in smaller pieces. The last try is a single height, with the
 // time that the largest block takes. A node that misses that, too, is not waited for again.
+// The chain moves on meanwhile, so each read is reconciled with the probe that came before it.
 import { MAX_BLOCK_BYTES } from '../../base/config.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { shownBy } from '../../protocol/copies.js';
 import type { NodeLedger } from '../../protocol/ledger.js';
-import type { Entry, Height, NodeView } from '../../protocol/types.js';
+import type { EntriesRead, Entry, Height, NodeView } from '../../protocol/types.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { membershipOf } from '../../nodes/membership.js';
 import { bounded } from '../../nodes/ask-all.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import { settledHeight } from '../view/in-flight.js';
 
 /** Payload bytes of one piece on one node. */
 const PIECE_BYTES = 4 * 1024 * 1024;
@@ -85,13 +88,19 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
           (read.outcome === 'unknown' ? late : refused).push(node.id);
           return { id: node.id, answered: false };
         }
+        const facts = startsLate(read.value, view, range) ? await withCurrentFloor(node, view, options) : view;
+        if (facts === null) {
+          late.push(node.id);
+          return { id: node.id, answered: false };
+        }
+        views.set(node.id, facts);
         entries.set(node.id, read.value.entries);
         return {
           id: node.id,
           answered: true,
           admitted: view.admission === 'admitted' && read.incarnation === view.incarnation,
-          facts: view,
-          entries: read.value.entries,
+          facts,
+          entries: withProbedHeadEpoch(read.value.entries, view),
           damaged: read.value.damaged,
           covers: range,
           shown: configuration && shownBy(view),
@@ -142,9 +151,45 @@ export async function* readChunks(options: ChunkOptions): AsyncGenerator<Chunk> 
   }
 }
 
+/** Whether the read lacks the lowest height of the range that the node had not trimmed when it was probed. */
+function startsLate({ entries }: EntriesRead, { floor }: NodeView, range: { from: Height; to: Height }): boolean {
+  return floor < range.to && (entries[0]?.height ?? Infinity) > Math.max(range.from, floor + 1);
+}
+
+/** Only a floor from after the read tells trimmed blocks from lost ones. Null if the node does not respond. */
+async function withCurrentFloor(
+  node: NodePort,
+  view: NodeView,
+  { limitMs, clock }: ChunkOptions,
+): Promise<NodeView | null> {
+  const timeoutMs = limitMs + PIECE_MS;
+  const reply = await bounded(node.call({ script: 'inspect', brief: true }, timeoutMs), timeoutMs, clock);
+  if (reply.outcome !== 'accepted') return null;
+  const { incarnation, floor, floorHash } = reply.value;
+  return incarnation === view.incarnation && floor > view.floor ? { ...view, floor, floorHash } : view;
+}
+
+/**
+ * A new leader writes the head again under its own epoch, one node after the other, and copies of different epochs do
+ * not add up. The copies that the probe saw still prove the block.
+ */
+function withProbedHeadEpoch(entries: readonly Entry[], { head, headHash, headEpoch }: NodeView): Entry[] {
+  return entries.map((entry) =>
+    entry.height === head && entry.hash === headHash && entry.epoch > headEpoch
+      ? { ...entry, epoch: headEpoch }
+      : entry,
+  );
+}
+
 /** A node of another cluster has its own heights. They mean nothing here. */
 function isOurs(view: NodeView): boolean {
   return view.admission !== 'foreign' && view.admission !== 'pristine';
+}
+
+/** The heights at which the nodes can be compared: all that they hold, without the blocks that are in flight. */
+export function settledRange(view: ClusterView, probes: readonly NodeProbe[]): { from: Height; to: Height } | null {
+  const held = heldRange(probes);
+  return held && { from: held.from, to: Math.min(held.to, settledHeight(view)) };
 }
 
 /** Lowest and highest height that any of these nodes holds. null when they hold none. */

@@ -1,12 +1,10 @@
 // Compares a node with the committed chain, or two nodes with each other (docs/PROTOCOL.md section 9). A diff of two
-// nodes compares (height, hash). Streams change while they are read, so a difference is reported only when a second
-// probe shows it, too.
-import { pause } from '../../nodes/pause.js';
+// nodes compares (height, hash).
 import type { Hash, Height } from '../../protocol/types.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { inspectWithProbes } from '../view/inspect.js';
-import { heldRange, readChunks } from './chunks.js';
+import { readChunks, settledRange } from './chunks.js';
 import { readStrays, type Strays } from './strays.js';
 import { rowsOf, type MatrixCell, type MatrixOptions, type MatrixRow } from './matrix.js';
 
@@ -45,26 +43,11 @@ export interface Diff {
   strays: Strays;
 }
 
-const SECOND_PROBE_MS = 200;
-
 export async function diffStreams(options: DiffOptions): Promise<Diff> {
-  const first = await diffOnce(options);
-  if (first.total === 0 || first.range === null) return first;
-  // A block may be under way, or the retained range may have moved. A difference after a short wait is real.
-  await pause(options.clock, SECOND_PROBE_MS);
-  options.signal?.throwIfAborted();
-  const lowest = Math.min(...first.differences.map((one) => one.height));
-  const to =
-    first.total > first.differences.length ? first.range.to : Math.max(...first.differences.map((one) => one.height));
-  const again = await diffOnce({ ...options, from: lowest, to });
-  return { ...again, range: first.range, compared: first.compared };
-}
-
-async function diffOnce(options: DiffOptions): Promise<Diff> {
   const { on, nodes, limit } = options;
-  const { view, probes } = await inspectWithProbes(options);
+  const { view, probes } = await inspectWithProbes({ ...options, settle: true });
   refuseNoAnswer(view);
-  const held = heldRange(probes);
+  const held = settledRange(view, probes);
   const top = on.length === 1 ? Math.min(held?.to ?? 0, view.committed?.height ?? 0) : (held?.to ?? 0);
   const floors = view.nodes.filter((n) => on.includes(n.id) && n.floor !== null).map((n) => n.floor as number);
   const from = Math.max(
@@ -94,6 +77,7 @@ async function diffOnce(options: DiffOptions): Promise<Diff> {
     }
     options.progress(chunk.to - from + 1, to - from + 1);
   }
+  options.signal?.throwIfAborted();
   return { view, range: { from, to }, compared, differences, total, untold, strays };
 }
 
@@ -118,6 +102,12 @@ function againstCommitted(row: MatrixRow, node: string): Difference | null {
 function againstEachOther(row: MatrixRow, one: string, other: string): Difference | null {
   const a = cellOf(row, one);
   const b = cellOf(row, other);
+  if (a.mark === '-' || b.mark === '-') {
+    // A block that was trimmed during the read cannot be compared, but it was committed.
+    const behind = [a, b].find(({ mark }) => mark === '.');
+    if (behind) return { height: row.height, kind: 'lacks', node: behind.node, has: null, wanted: row.hash };
+    if (a.mark !== '?' && b.mark !== '?') return null;
+  }
   if (a.mark !== '!' && b.mark !== '!' && a.hash === b.hash && a.mark !== '?' && b.mark !== '?') return null;
   const odd = a.mark === '!' || a.mark === '?' || (a.hash === null && b.hash !== null) ? a : b;
   const rest = odd === a ? b : a;

@@ -12,7 +12,7 @@ import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
 import { count } from '../view/words.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes } from '../view/inspect.js';
-import { heldRange, readChunks, type Chunk } from './chunks.js';
+import { readChunks, settledRange, type Chunk } from './chunks.js';
 import { findFirstDamage } from './first-damage.js';
 import { firstDivergence, streamFindings, type Divergence } from './stream-findings.js';
 import { readStrays, straysText, type Stray, type Strays } from './strays.js';
@@ -83,9 +83,9 @@ export interface Matrix {
 }
 
 export async function openMatrix(options: MatrixOptions, wish: MatrixRange): Promise<Matrix> {
-  const { view, probes } = await inspectWithProbes(options);
+  const { view, probes } = await inspectWithProbes({ ...options, settle: true });
   refuseNoAnswer(view);
-  const held = heldRange(probes);
+  const held = settledRange(view, probes);
   const to = held === null ? 0 : Math.min(wish.to ?? held.to, held.to);
   const from = held === null ? 1 : Math.max(wish.from ?? 1, held.from, to - wish.limit + 1);
   const range = held === null || from > to ? null : { from, to };

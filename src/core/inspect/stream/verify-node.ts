@@ -32,6 +32,7 @@ export class NodeProof {
   entries = 0;
   /** The lowest height with a violation. A hole counts from its lower end. */
   firstFaultyHeight: Height | null = null;
+  private floor: Height = 0;
   private last: Entry | null = null;
   private highestEpoch: Entry | null = null;
   private lowestRead: Height | null = null;
@@ -51,7 +52,18 @@ export class NodeProof {
     }
   }
 
-  take(entries: readonly Entry[], damaged: readonly DamagedEntry[], range: { from: Height; to: Height }): void {
+  /** `floor`: how far the node had trimmed when these entries were read. */
+  take(
+    entries: readonly Entry[],
+    damaged: readonly DamagedEntry[],
+    range: { from: Height; to: Height },
+    floor = this.view.floor,
+  ): void {
+    this.floor = floor;
+    const { last } = this;
+    // A new leader may have superseded the head since the previous chunk.
+    if (last !== null && last.height >= this.view.head)
+      this.last = entries.find(({ height, epoch }) => height === last.height && epoch > last.epoch) ?? last;
     for (const bad of damaged) {
       if (bad.height === null || bad.height < range.from || bad.height > range.to) continue;
       this.damagedAt.add(bad.height);
@@ -67,7 +79,10 @@ export class NodeProof {
   finish(later: NodeView | null): Violation[] {
     const { view, last, highestEpoch } = this;
     const fence = Math.max(view.epoch, later?.epoch ?? 0);
-    if (highestEpoch !== null && highestEpoch.epoch > fence) {
+    // Without a later probe, the node's epoch is unknown for entries that were written during the read.
+    const mayBeNewer = (entry: Entry): boolean =>
+      later === null && entry.height >= view.head && entry.epoch > view.headEpoch;
+    if (highestEpoch !== null && highestEpoch.epoch > fence && !mayBeNewer(highestEpoch)) {
       this.found(
         highestEpoch.height,
         'EPOCH_ABOVE_FENCE',
@@ -82,7 +97,7 @@ export class NodeProof {
           `${last.hash.slice(0, 16)}`,
       );
     }
-    const floor = Math.max(view.floor, later?.floor ?? 0);
+    const floor = Math.max(view.floor, this.floor, later?.floor ?? 0);
     return this.violations.filter((one) => one.height === null || one.height > floor);
   }
 

@@ -35,7 +35,7 @@ export interface Verified {
 export async function verifyStreams(options: VerifyOptions): Promise<Verified> {
   const { nodes, signal, only } = options;
   const chosen = only === undefined ? nodes : nodes.filter((node) => only.has(node.id));
-  const { view, probes } = await inspectWithProbes(options);
+  const { view, probes } = await inspectWithProbes({ ...options, settle: true });
   refuseNoAnswer(view);
   const held = heldRange(probes, only);
   const range =
@@ -54,7 +54,7 @@ export async function verifyStreams(options: VerifyOptions): Promise<Verified> {
       for (const ledger of chunk.ledgers) {
         const proof = proofs.get(ledger.id);
         if (!ledger.answered) unread.add(ledger.id);
-        else proof?.take(chunk.entries.get(ledger.id) ?? [], ledger.damaged, chunk);
+        else proof?.take(chunk.entries.get(ledger.id) ?? [], ledger.damaged, chunk, ledger.facts?.floor);
       }
       for (const verdict of readLedger(chunk.ledgers, view.configured, { from: chunk.from, to: chunk.to })) {
         if (verdict.verdict !== 'conflict') continue;

@@ -9,6 +9,7 @@ import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { StartCommands } from '../view/cluster-view.js';
+import { mayBeInFlight } from '../view/in-flight.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
@@ -66,6 +67,8 @@ export class LaneReader {
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private roster: Promise<Posts> | undefined;
+  /** A fault has outlasted its grace period in this reading. It may affect all lanes, which cannot all be waited for. */
+  private hasLastingFault = false;
   private cluster: string;
   private unlisted = { names: [] as string[], separate: [] as string[], nextAt: -Infinity };
 
@@ -180,6 +183,7 @@ export class LaneReader {
   each<R>(entries: readonly LaneEntry[], take: (lane: ListedLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
     this.infos.clear();
     this.roster = undefined;
+    this.hasLastingFault = false;
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
       const lane = await this.read(entry);
@@ -208,12 +212,14 @@ export class LaneReader {
     const { view, probes } = await inspectWithProbes({
       expectedCluster,
       brief: true,
+      settle: !this.hasLastingFault,
       infoOf,
       isListed,
       ...(isListed && { readSharedRoster: this.readRoster }),
       ...options,
       nodes,
     });
+    this.hasLastingFault ||= mayBeInFlight(view);
     for (const judged of [view, ...view.findings, ...(view.serviceFindings ?? []), ...view.notices])
       judged.next = this.stepsOf(entry.name, judged.next);
     return { name: entry.name, entry, isListed, nodes, view, probes };

@@ -1,6 +1,6 @@
 // Probes every node and computes the state of the cluster (docs/PROTOCOL.md section 9). It asks all nodes in parallel,
 // each with its own deadline. A node that misses the deadline gets a second try. Heads differ for a moment while a
-// block is written. A second probe, shortly after, tells such a moment from a real problem.
+// block is written. Later probes tell such a moment from a real problem.
 import { bounded } from '../../nodes/ask-all.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
@@ -17,6 +17,7 @@ import { membershipOf } from '../../nodes/membership.js';
 import { findDistantLeader, hasCommittedSince } from './distant-leader.js';
 import { fleetFacts } from './fleet-facts.js';
 import { findForks, hasDivergence } from './forks.js';
+import { gracePeriodMs, mayBeInFlight } from './in-flight.js';
 import { summarize } from './model.js';
 import { otherAtHead } from './node-row.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
@@ -28,6 +29,7 @@ import { isLate, lateAgain } from '../../protocol/no-answer.js';
 /** Two blocks at the default block time, with some slack. */
 const MAX_WATCH_MS = 2500;
 const WATCH_POLL_MS = 100;
+const MIN_SETTLE_POLL_MS = 15;
 
 export interface InspectOptions extends SummarizeOptions {
   nodes: readonly NodePort[];
@@ -40,6 +42,8 @@ export interface InspectOptions extends SummarizeOptions {
   maxWatchMs?: number;
   /** Always probes twice. The second round trip is measured on open connections, without the handshake. */
   twice?: boolean;
+  /** Gives writes and handovers that are in flight a grace period before it reports them. Defaults to `twice`. */
+  settle?: boolean;
   /** Leaves out what the servers say of themselves (INFO): one of many lanes on the same servers. */
   brief?: boolean;
   /** Gives a brief answer its INFO, from a reading that many lanes share. If that fails, so does the answer. */
@@ -71,14 +75,38 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
   const open = view.pending !== null || view.committed?.hash === null;
   const unsettled = setBack || open || hasDivergence(view) || view.nodes.some((n) => (n.lag ?? 0) > 0);
-  if (!unsettled && !options.twice) return { view, probes: first };
-  const second = await addHeadEntries(await probeAgain(first, options), options);
+  // A bundle cannot change.
+  const settles = (given.settle ?? given.twice) && given.nodes[0]?.recordedRttMs === undefined;
+  if (!unsettled && !options.twice && !(settles && mayBeInFlight(view))) return { view, probes: first };
   const earlier = { ...options, earlier: { committed: view.committed, pending: view.pending, announced } };
+  const latest = await (settles ? probeUntilSettled(first, view, earlier) : probeAgain(first, options));
+  const second = await addHeadEntries(latest, options);
   const now = summarize(second, earlier);
   const compared = await addChainAtHeads(second, now, options);
   const atHeads = compared === second ? now : summarize(compared, earlier);
   const forks = await findForks(atHeads, options);
   return { view: forks.length === 0 ? atHeads : summarize(compared, { ...earlier, forks }), probes: compared };
+}
+
+/** Every probe is compared with the first one, because a busy chain always has a newer block in flight. */
+async function probeUntilSettled(
+  first: NodeProbe[],
+  before: ClusterView,
+  options: InspectOptions,
+): Promise<NodeProbe[]> {
+  const { clock } = options;
+  const startedAt = clock.now();
+  let probes = first;
+  for (let waitedMs = 0; ;) {
+    probes = await probeAgain(probes, options);
+    const view = summarize(probes, options);
+    const leftMs = gracePeriodMs(before, view) - waitedMs;
+    if (leftMs <= 0 || !mayBeInFlight(view)) return probes;
+    const pauseMs = Math.min(leftMs, Math.max(MIN_SETTLE_POLL_MS, 2 * waitedMs));
+    await pause(clock, pauseMs);
+    // Measured before the probe, so that a slow reply from within the grace period is not the last word.
+    waitedMs = Math.max(waitedMs + pauseMs, clock.now() - startedAt);
+  }
 }
 
 /** Asks only the nodes that have answered. One that fails this time keeps its earlier answer. */
