@@ -1,6 +1,12 @@
 // Reads the validity of certificates, from PEM text and from servers, and decides when to warn of their expiry.
 import { X509Certificate } from 'node:crypto';
-import { connect, type ConnectionOptions, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
+import {
+  connect,
+  rootCertificates,
+  type ConnectionOptions,
+  type DetailedPeerCertificate,
+  type TLSSocket,
+} from 'node:tls';
 import { resolver } from './resolver.js';
 import { tlsCause } from './tls-causes.js';
 
@@ -75,14 +81,41 @@ function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): bool
 export function chainOf(socket: TLSSocket, ca: ConnectionOptions['ca']): Validity[] {
   const [leaf, ...sent] = presentedBy(socket);
   const trusted = [ca ?? []].flat().flatMap((pem) => certificatesIn(pem));
+  const chain = pathOf(leaf, trusted, sent).map(validityOf);
+  // The system's authorities are not in `trusted`, and one of them may have made an expired issuer unnecessary.
+  return socket.authorized ? chain.filter(({ notAfterMs }) => notAfterMs > Date.now()) : chain;
+}
+
+let publicRoots: X509Certificate[] | undefined;
+
+/**
+ * The certificates of a chain file that a peer needs if it trusts the roots in `ca`, or else the public roots. An
+ * intermediate in `ca` replaces none of them, because the peer may have only the root.
+ */
+export function neededCertificates(
+  pem: string | Buffer | undefined,
+  ca: string | Buffer | undefined,
+): X509Certificate[] {
+  const own = certificatesIn(pem);
+  if (own.length < 2) return own;
+  const roots =
+    ca === undefined
+      ? (publicRoots ??= certificatesIn(rootCertificates.join('\n')))
+      : certificatesIn(ca).filter((one) => isIssuedBy(one, one));
+  return pathOf(own[0], roots, own).filter((one) => own.some(({ raw }) => raw.equals(one.raw)));
+}
+
+function pathOf(
+  leaf: X509Certificate | undefined,
+  trusted: readonly X509Certificate[],
+  sent: readonly X509Certificate[],
+): X509Certificate[] {
   const path: X509Certificate[] = [];
   for (let next = leaf; next !== undefined && !path.includes(next);) {
     path.push(next);
     next = isIssuedBy(next, next) ? undefined : (findIssuer(next, trusted) ?? findIssuer(next, sent));
   }
-  const chain = path.map(validityOf);
-  // The system's authorities are not in `trusted`, and one of them may have made an expired issuer unnecessary.
-  return socket.authorized ? chain.filter(({ notAfterMs }) => notAfterMs > Date.now()) : chain;
+  return path;
 }
 
 /** Of several issuers, the one that lasts longest. */

@@ -1,8 +1,8 @@
 // The certificates that a new connection to a node would use: the server's, its sentinels' and the client's.
 import { TLSSocket } from 'node:tls';
 import {
-  certificatesIn,
   chainOf,
+  neededCertificates,
   tryHandshake,
   validityOf,
   type CertificateSource,
@@ -31,7 +31,11 @@ export async function nodeCertificates(node: ServerAccess & { id: string; url: s
   ]);
   return [
     { use: 'node', source: node.id, ...server },
-    { use: 'node-client', source: node.id, chain: certificatesIn(settings.tls?.cert).map(validityOf) },
+    {
+      use: 'node-client',
+      source: node.id,
+      chain: neededCertificates(settings.tls?.cert, settings.tls?.ca).map(validityOf),
+    },
     ...sentinels.map(({ host, port }, at) => ({
       use: 'sentinel' as const,
       source: `${host}:${port}`,

@@ -3,7 +3,7 @@
 // ignored, and its last valid content stays in effect.
 import { readFileSync } from 'node:fs';
 import { advice } from '../../base/steps.js';
-import { authorityIn, certificatesIn, validityOf, type CertificateSource } from '../../base/certificates.js';
+import { authorityIn, neededCertificates, validityOf, type CertificateSource } from '../../base/certificates.js';
 import { SeqError } from '../../base/errors.js';
 import type { ClientTls } from '../../base/http-call.js';
 import { caFault, pairFault } from '../../base/pem.js';
@@ -50,7 +50,7 @@ export class HttpFiles {
   /** The certificates that are in force. */
   certificates(): CertificateSource[] {
     const { paths, certified, trusted } = this;
-    const own = certificatesIn(certified?.cert);
+    const own = neededCertificates(certified?.cert, trusted);
     return [
       { use: 'http', source: paths.certificate, chain: own.map(validityOf) },
       { use: 'http-ca', source: paths.authority, chain: authorityIn(trusted, own) },
