@@ -116,7 +116,8 @@ export const PUBLIC_FILES = {
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
-    fatal-error follow/bring-up follow/catch-up lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
+    fatal-error follow/bring-up follow/catch-up follow/disk-budget
+    lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope leader-port read-index submission-routing',
   'core/host':
@@ -128,7 +129,8 @@ export const PUBLIC_FILES = {
     operate/replace-node operate/stepdown operate/stepdown-plan operate/unfit-nodes
     recovery/known-stores recovery/next-steps
     recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
-    repair/repair repair/undo steer/drain-process steer/fleet-state steer/place-lanes take-snapshots upgrade`,
+    repair/repair repair/undo steer/drain-process steer/fleet-state steer/only-copies
+    steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
   'core/produce': 'apply batch child-feed child-host child-messages exec timeouts',
   'core/replay': 'replay-lanes',

@@ -13,7 +13,7 @@ import {
   type LiveSequencer,
   type Nodes,
 } from '../support/live-sequencers.js';
-import { until } from '../support/patience.js';
+import { eventually, until } from '../support/patience.js';
 import type { RedisServer } from '../support/redis-server.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
@@ -173,6 +173,24 @@ test('keep: all is lost, and the restore ends just above the first block → eve
   expect(JSON.stringify(planned)).toContain('may lack de-duplication keys');
   expect(await ask(...recover, '--accept-possible-loss', '--confirm', planned.data.digest)).toMatchObject({ ok: true });
   await logged(await start('a', nodes, KEEP, restored), /ALARM KEYS_MISSING/);
+});
+
+test('keep: only one store has the old blocks → its drain warns, and that of the other does not', async () => {
+  const nodes = await cluster();
+  const flags = [...flagsOf(nodes), '--node-timeout', '2s'];
+  await ask('lane', 'add', 'x', ...flags);
+  const [a] = await Promise.all([
+    start('a', nodes, ['--lanes', '*', '--retain-blocks', '12']),
+    start('b', nodes, ['--lanes', '*', '--retain-blocks', '12', '--keep', '2']),
+  ]);
+  const post = () => fetch(`${a.url}/v1/lanes/x/submit`, { method: 'POST', body: 'x' });
+  for (let at = 0; at < 20; at++)
+    await until('a receipt', async () => (await post().catch(() => undefined))?.ok || undefined);
+  const drain = (id: string) => ask('lane', 'drain', id, '--dry-run', ...flags);
+  await eventually(async () => {
+    expect(JSON.stringify(await drain('a'))).toMatch(/a has the only known copy of blocks 1 to \d+ of lane x/);
+    expect(await drain('b')).toMatchObject({ ok: true, warnings: [] });
+  });
 });
 
 test('keep: a fleet → one size for all lanes; what cannot go is named in the log, status and metrics', async () => {

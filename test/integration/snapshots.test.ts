@@ -59,12 +59,16 @@ test('snapshots: an empty store begins from a peer, and then from the backup alo
   const { digest } = await replicas.state(a);
   await until('a snapshot', async () => a.log.find((line) => line.includes('"taken"')));
   expect((await fetch(`${a.url}/v1/snapshots`)).status).toBe(401);
-  const b = await replicas.start('b');
+  const b = await replicas.start('b', ['--keep', '1000']);
   const { openedAt } = await replicas.state(b);
   expect(openedAt).toBeGreaterThanOrEqual(25);
   expect(a.log.filter((line) => line.includes('"taken"'))).toHaveLength(1);
   expect(await replicas.state(b)).toMatchObject({ digest, items: 32 });
   expect(await replicas.status(b)).toMatchObject({ firstHeight: receipts[20]!.height });
+  const unbounded = await replicas.start('whole');
+  expect(await replicas.state(unbounded)).toMatchObject({ digest, items: 32, openedAt });
+  expect(await replicas.status(unbounded)).toMatchObject({ firstHeight: 1 });
+  await replicas.kill(unbounded);
 
   const saved = await ask('backup', 'create', target, '--http', b.url, '--http-token-file', token);
   expect(saved.data.snapshots).toMatchObject([{ lane: '', height: String(openedAt) }]);

@@ -73,12 +73,12 @@ test("wrong snapshot: an empty store has begun behind it → a peer's older one 
   await replicas.kill(first);
   const a = await replicas.start('a', [], BAD);
   const wrong = await saved(replicas, a, [2, 3, 4, 5, 6]);
-  // A new store copies the blocks of the de-duplication window, too.
+  // A new store with --keep copies the blocks of the de-duplication window, too.
   await until(
     'old keys are forgotten',
     async () => Number((await replicas.status(a))['keysFrom']) > sound + 1 || undefined,
   );
-  const changed = await replicas.start('b', [], [...MENDED, '--factor', '2']);
+  const changed = await replicas.start('b', ['--keep', '1000'], [...MENDED, '--factor', '2']);
   await told(replicas, /"at height \d+, version ..3.. differs/);
   expect((await fetch(`${changed.url}/readyz`)).status).toBe(503);
   await replicas.kill(changed);

@@ -83,7 +83,16 @@ test('the floor of the nodes is below the first block of every store → an empt
     },
   };
   const store = { head: () => taken.at(-1) ?? { height: 0, hash: GENESIS } };
-  const options = { store, backup, producer: {}, emit() {}, url: '', peers: [], catchUp: catchUpFromPeers };
+  const options = {
+    store,
+    backup,
+    clock: systemClock,
+    producer: {},
+    emit() {},
+    url: '',
+    peers: [],
+    catchUp: catchUpFromPeers,
+  };
   const bringUp = new BringUp(
     options as unknown as BringUpOptions,
     signal,
@@ -102,7 +111,7 @@ test('the floor of the nodes is below the first block of every store → an empt
     headHash: hashAt(HEAD),
   };
   const seen = { replies: [{ outcome: 'accepted', value }] } as unknown as ProbeResult;
-  await bringUp.from(seen);
-  await bringUp.from(seen);
+  await bringUp.from(seen, 1);
+  await bringUp.from(seen, 1);
   expect(taken).toEqual(BLOCKS.slice(first - 1));
 });

@@ -76,11 +76,14 @@ export const DATA = {
   },
   BLOCK_TRIMMED: {
     meaning:
-      'The block was committed, but retention has since deleted it. The error message gives the first block ' +
+      'The block was committed, but this source does not have it. The error message gives the first block ' +
       'that is still available.',
-    causes: ['the sequencers run with --keep, and have no --backup that holds the block'],
+    causes: [
+      'the sequencers run with --keep, and have no --backup that holds the block',
+      'the store was restored or first filled without the older blocks (log event `store-begun`)',
+    ],
     todo: [
-      'read it from a backup with `seq stream tail --backup TARGET`',
+      'read it from another sequencer, or from a backup with `seq stream tail --backup TARGET`',
       'or skip the older blocks, and continue from the first available block',
     ],
   },

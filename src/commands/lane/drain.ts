@@ -11,7 +11,8 @@ export default class LaneDrain extends SteerCommand {
     'The process hands over all its lanes, including pinned ones, and redirects its clients to the new leaders. ' +
       'It exits with 0 when no lane, submission or reader remains. It keeps leading a lane until another process ' +
       'can take it.',
-    'The command refuses to drain the only process that runs a lane, or the last process that is ready.',
+    'The command refuses to drain the only process that runs a lane, or the last process that is ready. ' +
+      "It warns if the process's store has the only known copy of some blocks.",
     'After --timeout (60s), the command exits and lists the lanes that are blocking the drain. The drain ' +
       'continues until it completes or is cancelled with --undo.',
   ].join('\n');

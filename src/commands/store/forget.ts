@@ -14,8 +14,10 @@ import {
   refusalWithoutQuorum,
   requireAbsent,
 } from '../../core/change/edit-roster.js';
+import { onlyCopyWarnings, readLaneCopies } from '../../core/change/steer/only-copies.js';
 import { Fleet } from '../../core/inspect/survey/fleet.js';
 import { auditChange } from '../../core/nodes/audit-record.js';
+import type { LaneAccess } from '../../core/nodes/find-lane.js';
 import type { OpenCluster } from '../../core/nodes/found-cluster.js';
 import { seatText } from '../../core/nodes/roster-posts.js';
 import { openForks } from '../../core/protocol/roster.js';
@@ -24,7 +26,8 @@ export default class StoreForget extends ChangeCommand {
   static override summary = 'Stop automatic recovery from waiting for a permanently lost store';
   static override description = [
     'Automatic recovery waits for every store on its list, the roster. Use this command when a store ' +
-      'will never be used again, and delete the store if it still exists.',
+      'will never be used again, and delete the store if it still exists. The command warns if the store may have ' +
+      'the only copy of some blocks.',
     'Do not start a sequencer on a forgotten store again. If it starts first after a power cut, and ' +
       "that store's own copy of the roster lists none of the remaining stores, it can recover an " +
       'outdated chain and cause a fork. The command warns about such stores. See docs/RECOVERY.md.',
@@ -53,7 +56,9 @@ export default class StoreForget extends ChangeCommand {
     const gone = requireAbsent(seen, argv as string[]);
     const refusal = gone.length > 0 ? await refusalWithoutQuorum(at) : undefined;
     if (refusal !== undefined && !dryRun) throw refusal;
-    const warnings = gone.length > 0 ? [...forkWarnings(gone, seen), ...(await this.unservedLanes(cluster))] : [];
+    const name = namesText(gone.map(seatText));
+    const warnings =
+      gone.length > 0 ? [...forkWarnings(gone, seen), ...(await this.lossWarnings(name, cluster, at))] : [];
     if (!dryRun && gone.length > 0) {
       const what = `forget ${gone.map(seatText).join(', ')}`;
       const effect = ['automatic recovery will no longer wait for this store', ...warnings].map((line) => `  ${line}`);
@@ -89,15 +94,18 @@ export default class StoreForget extends ChangeCommand {
   }
 
   /** The roster does not say which lanes a store has. It may be the only store of a lane that nobody runs. */
-  private async unservedLanes(cluster: OpenCluster): Promise<string[]> {
+  private async lossWarnings(name: string, cluster: OpenCluster, access: LaneAccess): Promise<string[]> {
     const { reader } = await Fleet.open(cluster, '*', { signal: this.signal, starts: {} });
     const open = (await reader.list()).entries.filter(({ state }) => state === 'open');
     const found = await reader.each(open, ({ entry, view }) =>
       view.sequencers.length === 0 && (view.committed?.height ?? 0) > 0 ? [entry.name] : [],
     );
     const lanes = found.flat();
-    if (lanes.length === 0) return [];
+    const served = open.map((entry) => entry.name).filter((lane) => !lanes.includes(lane));
+    const onlyCopies = onlyCopyWarnings({ name }, await readLaneCopies(access, served));
+    if (lanes.length === 0) return onlyCopies;
     return [
+      ...onlyCopies,
       `no sequencer runs ${namesText(lanes)}, so a power cut could lose blocks that no other store ` +
         'has; start a sequencer for each of these lanes, and do not delete any store until those lanes ' +
         'have a leader',

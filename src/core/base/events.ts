@@ -10,6 +10,7 @@ export type AlarmCode =
   | TermAlarmCode
   | ErrorCode
   | 'CATCH_UP_FAILED'
+  | 'DISK_LOW'
   | 'NODE_ADDRESS'
   | 'NOT_CONFIGURED'
   | 'RETRY_BACKOFF'
@@ -71,8 +72,10 @@ export type SeqEvent =
       routine?: boolean;
       respondsAgain?: boolean;
     }
-  /** The local store has begun anew, at this block. */
-  | { type: 'store-begun'; height: Height; why: string }
+  /** The local store has begun anew, at this block. With `cause`, it should have begun at block 1. */
+  | { type: 'store-begun'; height: Height; why: string; cause?: HistorySkipCause }
+  /** The progress of a long catch-up from peers or the backup. */
+  | { type: 'catch-up'; phase: 'verifying' | 'copying'; height: Height; to: Height; why: string }
   /** A peer or the backup could not supply a block, and another copy was used. */
   | { type: 'copy-skipped'; source: string; height: Height; why: string }
   | { type: 'backfill'; node: string; from: Height; to: Height; head: Height }
@@ -94,5 +97,8 @@ export type SeqEvent =
   | { type: 'request'; id: string; kind: string; outcome: string; by: string }
   | { type: 'fatal-error'; code: ErrorCode; reason: string }
   | { type: 'stopped'; code: StopCode; reason: string };
+
+/** Why a new store without `--keep` did not copy the whole chain. */
+export type HistorySkipCause = 'no-space' | 'no-source' | 'no-leader';
 
 export type EmitEvent = (event: SeqEvent) => void;

@@ -1,16 +1,20 @@
 // The port through which a lane reads from other sequencers. adapters/serve/http-peers.ts implements it over HTTP.
 import type { Hash, Height } from '../protocol/types.js';
+import { SeqError } from './errors.js';
 import type { CommittedBlock } from './public-types.js';
 
 export interface PeerPort {
   /**
    * Yields the blocks `from` to `to` in order. Their hashes and parent links are verified, but the caller must still
-   * anchor the range to a hash that it trusts. Throws BlockTrimmed or another SeqError.
+   * anchor the range to a hash that it trusts. Throws BlockTrimmed, PeerBusy or another SeqError.
    */
   blocks(url: string, from: Height, to: Height, signal: AbortSignal): AsyncGenerator<CommittedBlock>;
   /** The peer's lowest stored block, and the first block of its de-duplication window. Throws if it does not answer. */
   lowestHeights(url: string, signal: AbortSignal): Promise<{ firstHeight: Height; keysFrom: Height }>;
 }
+
+/** The peer is running, but all its feeds are in use. */
+export class PeerBusy extends SeqError {}
 
 /** Finds a block by its hash outside the local store. Returns undefined when no copy has it. */
 export type FetchBlock = (height: Height, hash: Hash) => Promise<CommittedBlock | undefined>;

@@ -11,16 +11,16 @@ export class BlockTrimmed extends SeqError {
     readonly height: Height,
     readonly firstHeight: Height,
     where: string,
-    explanation?: { why: string; next: NextStep[] },
+    explanation?: { why: string; next?: NextStep[] },
   ) {
     super({
       code: 'BLOCK_TRIMMED',
       message: `block ${height} is not in ${where}, which now begins at height ${firstHeight}`,
-      why: 'a sequencer running with --keep has deleted the older blocks',
+      why: 'the older blocks were never copied into that store, or were deleted from it later',
       changed: 'nothing',
       next: [
         seq('stream tail', { from: height, backup: blank('TARGET') }),
-        advice(`if there is no backup, the older blocks are gone; read from block ${firstHeight} instead`),
+        advice(`if no backup and no other sequencer has the older blocks, read from block ${firstHeight} instead`),
       ],
       ...explanation,
     });

@@ -143,6 +143,10 @@ const SEQUENCER = {
   margin: oneOf('falling', 'outside'),
   /** It has left that range and the peers have trimmed what it needs: what it waits for. */
   stranded: text,
+  /** Its progress, while it fetches blocks below that range. */
+  catchUp: text,
+  /** The lowest block of its store. Absent in the records of releases before 0.6.0. */
+  firstHeight: positive,
   /** The digests of its child's state, and its standing among the replicas. */
   states: stateRecord,
   /** Present whenever it runs a child: its version, and what is wrong with it. */

@@ -6,6 +6,7 @@ import { SeqError } from '../base/errors.js';
 import type { EmitEvent, SeqEvent, StopCode } from '../base/events.js';
 import type { ChainStore } from '../base/ports.js';
 import { aborted } from '../nodes/pause.js';
+import { DiskBudget } from '../lane/follow/disk-budget.js';
 import type { Sequencer } from '../lane/sequencer.js';
 import { clearConfigurationCache } from '../protocol/configuration.js';
 import { HOST_TIMES } from '../base/times.js';
@@ -38,6 +39,7 @@ export class Host {
   private readonly source: LaneSource;
   private readonly removals: RemovalFollower | undefined;
   private readonly sampler: EventSampler;
+  private readonly diskBudget: DiskBudget;
   private readonly startedAtMs: number;
   /** Aborted with a StopCode as its reason. */
   private readonly asked = new AbortController();
@@ -63,6 +65,7 @@ export class Host {
     const { clock, random } = ports;
     this.instance = random.hex(8);
     this.startedAtMs = clock.wall();
+    this.diskBudget = new DiskBudget(ports.facts);
     this.turns = new RegistryTurns(clock);
     this.lanes = new LaneSet({
       clock,
@@ -202,7 +205,7 @@ export class Host {
   }
 
   private async openLane(name: string): Promise<HostedLane> {
-    const { ports, instance, roster } = this;
+    const { ports, instance, roster, diskBudget } = this;
     const settings = this.confirmed.has(name) ? { ...this.settings, chosen: {} } : this.settings;
     const chosenConfirmed = (): void => void this.confirmed.add(name);
     const seat = await this.source.seat(name, settings.chosen);
@@ -218,7 +221,18 @@ export class Host {
       const search = { seat, settings, ports, emit, signal: this.asked.signal };
       store = await ports.openStore(seat.identity, seat.agreed, (height, hash) => fetchHead(height, hash, search));
       await requireOnChain(seat, store, { limitMs: ports.cluster.limitMs, clock: ports.clock });
-      lane = new HostedLane({ settings, ports, instance, seat, store, roster, emit, chosenConfirmed, beforeFailing });
+      lane = new HostedLane({
+        settings,
+        ports,
+        instance,
+        seat,
+        store,
+        diskBudget,
+        roster,
+        emit,
+        chosenConfirmed,
+        beforeFailing,
+      });
     } catch (thrown) {
       const error = thrown instanceof SeqError ? await beforeFailing(thrown) : thrown;
       // A host of one lane ends with the error. It leaves a last word only where no other start would help.

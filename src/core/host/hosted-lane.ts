@@ -44,7 +44,7 @@ export interface LaneSeat {
   facts?: SequencerFacts;
 }
 
-export interface HostedLaneOptions {
+export interface HostedLaneOptions extends Pick<SequencerOptions, 'diskBudget'> {
   settings: LaneSettings;
   ports: LanePorts;
   seat: LaneSeat;
@@ -184,6 +184,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     trustsState: settings.trustsState,
     backup,
     bounded: settings.keep !== undefined,
+    diskBudget: options.diskBudget,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },
     hostFacts: ports.facts,

@@ -9,6 +9,8 @@ import { olderBlocks } from './older-blocks.js';
 export interface BlockFeedOptions {
   store: ChainStore;
   backup?: BackedBlocks | undefined;
+  /** The sequencer runs with `--keep`. */
+  bounded?: boolean | undefined;
   /** Highest height that readers may see. */
   reached(): Height;
   /** True when no more blocks will come. */

@@ -40,6 +40,7 @@ export class Commits {
     this.feed = new BlockFeed({
       store,
       backup: options.backup,
+      bounded: options.bounded,
       reached: () => this.pipeline.height,
       over: () => parts.role.stopping.aborted,
     });

@@ -9,7 +9,11 @@ import { BackedHistory, type BackedHistoryOptions } from './state/backed-history
 interface Sources {
   store: Pick<ChainStore, 'first' | 'header'>;
   backup?: BackedBlocks | undefined;
+  /** The sequencer runs with `--keep`. */
+  bounded?: boolean | undefined;
 }
+
+const BY_KEEP = { why: 'this sequencer runs with --keep, so it does not retain older blocks' };
 
 /** The lowest block that the store and the backup give together. */
 export async function lowestBacked({ store, backup }: Sources): Promise<Height> {
@@ -24,10 +28,16 @@ export async function lowestBacked({ store, backup }: Sources): Promise<Height> 
 
 /** Blocks from `from` up to the one below the store's first. Throws BLOCK_TRIMMED, or what the backup throws. */
 export async function* olderBlocks(sources: Sources, from: Height): AsyncGenerator<CommittedBlock> {
-  const { store, backup } = sources;
+  const { store, backup, bounded } = sources;
   const first = store.first();
   const lowest = await lowestBacked(sources);
-  if (from < lowest) throw new BlockTrimmed(from, lowest, `this sequencer's store${backup ? ' or backup' : ''}`);
+  if (from < lowest)
+    throw new BlockTrimmed(
+      from,
+      lowest,
+      `this sequencer's store${backup ? ' or backup' : ''}`,
+      bounded ? BY_KEEP : undefined,
+    );
   yield* backup!.read(from, first - 1);
 }
 

@@ -11,6 +11,7 @@ import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
 import type { CatchUpOptions } from './follow/catch-up.js';
+import type { DiskBudget } from './follow/disk-budget.js';
 import type { Inbox } from './lead/inbox.js';
 
 export interface SequencerOptions {
@@ -83,6 +84,8 @@ export interface SequencerOptions {
   backup?: BackedBlocks | undefined;
   /** It runs with `--keep`. */
   bounded?: boolean;
+  /** Shared by all lanes of the store. Absent: the free space is unknown. */
+  diskBudget?: DiskBudget | undefined;
   /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */
   catchUp?: (options: CatchUpOptions) => Promise<void>;
 }

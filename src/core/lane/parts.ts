@@ -254,8 +254,10 @@ function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Par
         seen,
       ),
     // A poll later, the nodes may have trimmed the next blocks, too, and so for ever.
-    needsPeer: (seen) => void bringUp.from(seen).then((hasFilled) => hasFilled && parts.follower.probeNow()),
+    needsPeer: (seen) =>
+      void bringUp.from(seen, parts.membership.quorum).then((hasFilled) => hasFilled && parts.follower.probeNow()),
     stranded: () => bringUp.stranded,
+    fetchProgress: () => bringUp.progress,
     isBehind: () => parts.follower.probeAfter(TIMES.turnMs),
   });
 }

@@ -90,7 +90,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
 
 export function presenceOf(options: SequencerOptions, parts: StatusParts): Announcement<SequencerFacts> {
   const { id, version, url, pid, facts, hostFacts, priority, clock, schedule, rests } = options;
-  const { role, height, ready, why, blocked, epoch } = statusOf(options, parts);
+  const { role, height, firstHeight, ready, why, blocked, epoch } = statusOf(options, parts);
   return {
     id,
     role,
@@ -122,6 +122,8 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       child: parts.child.report(),
       load: parts.load.published(),
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
+      catchUp: parts.eligibility.fetchProgress || undefined,
+      firstHeight,
       ...parts.clocks.facts(),
       ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),
@@ -160,6 +162,7 @@ export function newsOf(options: SequencerOptions, parts: StatusParts): unknown[]
       .join(),
     parts.retention.shortage?.blocks,
     role.current === 'leader' && parts.retention.pressure(options.schedule.nodeMemory?.() ?? []),
+    options.store.first(),
     options.store.damaged?.size,
     options.hostFacts?.unreached?.join(),
     options.hostFacts?.lostLeaders?.join(),

@@ -67,7 +67,9 @@ export interface AnchoredRange {
   /** Limits the blocks that are held in memory. */
   chunkBytes?: number;
   /** Whether to continue at `first` when every copy has trimmed the blocks below it during the read. */
-  maySkipTo?(first: Height): boolean;
+  maySkipTo?(first: Height, failure: BlockUnavailable): boolean;
+  /** Called at each read of a block, before the anchor has proven it. An error ends the read. */
+  onRead?: ((block: CommittedBlock) => Promise<void> | undefined) | undefined;
 }
 
 /** The trusted hash at a height, if there is one. */
@@ -105,17 +107,18 @@ export class BlockSource {
   async *readAnchored(range: AnchoredRange): AsyncGenerator<CommittedBlock> {
     const verified = await this.verify(range);
     if ('blocks' in verified) return yield* verified.blocks;
+    const { chunkBytes = CHUNK_BYTES, onRead } = range;
     let { from } = range;
     for (const [to, anchor] of verified.chunkEnds) {
       while (from <= to) {
         try {
           // No request stays open while the caller consumes a chunk, because a peer drops a slow reader.
-          yield* this.readAnchored({ from, to, anchor, chunkBytes: range.chunkBytes ?? CHUNK_BYTES });
+          yield* this.readAnchored({ from, to, anchor, chunkBytes, onRead });
           from = to + 1;
         } catch (error) {
           if (!(error instanceof BlockUnavailable)) throw error;
           const first = error.trimmed?.firstHeight ?? 0;
-          if (first <= from || first > range.to || !range.maySkipTo?.(first))
+          if (first <= from || first > range.to || !range.maySkipTo?.(first, error))
             throw new BlockUnavailable(error.height, error.faults, true);
           from = first;
         }
@@ -164,6 +167,8 @@ export class BlockSource {
       try {
         for await (const { block, copy } of this.readLinked({ from, to, hashAt }, excluded)) {
           supplier = copy;
+          const waiting = range.onRead?.(block);
+          if (waiting) await waiting;
           if (block.height > last) continue;
           blocks?.push(block);
           bytes += block.data.length + BLOCK_OVERHEAD_BYTES;

@@ -10,6 +10,7 @@ import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerErr
 import { targetOf, type ClientTls } from '../base/http-call.js';
 import type { ResponseHead } from '../base/http-parser.js';
 import { HttpStream } from '../base/http-stream.js';
+import { PeerBusy } from '../base/peer-port.js';
 import type { CommittedBlock } from '../base/ports.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
@@ -47,8 +48,14 @@ const SAYS_NOTHING_OF_BLOCKS: ReadonlySet<string> = new Set(['LANE_MOVED', 'TOKE
 
 type Failure = 'PEER_UNREACHABLE' | 'PEER_LACKS_BLOCKS' | 'PEER_SPOKE_GARBAGE' | 'CHAIN_MISMATCH';
 
-function peerError(url: string, code: Failure, message: string, why: string): SeqError {
-  return new SeqError({
+function peerError(
+  url: string,
+  code: Failure,
+  message: string,
+  why: string,
+  Kind: typeof SeqError = SeqError,
+): SeqError {
+  return new Kind({
     code,
     message: `peer ${new URL(url).host}: ${message}`,
     why,
@@ -187,7 +194,7 @@ function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: Res
       : [307, 401, 421, 503].includes(status)
         ? 'PEER_UNREACHABLE'
         : 'PEER_SPOKE_GARBAGE';
-  return peerError(url, code, error.message, error.why);
+  return peerError(url, code, error.message, error.why, error.code === 'TOO_MANY_FEEDS' ? PeerBusy : SeqError);
 }
 
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {

@@ -55,10 +55,11 @@ function laneTable(lanes: readonly PlacedLane[]): Table {
   };
 }
 
-export function drainEffect({ id, led, successors }: Drained): string[] {
+export function drainEffect({ id, led, successors, warnings }: Drained): string[] {
   return [
     `${id} hands over its ${led} lanes to ${successors.join(', ') || 'nobody'}, redirects its ` +
       'clients to the new leaders, and exits.',
+    ...warnings,
   ];
 }
 

@@ -134,8 +134,14 @@ export function lineOf(event: SeqEvent): LogLine {
       };
     case 'copy-skipped':
       return { level: 'warn', message: event.why, fields, same: sameness(type, event.source) };
+    case 'catch-up':
+      return { level: 'info', message: `catching up: ${event.why}`, fields };
     case 'store-begun':
-      return { level: 'info', message: `the store now starts at block ${event.height}: ${event.why}`, fields };
+      return {
+        level: event.cause ? 'warn' : 'info',
+        message: `the store now starts at block ${event.height}: ${event.why}`,
+        fields,
+      };
     case 'window':
       return {
         level: event.to < event.from ? 'warn' : 'info',

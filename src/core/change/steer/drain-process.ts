@@ -18,6 +18,7 @@ import {
   type Remaining,
 } from '../../fleet/processes.js';
 import { askProcessLane, processViews, requireProcess, requireProcessViews, type SteerOptions } from './fleet-state.js';
+import { onlyCopyWarnings, readLaneCopies } from './only-copies.js';
 import { claimDeparture, isOrdered, lanesOf, requireSuccessors, stuckLanes, type StuckLane } from './successors.js';
 import { HOST_TIMES } from '../../base/times.js';
 
@@ -47,15 +48,17 @@ const POLL_MS = 200;
 /** Throws NO_SUCCESSOR when a lane would be left without a process. */
 export async function drainProcess(options: DrainOptions): Promise<Drained> {
   const { id, operator } = options;
-  const { process, plan, staying, isAsked } = await readDrain(options);
+  const { process, plan, staying, leaving, isAsked } = await readDrain(options);
   const lanes = isAsked ? [] : await lanesOf(process, options);
   if (!isAsked) await requireSuccessors(process, staying, lanes, options);
+  const store = { name: `the store of ${id}`, sequencer: id, leaving };
+  if (!isAsked) plan.warnings = onlyCopyWarnings(store, await readLaneCopies(options, lanes));
   if (options.dryRun || plan.state === 'ended') return plan;
   if (!isAsked) {
     await options.confirm(plan);
     plan.successors = await claimDeparture(process, lanes, options);
     const change = { before: `${id} leads ${plan.led} lanes`, after: `${id} ends` };
-    plan.warnings = await order(orderCall(drainOrder(id), process.instance, operator.by), change, options);
+    plan.warnings.push(...(await order(orderCall(drainOrder(id), process.instance, operator.by), change, options)));
   }
   return { ...plan, ...(await watch(process, options)) };
 }
@@ -83,7 +86,7 @@ export async function undoDrain(options: Omit<DrainOptions, 'wait' | 'confirm' |
 
 async function readDrain(
   options: SteerOptions & { id: string },
-): Promise<{ process: FleetMember; plan: Drained; staying: FleetMember[]; isAsked: boolean }> {
+): Promise<{ process: FleetMember; plan: Drained; staying: FleetMember[]; leaving: string[]; isAsked: boolean }> {
   const { id } = options;
   options.step('reading the lanes and the running sequencers');
   const views = await requireProcessViews(options);
@@ -97,7 +100,8 @@ async function readDrain(
   const state = last ? 'ended' : leaves(process) ? 'draining' : 'running';
   const successors = staying.map((one) => one.id);
   const plan: Drained = { id, state, led: remaining.lanes, remaining, successors, warnings: [] };
-  return { process, plan, staying, isAsked: leaves(process) };
+  const leaving = processes.filter(leaves).map((one) => one.id);
+  return { process, plan, staying, leaving, isAsked: leaves(process) };
 }
 
 /** Returns warnings. */

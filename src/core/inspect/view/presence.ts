@@ -44,6 +44,10 @@ export interface SequencerRow {
   overBound?: string;
   /** What it waits for, while the nodes and its peers have trimmed the blocks that it needs. */
   stranded?: string;
+  /** Its progress, while it fetches blocks from a peer or its backup. */
+  catchUp?: string;
+  /** The lowest block of its store. Absent for an older release. */
+  firstHeight?: Height;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
   /** Present when it runs a child. */
@@ -140,7 +144,6 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       const certificateUntrusted = factOf(presence, 'certificateUntrusted');
       const backupBehind = factOf(presence, 'backupBehind');
       const overBound = factOf(presence, 'overBound');
-      const stranded = factOf(presence, 'stranded');
       const dispute = factOf(presence, 'states')?.dispute;
       const child = factOf(presence, 'child');
       const load = factOf(presence, 'load');
@@ -170,7 +173,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(certificateUntrusted ? { certificateUntrusted } : {}),
         ...(backupBehind ? { backupBehind } : {}),
         ...(overBound ? { overBound } : {}),
-        ...(stranded ? { stranded } : {}),
+        ...storeFacts(presence),
         ...(dispute ? { dispute } : {}),
         ...(child ? { child } : {}),
         ...(load ? { load: currentLoad(load, saidAt) } : {}),
@@ -192,6 +195,13 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
       };
     })
     .sort((a, b) => (a.id < b.id ? -1 : 1));
+}
+
+function storeFacts(presence: Presence): Partial<SequencerRow> {
+  const stranded = factOf(presence, 'stranded');
+  const catchUp = factOf(presence, 'catchUp');
+  const firstHeight = factOf(presence, 'firstHeight');
+  return { ...(stranded && { stranded }), ...(catchUp && { catchUp }), ...(firstHeight && { firstHeight }) };
 }
 
 function incidentFacts(presence: Presence): Partial<SequencerRow> {

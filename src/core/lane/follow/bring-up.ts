@@ -3,15 +3,28 @@
 // begin anew above its head (docs/DISK.md).
 import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
-import type { EmitEvent } from '../../base/events.js';
-import type { ChainStore, CommittedBlock, Producer } from '../../base/ports.js';
+import type { EmitEvent, HistorySkipCause } from '../../base/events.js';
+import type { ChainStore, Clock, CommittedBlock, Producer } from '../../base/ports.js';
 import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
 import { feedOf } from '../../format/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
-import { catchUpFromPeers, OtherChain, type BeginAnew, type CatchUpOptions } from './catch-up.js';
+import { catchUpFromPeers, OtherChain, startsFromSnapshot, type BeginAnew, type CatchUpOptions } from './catch-up.js';
+import { CatchUpProgress } from './catch-up-progress.js';
+import { DiskBudget } from './disk-budget.js';
+import { HistoryCopy } from './history-copy.js';
 import { admittedViews, type ProbeResult } from '../../nodes/probe.js';
 
+const SKIP_CAUSES: Record<HistorySkipCause, string> = {
+  'no-space': 'they do not fit on the disk',
+  'no-source': 'no peer or backup supplied them',
+  'no-leader': 'the lane had no leader, and would have waited for the copy',
+};
+const NO_SPACE = 'the blocks that this store needs may not fit on its disk; free some space or enlarge the disk';
+
 export interface BringUpOptions {
+  id: string;
+  clock: Clock;
+  diskBudget?: DiskBudget | undefined;
   store: ChainStore;
   producer: Producer;
   backup?: BackedBlocks | undefined;
@@ -32,6 +45,11 @@ export interface Taker {
   begin(block: CommittedBlock, keysWholeAt: Height): Promise<void>;
 }
 
+interface Sources {
+  target: NodeView;
+  others: string[];
+}
+
 /** The lowest block that a producer needs. */
 export function neededBy(producer: Producer): Height {
   return producer.neededFrom?.() ?? (producer.needsChain ? 1 : Infinity);
@@ -48,6 +66,9 @@ export class BringUp {
   /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
   private lowestHeld: Height = 0;
   private newest: ProbeResult | undefined;
+  /** Present while a new store without `--keep` is being filled. */
+  private history: HistoryCopy | undefined;
+  private attemptProgress: CatchUpProgress | undefined;
 
   constructor(
     private readonly options: BringUpOptions,
@@ -56,10 +77,18 @@ export class BringUp {
     private readonly onOtherChain: (why: string) => void,
   ) {}
 
+  /** How far the current attempt is; '' while no blocks arrive. */
+  get progress(): string {
+    return this.attemptProgress?.text ?? '';
+  }
+
   /** Resolves with whether the store has got blocks by this attempt, and has reached the floor that it was after. */
-  async from(seen: ProbeResult): Promise<boolean> {
-    const { store, emit, producer, backup, peerPort } = this.options;
+  async from(seen: ProbeResult, quorum: number): Promise<boolean> {
+    const { id, clock, store, emit, producer, bounded, diskBudget } = this.options;
     this.newest = seen;
+    if (store.head().height === 0 && !bounded)
+      this.history ??= new HistoryCopy(id, clock, diskBudget ?? new DiskBudget());
+    this.history?.probed(seen, quorum);
     if (this.catchingUp) return false;
     const { height } = store.head();
     this.catchingUp = true;
@@ -70,27 +99,8 @@ export class BringUp {
       // A snapshot takes its time to come. Meanwhile the peers may have trimmed the floor that the first probe showed.
       const sources = before && this.sourcesIn(this.newest);
       if (!sources) return false;
-      const { target, others } = sources;
-      await (this.options.catchUp ?? catchUpFromPeers)({
-        head: () => store.head(),
-        // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
-        to:
-          mayBeginAnew && this.lowestHeld > target.floor && this.lowestHeld <= target.head
-            ? { height: target.head, hash: target.headHash }
-            : { height: target.floor, hash: target.floorHash },
-        peers: others,
-        backup,
-        anew: mayBeginAnew ? this.anew() : undefined,
-        peerPort,
-        signal: this.signal,
-        onFailover: (why, fault) => emit({ type: 'copy-skipped', source: fault.copy.name, height: fault.height, why }),
-        apply: (block) => {
-          if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile
-          if (block.height === store.head().height + 1) return this.taker.follow(block, block.epoch);
-          // A node's newest block may not be committed.
-          return this.begin(block, target.head - 1);
-        },
-      });
+      await this.fetch(sources, mayBeginAnew);
+      this.history = undefined;
       this.isNew = this.isOvertaken = false;
       this.lowestHeld = 0;
       this.stranded = '';
@@ -116,17 +126,48 @@ export class BringUp {
       return false;
     } finally {
       this.catchingUp = false;
+      this.attemptProgress = undefined;
     }
   }
 
+  private fetch({ target, others }: Sources, mayBeginAnew: boolean): Promise<void> {
+    const { clock, store, emit, backup, peerPort, catchUp = catchUpFromPeers } = this.options;
+    // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
+    const to =
+      mayBeginAnew && this.lowestHeld > target.floor && this.lowestHeld <= target.head
+        ? { height: target.head, hash: target.headHash }
+        : { height: target.floor, hash: target.floorHash };
+    const progress = (this.attemptProgress = new CatchUpProgress(to.height, clock, emit));
+    return catchUp({
+      head: () => store.head(),
+      to,
+      peers: others,
+      backup,
+      anew: mayBeginAnew ? this.anew() : undefined,
+      peerPort,
+      signal: this.signal,
+      onFailover: (why, fault) => emit({ type: 'copy-skipped', source: fault.copy.name, height: fault.height, why }),
+      onRead: (height) => progress.advance('verifying', height),
+      onNoSpace: () => emit({ type: 'alarm', code: 'DISK_LOW', reason: NO_SPACE }),
+      apply: (block, skipCause) => {
+        progress.advance('copying', block.height);
+        if (block.height <= store.head().height) return undefined; // the nodes brought it meanwhile
+        if (block.height === store.head().height + 1) return this.taker.follow(block, block.epoch);
+        // A node's newest block may not be committed.
+        return this.begin(block, target.head - 1, skipCause);
+      },
+    });
+  }
+
   /** The node with the lowest floor, and the peers that have reached it. Undefined: no node is ahead of the store. */
-  private sourcesIn(seen: ProbeResult): { target: NodeView; others: string[] } | undefined {
+  private sourcesIn(seen: ProbeResult): Sources | undefined {
     const { store, url, peers } = this.options;
     const views = admittedViews(seen).filter((view) => view.head > store.head().height);
     const target = views.sort((a, b) => a.floor - b.floor)[0];
     if (!target) return undefined;
     const shown = views.flatMap((view) => view.sequencers.filter((one) => one.height >= target.floor).map(feedOf));
-    return { target, others: [...new Set([...peers, ...shown])].filter((one) => one !== '' && one !== url) };
+    const known = new Set([...peers, ...shown, ...(this.history?.peers ?? [])]);
+    return { target, others: [...known].filter((one) => one !== '' && one !== url) };
   }
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */
@@ -154,16 +195,22 @@ export class BringUp {
   private anew(): BeginAnew {
     const { store, producer, bounded } = this.options;
     const needed = neededBy(producer);
+    if (!bounded) return { needed, takes: 'all', history: this.history };
     // A store that has begun continues from its head while it can.
     if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
-    const hasSnapshot = needed > 1 && needed < Infinity;
-    return { needed, takes: hasSnapshot ? 'needed' : bounded ? 'stored' : 'all' };
+    return { needed, takes: startsFromSnapshot(needed) ? 'needed' : 'stored' };
   }
 
-  private async begin(block: CommittedBlock, keysWholeAt: Height): Promise<void> {
+  private async begin(block: CommittedBlock, keysWholeAt: Height, cause: HistorySkipCause | undefined): Promise<void> {
     const { store, emit } = this.options;
     const { height } = store.head();
     await this.taker.begin(block, keysWholeAt);
+    if (cause !== undefined) {
+      const why =
+        `blocks 1 to ${block.height - 1} were skipped, because ${SKIP_CAUSES[cause]}. This history is not copied ` +
+        'later, so keep any store or backup that has it';
+      return emit({ type: 'store-begun', height: block.height, why, cause });
+    }
     const why =
       height === 0
         ? 'the store was empty'

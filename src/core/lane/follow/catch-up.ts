@@ -5,6 +5,7 @@
 import { advice } from '../../base/steps.js';
 import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
+import type { HistorySkipCause } from '../../base/events.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { BackedBlocks } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
@@ -16,6 +17,7 @@ import {
   type BlockSourceOptions,
   type CopyFault,
 } from '../../nodes/block-source.js';
+import type { HistoryCopy } from './history-copy.js';
 
 /** A cause may quote a peer. */
 const MAX_CAUSE_CHARACTERS = 300;
@@ -31,8 +33,12 @@ export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
   anew?: BeginAnew | undefined;
   peerPort: PeerPort;
   signal: AbortSignal;
-  /** A block above head+1 is the one with which the store begins anew. */
-  apply(block: CommittedBlock): Promise<void> | undefined;
+  /** A source has supplied this block, which is not proven yet. */
+  onRead?(height: Height): void;
+  /** The blocks do not fit on the disk, but the store cannot do without them. */
+  onNoSpace?(): void;
+  /** A block above head+1 is the one with which the store begins anew. `skipCause` comes from `anew.history`. */
+  apply(block: CommittedBlock, skipCause?: HistorySkipCause): Promise<void> | undefined;
 }
 
 export interface BeginAnew {
@@ -40,6 +46,13 @@ export interface BeginAnew {
   needed: Height;
   /** What it takes where it has the choice: the whole chain, what the source's store holds, or only what is needed. */
   takes: 'all' | 'stored' | 'needed';
+  /** With `all`, decides when to take less. Without it, only blocks that a source has trimmed are skipped. */
+  history?: HistoryCopy | undefined;
+}
+
+/** Without a child no block is needed, and without a snapshot every block is. */
+export function startsFromSnapshot(needed: Height): boolean {
+  return needed > 1 && needed < Infinity;
 }
 
 interface CatchUpCopy extends BlockCopy {
@@ -50,65 +63,130 @@ interface CatchUpCopy extends BlockCopy {
 /** The blocks that lead to the nodes' hash do not continue the store, so no other source can help. */
 export class OtherChain extends Error {}
 
+/** Ends a read of the whole chain, so that the next read starts higher. */
+class StartRaised extends Error {}
+
 /** Resolves when the store has reached `to`. Throws OtherChain, or SeqError NO_PEER when nobody supplies them. */
-export async function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
-  const copies = copiesOf(options);
-  const source = new BlockSource(copies, options);
-  let start = await chooseStart(copies, options);
-  while (!options.signal.aborted) {
-    try {
-      return await fetchFrom(source, start, options);
-    } catch (error) {
-      if (options.signal.aborted) return;
-      if (!(error instanceof BlockUnavailable)) throw error;
-      // The nodes may have supplied the blocks in the meantime.
-      if (options.head().height >= options.to.height) return;
-      const first = error.trimmed?.firstHeight ?? 0;
-      if (first <= start || !mayBeginAt(first, options)) throw notSupplied(options, error);
-      start = first;
+export function catchUpFromPeers(options: CatchUpOptions): Promise<void> {
+  return new CatchUp(options).run();
+}
+
+class CatchUp {
+  private readonly copies: CatchUpCopy[];
+  private readonly source: BlockSource;
+  private readonly history: HistoryCopy | undefined;
+  /** The store does without the blocks between its head and this one. */
+  private start: Height = 1;
+  private skipCause: HistorySkipCause | undefined;
+  /** Only the blocks that the store needs are left to fetch. */
+  private isMinimal = false;
+  private fallbackStart: Height | undefined;
+
+  constructor(private readonly options: CatchUpOptions) {
+    this.copies = copiesOf(options);
+    this.source = new BlockSource(this.copies, options);
+    this.history = options.anew?.history;
+  }
+
+  async run(): Promise<void> {
+    const { anew, signal, head, to } = this.options;
+    if (anew !== undefined && anew.takes !== 'all') this.start = await this.askStart(anew.takes);
+    while (!signal.aborted) {
+      try {
+        return await this.fetch().finally(() => this.history?.endPass());
+      } catch (error) {
+        if (signal.aborted || error instanceof StartRaised) continue;
+        if (!(error instanceof BlockUnavailable)) throw error;
+        // The nodes may have supplied the blocks in the meantime.
+        if (head().height >= to.height) return;
+        if (!(await this.prepareRetry(error))) throw notSupplied(this.options, error);
+      }
     }
   }
-}
 
-/** The first copy that responds determines where a new store begins. */
-async function chooseStart(copies: readonly CatchUpCopy[], options: CatchUpOptions): Promise<Height> {
-  const { anew, to, head, signal } = options;
-  if (anew === undefined || anew.takes === 'all') return 1;
-  const height = head().height + 1;
-  const faults: CopyFault[] = [];
-  for (const copy of copies) {
-    try {
-      return Math.min((await copy.begins())[anew.takes], anew.needed, to.height);
-    } catch (error) {
-      if (signal.aborted) return 1;
-      faults.push({ copy, height, kind: 'failed', error: error as Error });
+  private async fetch(): Promise<void> {
+    const { to, apply, signal, onRead } = this.options;
+    const head = this.options.head();
+    for await (const block of this.source.readAnchored({
+      // The link to the head is checked after the proof: before it, either side may be the one with another chain.
+      from: Math.max(head.height + 1, this.start),
+      to: to.height,
+      anchor: to.hash,
+      maySkipTo: (first, failure) => this.trySkipTo(first, failure),
+      onRead: (read) => {
+        onRead?.(read.height);
+        this.history?.recordRead(read);
+        return this.checkHistory();
+      },
+    })) {
+      if (signal.aborted) return;
+      if (block.height === head.height + 1 && block.parent !== head.hash)
+        throw new OtherChain(
+          `at height ${head.height} this store holds ${head.hash.slice(0, 8)}, but the committed chain ` +
+            `has ${block.parent.slice(0, 8)}`,
+        );
+      this.history?.recordStored(block);
+      const waiting = apply(block, this.skipCause);
+      if (waiting) await waiting;
+      await this.checkHistory();
     }
   }
-  throw notSupplied(options, new BlockUnavailable(height, faults));
-}
 
-function mayBeginAt(first: Height, { anew, to }: CatchUpOptions): boolean {
-  return anew !== undefined && first <= Math.min(anew.needed, to.height);
-}
+  /** Rejects with StartRaised if the store should skip old blocks, and can. */
+  private checkHistory(): Promise<void> | undefined {
+    const { anew, head, onNoSpace } = this.options;
+    const cause = this.isMinimal ? undefined : anew?.history?.causeToSkip(startsFromSnapshot(anew.needed));
+    if (cause === undefined) return undefined;
+    this.isMinimal = true;
+    return this.askStart('needed').then((start) => {
+      if (start <= Math.max(head().height + 1, this.start)) {
+        if (cause === 'no-space') onNoSpace?.();
+        return;
+      }
+      this.start = start;
+      this.skipCause = cause;
+      throw new StartRaised();
+    });
+  }
 
-async function fetchFrom(source: BlockSource, start: Height, options: CatchUpOptions): Promise<void> {
-  const { to, apply, signal } = options;
-  const head = options.head();
-  for await (const block of source.readAnchored({
-    // The link to the head is checked after the proof: before it, either side may be the one with another chain.
-    from: Math.max(head.height + 1, start),
-    to: to.height,
-    anchor: to.hash,
-    maySkipTo: (first) => mayBeginAt(first, options),
-  })) {
-    if (signal.aborted) return;
-    if (block.height === head.height + 1 && block.parent !== head.hash)
-      throw new OtherChain(
-        `at height ${head.height} this store holds ${head.hash.slice(0, 8)}, but the committed chain ` +
-          `has ${block.parent.slice(0, 8)}`,
-      );
-    const waiting = apply(block);
-    if (waiting) await waiting;
+  /** Returns false if another read would be in vain for now. */
+  private async prepareRetry(failure: BlockUnavailable): Promise<boolean> {
+    this.history?.recordFailure(failure);
+    if (this.trySkipTo(failure.trimmed?.firstHeight ?? 0, failure)) return true;
+    const hasFailedSource = failure.faults.some(({ kind }) => kind === 'failed');
+    if (!hasFailedSource || this.history?.causeToGiveUp(failure) === undefined) return false;
+    if (this.fallbackStart !== undefined) return this.trySkipTo(this.fallbackStart, failure);
+    // A source that responds may have just come back, so the old blocks get one more try.
+    this.fallbackStart = await this.askStart('needed').catch(() => 0);
+    return this.fallbackStart > failure.height;
+  }
+
+  private trySkipTo(start: Height, failure: BlockUnavailable): boolean {
+    const { anew, to } = this.options;
+    if (anew === undefined || start <= failure.height || start > Math.min(anew.needed, to.height)) return false;
+    if (this.history !== undefined) {
+      const cause = this.history.causeToGiveUp(failure);
+      if (cause === undefined) return false;
+      this.skipCause = cause;
+    }
+    this.start = start;
+    return true;
+  }
+
+  /** The first copy that responds determines where a new store begins. */
+  private async askStart(takes: 'stored' | 'needed'): Promise<Height> {
+    const { anew, to, head, signal } = this.options;
+    const height = head().height + 1;
+    const faults: CopyFault[] = [];
+    for (const copy of this.copies) {
+      try {
+        return Math.min((await copy.begins())[takes], anew?.needed ?? 1, to.height);
+      } catch (error) {
+        if (signal.aborted) return 1;
+        faults.push({ copy, height, kind: 'failed', error: error as Error });
+      }
+    }
+    throw notSupplied(this.options, new BlockUnavailable(height, faults));
   }
 }
 

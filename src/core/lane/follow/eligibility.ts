@@ -32,6 +32,8 @@ export interface EligibilityOptions {
   needsPeer(seen: ProbeResult): void;
   /** Why no peer can help, and what does; '' while nothing shows that. */
   stranded?(): string;
+  /** How far the fetch from a peer is; '' while no blocks arrive. */
+  fetchProgress?(): string;
   /** What its link carries, and what it would need. */
   pace(seen: ProbeResult): LinkPace;
   /** The nodes have it: it will be here soon. */
@@ -77,6 +79,10 @@ export class Eligibility {
     return (this.retained === 'outside' && this.options.stranded?.()) || '';
   }
 
+  get fetchProgress(): string {
+    return this.options.fetchProgress?.() ?? '';
+  }
+
   constructor(private readonly options: EligibilityOptions) {
     this.setBack = new SetBack(options.id, options.height());
   }
@@ -101,7 +107,10 @@ export class Eligibility {
     } else if (heads.floor > head) {
       this.reason =
         `its store ends at height ${head}, but the nodes have trimmed blocks up to ${heads.floor}; ` +
-        (this.options.diskStall() || this.stranded || 'it must fetch the missing blocks from a peer');
+        (this.options.diskStall() ||
+          this.fetchProgress ||
+          this.stranded ||
+          'it must fetch the missing blocks from a peer');
       this.options.needsPeer(seen);
     } else if (heads.head - head > MAX_ADOPT) {
       const barred = this.options.whyNotFollowing();

@@ -24,10 +24,15 @@ export class LowerChain {
 
   /** The lowest block from which the child can be led up to the store. A source that gives no answer is left out. */
   async search(peers: readonly string[]): Promise<Height> {
-    const { store, backup, peerPort } = this.options;
+    const { store, backup, peerPort, emit } = this.options;
+    const skipBackup = (error: Error): Height => {
+      const why = `the blocks below ${store.first()} could not be read from the backup (${error.message})`;
+      emit({ type: 'copy-skipped', source: 'the backup', height: store.first() - 1, why });
+      return store.first();
+    };
     const feeds = peers.map((url) => peerCopy(url, peerPort, this.stopping));
     const [backedFrom, firsts] = await Promise.all([
-      lowestBacked(this.options).catch(() => store.first()),
+      lowestBacked(this.options).catch(skipBackup),
       Promise.all(feeds.map((feed) => this.firstOf(feed).catch(() => Infinity))),
     ]);
     this.backedFrom = backedFrom;

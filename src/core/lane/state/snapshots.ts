@@ -47,6 +47,8 @@ export class Snapshots implements SnapshotApi {
   private failures = { count: 0, why: '' };
   /** When the present version was first greeted, and the newest snapshot of each former version. */
   private wayBack: { version: string | undefined; since: number; heights: Height[] } | undefined;
+  /** Snapshots whose manifest had an I/O error. They are not pruned, because a rollback may need them. */
+  private readonly unreadable = new Set<string>();
   private attempts = 0;
   private cancelTimer: Cancel | null = null;
   /** Changes of the folder happen one after the other. */
@@ -289,13 +291,15 @@ export class Snapshots implements SnapshotApi {
     const proven = older.find((id) => heightOfSnapshot(id) === this.choice.provenHeight);
     const kept = [taken, ...older.filter((id, index) => index < KEPT - 1 || id === undisputed || id === proven)];
     this.heights = kept.map(heightOfSnapshot);
-    for (const id of held) if (!kept.includes(id) && !former.includes(id)) await folder.remove(id);
+    for (const id of held)
+      if (!kept.includes(id) && !former.includes(id) && !this.unreadable.has(id)) await folder.remove(id);
   }
 
   /** The builds before this one may be unable to read this one's snapshots. Returns the id of the last one of each. */
   private async findWayBack(): Promise<string[]> {
     const { wayBack } = this;
     if (wayBack === undefined) return [];
+    this.unreadable.clear();
     const last = new Map<string | undefined, string>();
     for (const id of await this.ports.folder.held()) {
       const manifest = await this.manifestOf(id);
@@ -309,11 +313,16 @@ export class Snapshots implements SnapshotApi {
   }
 
   /** Undefined when it cannot be read. */
-  private manifestOf(id: string): Promise<SnapshotManifest | undefined> {
-    return this.ports.folder
-      .manifest(id)
-      .then((bytes) => decodeManifest(id, bytes))
-      .catch(() => undefined);
+  private async manifestOf(id: string): Promise<SnapshotManifest | undefined> {
+    try {
+      return decodeManifest(id, await this.ports.folder.manifest(id));
+    } catch (error) {
+      const { code } = error as Partial<SeqError>;
+      if (code === 'SNAPSHOT_DAMAGED' || code === 'FORMAT_NEWER') return undefined;
+      this.unreadable.add(id);
+      this.warn(error);
+      return undefined;
+    }
   }
 
   private async replace(id: string, damage: unknown): Promise<void> {

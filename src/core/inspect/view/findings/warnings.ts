@@ -266,6 +266,8 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push(
       observed('RETENTION_CLOSING', `${behind}; the nodes will soon trim the blocks that it needs`, [], [watch]),
     );
+  } else if (s.catchUp !== undefined) {
+    found.push(observed('RETENTION_LOST', `${behind}; it is ${s.catchUp} from a peer or its backup`, [], [watch]));
   } else if (s.stranded !== undefined) {
     const stranded =
       `${behind}; the nodes and the other sequencers have trimmed the blocks that it ` + `needs; ${s.stranded}`;
