@@ -1,9 +1,9 @@
-// Has this build become slower or larger than release 0.4.0? Each runs with its own client library, and they take turns.
-// It gives figures and no ratios, so `--check` does not have to build a release.
+// Has this build become slower or larger than the previous release? Each runs with its own client library, and they take
+// turns.
 import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { sharingSide, using } from './client/product.js';
 import { warmAll } from './client/rows.js';
+import { buildPreviousRelease } from './harness/previous-release.js';
 import { digits } from './harness/report.js';
 import { atLeast, type Bench, type Measuring } from './harness/words.js';
 import { startBuild, type Build } from './journal/build.js';
@@ -53,13 +53,11 @@ async function compare(on: Measuring, builds: [old: Release, current: Release]):
 }
 
 export const bench: Bench = {
-  title: 'rates and memory, against release 0.4.0',
+  title: 'rates and memory, against the previous release',
   limitS: 300,
   async run(on) {
-    // Not bundled, because it finds the repository by its own path.
-    const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
-    const { builtRelease, FIFTH } = (await import(script)) as typeof import('../scripts/releases.mjs');
-    await using(startRelease('0.4.0', builtRelease(FIFTH)), (old) =>
+    const { version, folder } = await buildPreviousRelease();
+    await using(startRelease(version, folder), (old) =>
       using(startRelease('this build', resolve()), (current) => compare(on, [old, current])),
     );
   },

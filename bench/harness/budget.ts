@@ -1,6 +1,6 @@
-// Compares ratios with bench/baseline.json. The budget of a ratio is its value when the baseline was written, plus its
-// tolerance. The check finds what got worse, whether or not the goal was ever met. Goals are shown beside it and decide
-// nothing.
+// Compares each ratio with that of the previous release in the same run, or else with bench/baseline.json. Its budget is
+// that reference plus its tolerance. The check finds what got worse, whether or not the goal was ever met. Goals are
+// shown beside it and decide nothing.
 import type { Goal, Outcome, Ratio } from './words.js';
 
 export interface Baseline {
@@ -19,6 +19,8 @@ export interface Judgement {
   value: number | null;
   /** The worst value that is still within the budget. */
   limit: number | null;
+  /** The value of the previous release, if the limit comes from it and not from the baseline. */
+  previous?: number;
   meetsGoal: boolean | null;
 }
 
@@ -35,9 +37,13 @@ function limitOf(value: number, tolerance: number, op: Goal['op']): number {
 
 /**
  * One judgement for each measured ratio. Then one for each ratio of the baseline that a completed bench no longer
- * reports.
+ * reports. `released` has the ratios that the previous release gave in this run.
  */
-export function judge(outcomes: readonly Outcome[], baseline: Baseline | null): Judgement[] {
+export function judge(
+  outcomes: readonly Outcome[],
+  baseline: Baseline | null,
+  released: readonly Ratio[] = [],
+): Judgement[] {
   const measured = outcomes.flatMap((outcome) => outcome.ratios);
   const judged = measured.map((ratio): Judgement => {
     const known = baseline?.ratios[ratio.id];
@@ -47,12 +53,14 @@ export function judge(outcomes: readonly Outcome[], baseline: Baseline | null): 
       return { id: ratio.id, verdict: 'worse', value: ratio.value, limit: null, meetsGoal };
     if (known === undefined) return { id: ratio.id, verdict: 'new', value: ratio.value, limit: null, meetsGoal };
     const op = ratio.goal?.op ?? '<=';
-    const limit = limitOf(known.value, known.tolerance, op);
+    const previous = released.find(({ id, value }) => id === ratio.id && Number.isFinite(value) && value > 0)?.value;
+    const limit = limitOf(previous ?? known.value, known.tolerance, op);
     return {
       id: ratio.id,
       verdict: meets(ratio.value, { op, value: limit }) ? 'ok' : 'worse',
       value: ratio.value,
       limit,
+      ...(previous !== undefined && { previous }),
       meetsGoal,
     };
   });

@@ -1,5 +1,5 @@
 // `npm run bench` runs every bench, one after the other, each in a process of its own with a limit. Then it prints the
-// table, the verdict against bench/baseline.json (--check), the JSON (--json), and writes the files (--write). Exit: 0
+// table, the verdict against the last release (--check), the JSON (--json), and writes the files (--write). Exit: 0
 // all well, 1 something is worse, 64 usage, 70 a bench failed.
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,8 +8,9 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { exitOf, judge, renew, type Baseline } from './budget.js';
 import { machineOf } from './machine.js';
+import { buildPreviousRelease, startReleasedBench } from './previous-release.js';
 import { summaryText } from './report.js';
-import type { Bench, Outcome } from './words.js';
+import type { Bench, Outcome, Ratio } from './words.js';
 
 /** What a program sees comes first, then the cheap benches. The report has the same order. */
 const ORDER = [
@@ -47,14 +48,15 @@ const ORDER = [
   'state',
   'rent',
 ];
-const CHECK_LIMIT_S = 1500;
+const CHECK_LIMIT_S = 3000;
 /** The other cases of these benches give no ratio, so a check leaves them out, unless it writes its results. */
 const CHECKED_CASES: Record<string, string> = { items: 'reading', disk: 'commit', startup: 'start' };
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
 const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TEXT] [--json] [--write]
   NAME      ${ORDER.join(', ')} (all of them)
-  --check   the short form of the benches in ${BASELINE}; exits 1 when a ratio is worse than its budget
+  --check   the short form of the benches in ${BASELINE}, each also with the previous release;
+            exits 1 when a ratio is worse than its budget
   --short   the short form without the verdict
   --only    only cases with TEXT in their name, e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
@@ -104,8 +106,19 @@ const baseline = read<Baseline>(BASELINE);
 const held = values['check'] && baseline ? Object.keys(baseline.ratios).map((id) => id.split('.')[0]) : ORDER;
 const names = ORDER.filter((name) => (positionals.length > 0 ? positionals : held).includes(name));
 const short = Boolean(values['check'] || values['short']);
+const previous = values['check']
+  ? await buildPreviousRelease().catch((error: Error) => {
+      say(`BROKEN: ${error.message}\n`);
+      process.exit(70);
+    })
+  : undefined;
 const startedAt = performance.now();
 const secondsLeft = (): number => (values['check'] ? CHECK_LIMIT_S - (performance.now() - startedAt) / 1000 : Infinity);
+
+function casesOf(name: string): string {
+  const checked = values['check'] && !values['write'] ? CHECKED_CASES[name] : undefined;
+  return (values['only'] as string | undefined) ?? checked ?? '';
+}
 
 async function runOne(name: string, at: number): Promise<Outcome> {
   const module = join(bundle, `${name}.mjs`);
@@ -115,14 +128,12 @@ async function runOne(name: string, at: number): Promise<Outcome> {
     `\n[${at + 1}/${names.length}] ${name}: ${bench.title} (${short ? 'short' : 'full'}, at most ` +
       `${Math.round(limitS)} s, load ${loadavg()[0]!.toFixed(1)})\n`,
   );
-  const checked = values['check'] && !values['write'] ? CHECKED_CASES[name] : undefined;
-  const only = (values['only'] as string | undefined) ?? checked ?? '';
   const folder = mkdtempSync(join(tmpdir(), 'seq-bench-'));
   const file = join(folder, 'outcome.json');
   try {
     const child = spawn(
       process.execPath,
-      [join(bundle, 'one.mjs'), name, module, file, short ? 'short' : 'full', only],
+      [join(bundle, 'one.mjs'), name, module, file, short ? 'short' : 'full', casesOf(name)],
       { stdio: ['ignore', 2, 2] },
     );
     running = child;
@@ -162,24 +173,35 @@ async function runOne(name: string, at: number): Promise<Outcome> {
   }
 }
 
+async function runPrevious(name: string): Promise<Ratio[]> {
+  if (previous === undefined || interrupted || !held.includes(name) || secondsLeft() <= 0) return [];
+  say(`\n${name} with release ${previous.version}\n`);
+  const { child, ratios } = startReleasedBench(previous, name, casesOf(name));
+  running = child;
+  return ratios;
+}
+
 let interrupted = false;
 let running: ChildProcess | null = null;
 // On a signal, the running bench is ended too. Results so far are reported, and no other bench starts.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   process.on(signal, () => {
     interrupted = true;
-    running?.kill(signal);
+    // The launcher of a release's bench ignores SIGINT.
+    running?.kill('SIGTERM');
   });
 const outcomes: Outcome[] = [];
+const released: Ratio[] = [];
 for (const [at, name] of names.entries()) {
   if (interrupted) break;
   outcomes.push(await runOne(name, at));
+  released.push(...(await runPrevious(name)));
 }
 
 const seconds = (performance.now() - startedAt) / 1000;
 // A partial run says nothing about missing ratios.
 const judgements = values['check']
-  ? judge(outcomes, baseline).filter(({ verdict }) => values['only'] === undefined || verdict !== 'gone')
+  ? judge(outcomes, baseline, released).filter(({ verdict }) => values['only'] === undefined || verdict !== 'gone')
   : null;
 const exit = interrupted
   ? 130
@@ -195,10 +217,12 @@ say(`\n${summaryText(outcomes, judgements)}\n`);
 if (judgements !== null) {
   const worse = judgements.filter(({ verdict }) => verdict === 'worse' || verdict === 'gone').length;
   const fresh = judgements.filter(({ verdict }) => verdict === 'new').length;
+  const fixed = judgements.filter((one) => one.limit !== null && one.previous === undefined).map(({ id }) => id);
+  if (fixed.length > 0) say(`compared with ${BASELINE}, because the last release gave no value: ${fixed.join(', ')}\n`);
   if (baseline === null) say(`there is no ${BASELINE}: nothing was held against anything; --write makes one\n`);
   say(
     `${exit === 0 ? 'OK' : exit === 1 ? 'WORSE' : 'BROKEN'}: ${judgements.length} ratios, ${worse} ` +
-      `worse than the baseline${fresh > 0 ? `, ${fresh} not in it yet` : ''}; ${Math.round(seconds)} s ` +
+      `over budget${fresh > 0 ? `, ${fresh} not in the baseline yet` : ''}; ${Math.round(seconds)} s ` +
       `of at most ${CHECK_LIMIT_S}\n`,
   );
 }

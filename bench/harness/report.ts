@@ -30,8 +30,9 @@ function tableCells({ unit }: Table, rows: readonly Row[]): string[][] {
 
 function ratioCells(ratios: readonly Ratio[], judgements: readonly Judgement[] | null): string[][] {
   const of = (id: string): Judgement | undefined => judgements?.find((one) => one.id === id);
+  const cell = (value: number | null | undefined): string => (value == null ? '' : digits(value));
   return [
-    ['ratio', 'measured', '10 % … 90 %', 'goal', '', ...(judgements === null ? [] : ['budget', ''])],
+    ['ratio', 'measured', '10 % … 90 %', 'goal', '', ...(judgements === null ? [] : ['last release', 'budget', ''])],
     ...ratios.map((ratio) => {
       const judged = of(ratio.id);
       return [
@@ -40,7 +41,7 @@ function ratioCells(ratios: readonly Ratio[], judgements: readonly Judgement[] |
         `${digits(ratio.low)} … ${digits(ratio.high)}`,
         goalText(ratio.goal),
         met(ratio.value, ratio.goal),
-        ...(judgements === null ? [] : [judged?.limit == null ? '' : digits(judged.limit), judged?.verdict ?? '']),
+        ...(judgements === null ? [] : [cell(judged?.previous), cell(judged?.limit), judged?.verdict ?? '']),
       ];
     }),
   ];

@@ -129,6 +129,17 @@ describe('bench budgets', () => {
     expect(judged).toMatchObject({ verdict, meetsGoal });
   });
 
+  test.each<[what: string, value: number, released: [string, number], verdict: string, limit: number]>([
+    ['a regression on a fast machine', 1, ['x.r', 0.25], 'worse', 0.375],
+    ['no change on a slow machine', 4, ['x.r', 4], 'ok', 6],
+    ['the release lacks the workload', 4, ['x.other', 4], 'worse', 1.5],
+    ['the release measured nothing', 4, ['x.r', Infinity], 'worse', 1.5],
+  ])('bench: %s → a budget from the previous release, or else the baseline', (_, value, released, verdict, limit) => {
+    const { ratios } = outcome('x', [[...released, null]]);
+    const judged = judge([outcome('x', [['x.r', value, null]])], baselineOf({ 'x.r': 1 }), ratios);
+    expect(judged).toMatchObject([{ verdict, limit }]);
+  });
+
   test(
     'bench: a ratio of the baseline that its bench no longer gives → gone; of a bench that did not ' +
       'run or skipped → nothing',
