@@ -28,9 +28,11 @@ export function bootstrap() {
     throw new BootstrapError(
       `Node ${NODE_LEAST} or newer is needed, this is ${process.version}: install it from https://nodejs.org`,
     );
+  // First, so that nobody waits for the build only to learn that Redis is missing.
+  const redis = ensureRedis();
   installPackages();
   build();
-  return ensureRedis();
+  return redis;
 }
 
 /** Builds the program for a package. A global install from git gives this script no build tools, so it fetches them. */

@@ -226,20 +226,23 @@ test('package: the store is prebuilt for Linux with glibc and musl, and for macO
   );
 });
 
-test('clone: scripts use Node built-ins only until everything is installed', () => {
+test.each([
+  { programs: ['node'], message: 'there is no redis-server on PATH' },
+  { programs: ['node', 'redis-server'], message: 'npm is not on PATH' },
+])('clone: with only $programs on PATH → the scripts need no package to say: $message', ({ programs, message }) => {
   const clone = newHome();
   for (const path of ['scripts', 'package.json', 'package-lock.json', 'bin'])
     cpSync(join(root, path), join(clone, path), { recursive: true });
   const empty = join(clone, 'path');
   mkdirSync(empty);
-  symlinkSync(process.execPath, join(empty, 'node'));
+  for (const program of programs) symlinkSync(process.execPath, join(empty, program));
   for (const script of ['test.mjs', 'lab.mjs', 'check.mjs', 'bootstrap.mjs']) {
     const { status, stderr } = spawnSync(process.execPath, [join(clone, 'scripts', script)], {
       cwd: clone,
       encoding: 'utf8',
       env: { PATH: empty, HOME: clone },
     });
-    expect([script, status, stderr.includes('npm is not on PATH')]).toEqual([script, 1, true]);
+    expect([script, status, stderr.includes(message)]).toEqual([script, 1, true]);
     expect(stderr).not.toMatch(/ERR_MODULE_NOT_FOUND|at .*\.mjs/);
   }
 });
