@@ -1,21 +1,23 @@
 // `npm test`: bootstrap, then every suite without the files that scripts/suites.mjs assigns to the long run. The last
 // line is the total: `N passed, N failed`, followed by `, N skipped` if any test was skipped.
 //   node scripts/test.mjs unit cli        only these suites
+//   node scripts/test.mjs FILE…           only these files, also those of the long run
 //   node scripts/test.mjs --long          what `npm test` leaves out
 //   node scripts/test.mjs --all           both, the short part first
-//   … --ci                                without test/long
+//   … --ci                                without test/long, and without the short form of what --long runs in depth
 // A slow test is never ended. A suite in which no test starts or ends for STILL_MINUTES counts as hung: it is ended,
 // and the test that hung is named. A file that had only staging failures is run once more
 // (second-attempt.mjs), and the lines above the total name it.
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
 import { root } from './paths.mjs';
 import { builtRelease, RELEASES } from './releases.mjs';
 import { newRunFolder, removeRunFolder } from './run-folder.mjs';
 import { filesToRepeat, label, mergeAttempts } from './second-attempt.mjs';
 import { DEEPER, isLong, suites } from './suites.mjs';
+import { COMMITTED_TIMES, MEASURED_TIMES, queueLongestFirst, readTimes, recordTimes } from './test-times.mjs';
 
 /** Slower files are named, so that whoever slows `npm test` down sees it. */
 const SLOW_FILE_MS = 8000;
@@ -89,7 +91,7 @@ async function runTests(suite, files, workers) {
         TMPDIR: folder,
         SEQ_TEST_LINES: report,
         SEQ_TEST_MODULE_CACHE: moduleCache,
-        ...(all || onlyLong ? { SEQ_TEST_LONG: '1' } : {}),
+        ...(all || onlyLong || files.some(isLong) ? { SEQ_TEST_LONG: '1' } : {}),
       },
     },
   );
@@ -147,9 +149,9 @@ async function runTests(suite, files, workers) {
   } else if (code === 0 && lines.at(-1)?.is !== 'done') {
     failed.push({ file: undefined, name: undefined, why: `the runner did not come to its end; ${tail()}` });
   }
-  const slow = lines.filter(({ is, ms }) => is === 'end' && ms > SLOW_FILE_MS).sort((a, b) => b.ms - a.ms);
+  const ended = lines.filter(({ is }) => is === 'end').sort((a, b) => b.ms - a.ms);
   const [passed, skipped] = ['passed', 'skipped'].map((state) => lines.filter(({ is }) => is === state));
-  return { passed, skipped, failed, slow };
+  return { passed, skipped, failed, ended };
 }
 
 function readLines(path) {
@@ -183,6 +185,8 @@ const totals = { passed: 0, failed: 0, skipped: 0 };
 const countsText = ({ passed, failed, skipped }) =>
   `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`;
 const secondAttempts = [];
+/** @type {import('./test-times.mjs').Times} */
+const times = {};
 /** Repeated above the total, because a CI service may keep only the end of a long log. */
 const failures = [];
 
@@ -202,7 +206,7 @@ async function runPart(suite, files, workers) {
   const passed = result.passed.length;
   const skipped = result.skipped.length;
   const { failed } = result;
-  if (passed + failed.length === 0)
+  if (passed + skipped + failed.length === 0)
     failed.push({ file: undefined, name: undefined, why: `${files.join(', ')}: no test ran` });
   for (const failure of failed) show('FAILED', failure);
   failures.push(...failed);
@@ -214,13 +218,18 @@ async function runPart(suite, files, workers) {
   const title = files.length === 1 ? files[0] : `${suite.name} (${plural(files.length, 'file')})`;
   const seconds = ((performance.now() - from) / 1000).toFixed(1);
   say(`${failed.length === 0 ? 'ok  ' : 'FAIL'} ${title}: ${counts}, ${seconds} s`);
-  if (files.length > 1 && first.slow.length > 0)
-    say(`     slowest: ${first.slow.map(({ file, ms }) => `${basename(file)} ${Math.round(ms / 1000)} s`).join(', ')}`);
+  // A file that ran alone is also charged for the start of vitest and its imports.
+  for (const { file, ms } of first.ended)
+    times[file] = files.length === 1 ? Number(seconds) : Math.round(ms / 100) / 10;
+  const slow = first.ended.filter(({ ms }) => ms > SLOW_FILE_MS);
+  if (files.length > 1 && slow.length > 0)
+    say(`     slowest: ${slow.map(({ file, ms }) => `${basename(file)} ${Math.round(ms / 1000)} s`).join(', ')}`);
 }
 
-/** Takes parts until none is left. */
-async function takeFrom(parts) {
-  for (let part = parts.shift(); part; part = parts.shift()) await runPart(part.suite, part.files, part.workers);
+/** Takes parts from one queue after the other, until none is left. */
+async function takeFrom(...queues) {
+  for (const parts of queues)
+    for (let part = parts.shift(); part; part = parts.shift()) await runPart(part.suite, part.files, part.workers);
 }
 
 for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) {
@@ -231,41 +240,45 @@ for (const signal of /** @type {const} */ (['SIGINT', 'SIGTERM'])) {
   });
 }
 
-const unknown = names.filter((name) => !suites.some((suite) => suite.name === name));
+const namedFiles = names.map((name) => relative(root, name));
+const testFiles = suites.flatMap(filesOf);
+const unknown = names.filter(
+  (name, at) => !suites.some((suite) => suite.name === name) && !testFiles.includes(namedFiles[at]),
+);
 if (unknown.length > 0) {
-  say(`there is no suite ${unknown.join(', ')}; suites: ${suites.map((suite) => suite.name).join(', ')}`);
+  say(`there is no suite or test file ${unknown.join(', ')}; suites: ${suites.map((suite) => suite.name).join(', ')}`);
   process.exit(64);
 }
+
+/** The part of this run that a file belongs to, if any. */
+function partOf(suite, file) {
+  const part = isLong(file) || (DEEPER.includes(file) && (all || onlyLong || ci)) ? 'long' : 'short';
+  if (namedFiles.includes(file)) return part;
+  const isChosen = names.length > 0 ? names.includes(suite.name) : !ci || suite.ci !== false;
+  return isChosen && (all || part === (onlyLong ? 'long' : 'short')) ? part : undefined;
+}
+
+const filesIn = (part, suite) => filesOf(suite).filter((file) => partOf(suite, file) === part);
+const short = suites
+  .map((suite) => ({ suite, files: filesIn('short', suite), workers: suite.workers ?? 1 }))
+  .filter(({ files }) => files.length > 0);
+// Each long file has a run of its own, after which every process that it has left behind is ended.
+const long = suites.flatMap((suite) => filesIn('long', suite).map((file) => ({ suite, files: [file], workers: 1 })));
+
 bootstrapOrEnd();
-ensureTestTools({ long: all || onlyLong });
-const chosen = suites.filter((suite) => (names.length > 0 ? names.includes(suite.name) : !ci || suite.ci !== false));
+ensureTestTools({ long: long.length > 0 });
 // Built here, so that no test spends its time limit on it, and no two tests build the same release.
-if ((all || onlyLong) && chosen.some(({ name }) => name === 'released'))
+if (long.some(({ suite }) => suite.name === 'released'))
   for (const commit of RELEASES) say(`the release ${commit} is built in ${builtRelease(commit)}`);
-const parts = chosen.map((suite) => {
-  const files = filesOf(suite);
-  return {
-    suite,
-    short: files.filter((file) => !isLong(file)),
-    long: files.filter((file) => isLong(file) || (!all && DEEPER.includes(file))),
-  };
-});
-if (!onlyLong) {
-  const short = parts
-    .filter((part) => part.short.length > 0)
-    .map((part) => ({ suite: part.suite, files: part.short, workers: part.suite.workers ?? 1 }));
-  await Promise.all([takeFrom(short), takeFrom(short)]);
-}
-if (onlyLong || all) {
-  const long = parts.flatMap(({ suite, long: files }) => files.map((file) => ({ suite, files: [file], workers: 1 })));
-  // Three files at a time, because most of them wait for leases. The files of test/long run alone on the machine.
-  const shared = long.filter(({ suite }) => suite.ci !== false);
-  // Searches and the files of cli take minutes each. Begun last, one of them would end long after all others.
-  const takesMinutes = ({ suite }) => Number(suite.name === 'cli' || suite.cpuBound === true);
-  shared.sort((a, b) => takesMinutes(b) - takesMinutes(a));
-  await Promise.all([takeFrom(shared), takeFrom(shared), takeFrom(shared)]);
-  await takeFrom(long.filter(({ suite }) => suite.ci === false));
-}
+await Promise.all([takeFrom(short), takeFrom(short)]);
+const shared = long.filter(({ suite }) => suite.ci !== false);
+const { cpuBound, waiting } = queueLongestFirst(shared, readTimes(COMMITTED_TIMES));
+// Three files at a time. One search uses the CPU time that the two others leave while they wait for leases.
+await Promise.all([takeFrom(cpuBound, waiting), takeFrom(waiting, cpuBound), takeFrom(waiting, cpuBound)]);
+// The files of test/long run alone on the machine.
+await takeFrom(long.filter(({ suite }) => suite.ci === false));
+recordTimes(times);
+say(`${Math.round(process.uptime())} s in all; the time of each file is in ${MEASURED_TIMES}`);
 if (totals.passed + totals.failed === 0) totals.failed = 1;
 process.exitCode = totals.failed === 0 ? 0 : 1;
 secondAttempts.forEach(say);

@@ -4,6 +4,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { helpers, isLong, LONG, suites } from '../../scripts/suites.mjs';
+import { queueLongestFirst } from '../../scripts/test-times.mjs';
 
 const root = resolve(import.meta.dirname, '../..');
 const folders = readdirSync(resolve(root, 'test'), { withFileTypes: true })
@@ -30,4 +31,17 @@ test('suites: real servers, a simulation, a terminal and the model are part of n
   const short = files.filter((file) => /\.test\.tsx?$/.test(file) && !isLong(file));
   for (const kept of ['integration/run-faults', 'sim/sim', 'terminal/watch', 'model/model', 'cli/contract'])
     expect(short).toContain(`test/${kept}.test.ts`);
+});
+
+test('suites: the long run → each file in one queue, the longest first, with an estimate for a new file', () => {
+  const times = { 'integration/quick': 1, 'sim/quick': 1, 'integration/slow': 300, 'sim/slow': 300 };
+  const parts = [...Object.keys(times), 'integration/new', 'released/new'].map((file) => ({
+    suite: suites.find(({ name }) => file.startsWith(name))!,
+    files: [file],
+  }));
+  const { cpuBound, waiting } = queueLongestFirst(parts, times);
+  expect([cpuBound, waiting].map((queue) => queue.flatMap(({ files }) => files))).toEqual([
+    ['sim/slow', 'sim/quick'],
+    ['integration/slow', 'released/new', 'integration/new', 'integration/quick'],
+  ]);
 });
