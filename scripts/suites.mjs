@@ -64,6 +64,8 @@ export const LONG = {
   'test/integration/client-network.test.ts': 'waits for slow lines in real time',
   'test/cli/every-command.test.ts': COMMANDS,
   'test/cli/guides.test.ts': COMMANDS,
+  'test/cli/install.test.ts': 'installs and builds a fresh clone',
+  'test/integration/page-cache.test.ts': LEASES,
   'test/cli/launcher.test.ts': COMMANDS,
   'test/cli/package.test.ts': COMMANDS,
   'test/cli/production-checklist.test.ts': COMMANDS,

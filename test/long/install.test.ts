@@ -1,79 +1,9 @@
-// The README's ways to install, typed as they stand there. Each starts from a repository that has no dist/ and no
-// node_modules, and must give a program that runs the demonstration outside of it, and an import that works.
-import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
-import { environment, newHome, root } from '../support/spawn-seq.js';
+// The README's installations from git. test/cli/install.test.ts has the one from an archive.
+import { test } from 'vitest';
+import { expectToInstall } from '../support/install.js';
 
-const git = (cwd: string, ...args: string[]): string => execFileSync('git', args, { cwd, encoding: 'utf8' });
-
-/** A repository with the files of this work tree, committed or not. */
-function freshRepository(): string {
-  const folder = newHome();
-  const files = git(root, 'ls-files', '-z', '--cached', '--others', '--exclude-standard').split('\0');
-  for (const file of files.filter((one) => one !== '' && existsSync(join(root, one))))
-    cpSync(join(root, file), join(folder, file));
-  git(folder, 'init', '--quiet');
-  git(folder, 'add', '--all');
-  git(folder, '-c', 'user.name=test', '-c', 'user.email=test@example.invalid', 'commit', '--quiet', '-m', 'all');
-  return folder;
-}
-
-const README_LINES = readFileSync(join(root, 'README.md'), 'utf8')
-  .split('\n')
-  .filter((line) => /^npm (install|pack) /.test(line))
-  .map((line) => line.replace(/\s+#.*/, ''));
-
-const WAYS = [
-  { way: 'from git, for the machine', lines: README_LINES.slice(0, 1), global: true },
-  { way: 'from git, in a project', lines: README_LINES.slice(1, 2), global: false },
-  { way: 'from an archive', lines: README_LINES.slice(2), global: true },
-];
-
-test.each(WAYS)(
-  'install: $way → the demonstration runs, and the client is imported',
-  ({ lines, global }) => {
-    const repository = freshRepository();
-    const project = newHome();
-    const prefix = newHome();
-    writeFileSync(join(project, 'package.json'), '{"private":true}');
-    // A user's shell has the settings of the registry, and nothing of the `npm test` that may run this.
-    const kept = Object.entries(process.env).filter(
-      ([name]) => !/^(npm_(?!config_(registry|cache))|NODE_ENV$|INIT_CWD$)/.test(name),
-    );
-    const env = {
-      ...Object.fromEntries(kept),
-      npm_config_prefix: prefix,
-      npm_config_prefer_offline: 'true',
-      npm_config_audit: 'false',
-    };
-    expect(lines).not.toEqual([]);
-    for (const line of lines) {
-      const typed = line.replace('/path/to/seq', repository).replace('/usr/local', prefix);
-      const { status, stderr } = spawnSync('sh', ['-c', typed], { cwd: project, env, encoding: 'utf8' });
-      expect(status, `${typed}\n${stderr}`).toBe(0);
-    }
-    expect(git(repository, 'status', '--porcelain')).toBe('');
-    rmSync(repository, { recursive: true });
-
-    const program = global ? join(prefix, 'bin', 'seq') : join(project, 'node_modules', '.bin', 'seq');
-    const seq = (...args: string[]) =>
-      spawnSync(program, args, {
-        cwd: project,
-        env: environment(project, { SEQ_NODE_TIMEOUT: '1s' }),
-        encoding: 'utf8',
-      });
-    onTestFinished(() => void seq('lab', 'down'));
-    expect(seq('lab', 'up', '--timeout', '100s')).toMatchObject({ status: 0 });
-    expect(seq('lab', 'demo')).toMatchObject({ status: 0 });
-    if (global) expect(existsSync(join(prefix, 'share', 'man', 'man1', 'seq-run.1'))).toBe(true);
-
-    const script = "import { SequencerClient } from 'seqctl'; console.log(typeof SequencerClient)";
-    const cwd = global ? join(prefix, 'lib') : project;
-    expect(execFileSync(process.execPath, ['--input-type=module', '-e', script], { cwd, encoding: 'utf8' })).toBe(
-      'function\n',
-    );
-  },
+test.each(['from git, for the user', 'from git, in a project'] as const)(
+  'install: %s → the demonstration runs, and the client is imported',
+  (way) => expectToInstall(way),
   900_000,
 );
