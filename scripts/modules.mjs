@@ -120,15 +120,16 @@ export const PUBLIC_FILES = {
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
   'core/routing': 'envelope leader-port read-index submission-routing',
-  'core/host':
-    'announce-refusal directory host ports start/agreed-settings start/copied-store start/ports start/preflight',
+  'core/host': `directory host ports start/agreed-settings start/copied-store start/held-chain start/init-guard start/ports
+    start/preflight start/start-reporter`,
   'core/change': `
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
     operate/bootstrap operate/change-members operate/epoch operate/free-locks operate/hold operate/readmit-damaged
     operate/replace-node operate/stepdown operate/stepdown-plan operate/unfit-nodes
     recovery/known-stores recovery/next-steps
-    recovery/plan recovery/read-store recovery/recovery recovery/unattended repair/evidence repair/plan
+    recovery/plan recovery/read-store recovery/recovery recovery/unattended recovery/unused-cluster
+    repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/only-copies
     steer/place-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
@@ -150,7 +151,8 @@ export const PUBLIC_FILES = {
   'core/adapters/produce': 'child-process shown-command',
   'core/adapters/snapshot': 'folder peer scratch',
   'core/adapters/serve': `
-    advertised-url http-files http-peers listen metrics/cluster-reading server tokens watch-leaders watch-tokens`,
+    advertised-url http-files http-peers listen metrics/cluster-reading server tokens waiting-server
+    watch-leaders watch-tokens`,
   'core/adapters/service': 'service-manager',
   'core/adapters/log': 'log',
   'core/adapters/lock': 'job job-processes',

@@ -46,6 +46,7 @@ export const LONG = {
   'test/chaos/chaos.test.ts': SEARCH,
   'test/integration/auto-recover.test.ts': LEASES,
   'test/integration/joint-start.test.ts': COMMANDS,
+  'test/integration/start-reports.test.ts': COMMANDS,
   'test/integration/init-after-loss.test.ts': COMMANDS,
   'test/lua/plain-way.test.ts': COMBINATIONS,
   'test/integration/one-or-many.test.ts': COMMANDS,

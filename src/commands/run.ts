@@ -64,7 +64,10 @@ export default class Run extends SeqCommand {
       argv as string[],
       this.child,
       this.config.version,
-    );
+    ).catch(async (error: unknown) => {
+      await (await import('../cli/compose/run-report.js')).reportBadSettings(error, around);
+      throw error;
+    });
     if (settings.lanes !== '') Run.graceMs += settings.drainTimeoutMs;
     const [{ openLog }, { runHost }, { thisRunMachine }] = await Promise.all([
       import('../core/adapters/log/log.js'),

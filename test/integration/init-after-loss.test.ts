@@ -22,7 +22,7 @@ test.each([
     76,
     expect.stringMatching(/ALREADY_INITIALISED[^]*cluster recover --store/),
   ]);
-  expect(await client(nodes.r1).dbsize()).toBe(0);
+  expect(await client(nodes.r1).keys('*')).toEqual(line.startsWith('run') ? ['seq:start:reports'] : []);
 });
 
 test('cluster init: the name is taken out of the context → a cluster with another id', async () => {
@@ -35,7 +35,7 @@ test('cluster init: the name is taken out of the context → a cluster with anot
 });
 
 test(
-  'a sequencer with a chain is refused on the emptied nodes → status leads to a recovery, and init is only advice',
+  'a sequencer with a chain is refused on the emptied nodes → status leads to a recovery, and init refuses',
   async () => {
     const nodes = await cluster(['t1']);
     const fleet = await run(nodes, ALL);
@@ -49,12 +49,12 @@ test(
       reasonCode: 'NOT_INITIALISED',
       next: ['seq explain NOT_INITIALISED'],
       advice: [
+        expect.stringContaining(`seq cluster recover --store ${fleet.store} --dry-run`),
         expect.stringMatching(/^if the cluster had a chain/),
         expect.stringMatching(/^seq cluster recover --store DIR --dry-run/),
-        expect.stringMatching(/^only if the cluster is new: seq cluster init --node /),
       ],
     });
-    await done(nodes, 'cluster', 'init');
+    expect((await seq(nodes, 'cluster', 'init')).error).toMatchObject({ code: 'CHAIN_EXISTS' });
   },
   LONG_MS,
 );

@@ -55,7 +55,8 @@ test.each([
     expect((await seq(nodes, 'status', ...lane)).data).toMatchObject({
       findings: expect.arrayContaining([expect.objectContaining(finding)]),
     });
-    start(nodes, 'b', newStore(), lanes);
+    await start(nodes, 'b', newStore(), lanes).line(/would start a second chain/);
+    await client(nodes.r1).del('seq:start:reports', 'seq:t1:start:reports');
     await eventually(async () =>
       expect(JSON.stringify(await seq(nodes, 'status', ...lane))).not.toContain('STORE_FOREIGN'),
     );
@@ -73,7 +74,7 @@ test('SEQ_CLUSTER_ID → nothing initialises, another cluster is refused, and an
   const runAlone = ['run', '--id', 'a', '--store', newStore(), '--bootstrap-with', 'a'];
   expect(await pinned(other, 'cluster', 'init')).toMatchObject(refused('ALREADY_INITIALISED'));
   expect(await pinned(other, ...runAlone)).toMatchObject(refused('NOT_INITIALISED'));
-  expect(await client(nodes.r1).dbsize()).toBe(0);
+  expect(await client(nodes.r1).keys('*')).toEqual(['seq:start:reports']);
   await done(nodes, 'cluster', 'init');
   expect(await pinned(other, ...runAlone)).toMatchObject(refused('WRONG_CLUSTER'));
   const { cluster } = await view(nodes.r1);

@@ -234,6 +234,8 @@ describe('run: refused, and why', () => {
         'ALREADY_INITIALISED',
         /the nodes are empty, but the peer .* holds \d+ blocks/,
       );
+      // The report of that chain would keep later tests from initialising these nodes.
+      for (const { url } of empty) await command(url, 'flushall');
     },
   );
 
@@ -279,7 +281,7 @@ describe('run: refused, and why', () => {
     await run([...nodes(`w1=${url}`), '--bootstrap', ...flags], {
       during: async (child) => {
         await until(child, /may be paused|created cluster/);
-        keys = await command(url, 'dbsize');
+        keys = ((await command(url, 'keys', '*')) as string[]).filter((key) => key !== 'seq:start:reports').length;
         paused.close();
         if (keys === 0) await until(child, /created cluster/);
         child.kill('SIGTERM');
@@ -308,7 +310,8 @@ describe('run: refused, and why', () => {
     await command(node.url, 'flushall');
     const again = await runSeq(place, args, { limitMs: 120_000 });
     expectRefused(again, 76, 'ALREADY_INITIALISED', /the nodes are empty, but the store .*seq-a holds \d+ blocks/);
-    expect(await command(node.url, 'dbsize')).toBe(0);
+    expect(await command(node.url, 'keys', '*')).toEqual(['seq:start:reports']);
+    await command(node.url, 'flushall');
     const other = await runSeq(place, [...args, '--store', join(place, 'new')], {
       during: (child) => until(child, /"event":"stored"/, 'SIGTERM'),
     });

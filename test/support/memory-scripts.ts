@@ -113,6 +113,8 @@ function run(
   }
   if (call.script === 'recover_node') return recoverNode(s, call, identity, nodeId);
   if (call.script === 'post_roster') return postRoster(s, call, now);
+  if (call.script === 'report_start') return reportStart(s, call, now);
+  if (call.script === 'discard_unused') return discardUnused(s, call);
   if (call.script === 'term_log' && call.add.length === 0) return termLog(s, call);
   if (call.script === 'forget_lane') return forgetLane(s, identity, nodeId);
   const foreign = wrongCluster(s, call.script === 'announce' ? orEarlier(s, identity) : identity, nodeId);
@@ -968,6 +970,27 @@ function reportPurges(s: MemoryNodeState, call: Call<'report_purges'>): Reply<'r
   return accepted(s, { reports: [] });
 }
 
+const DONE = { outcome: 'accepted', incarnation: '', value: {} } as const;
+
+function reportStart(s: MemoryNodeState, { name, text, ttlMs, drop }: Call<'report_start'>, now: number): AnyReply {
+  if (Buffer.byteLength(text) > 8192) return refused('BAD_ARGUMENT', { why: 'text' });
+  const kept = s.startReports
+    .filter((one) => one.expiresAtMs > now && one.name !== name && !drop.includes(one.name))
+    .sort((a, b) => b.expiresAtMs - a.expiresAtMs);
+  s.startReports = name === '' ? kept : [...kept.slice(0, 63), { name, text, atMs: now, expiresAtMs: now + ttlMs }];
+  return DONE;
+}
+
+function discardUnused(s: MemoryNodeState, { unused }: Call<'discard_unused'>): AnyReply {
+  const { record, runId, lives, startReports, audit } = s;
+  if (unused === '') return refused('BAD_ARGUMENT', { why: 'unused' });
+  if (record === null) return DONE;
+  if (record.cluster !== unused) return refused('WRONG_CLUSTER', { why: 'cluster', actual: record.cluster });
+  if (record.head + s.entries.length > 0 || s.locks?.fence) return refused('NOT_PRISTINE', { why: 'used' });
+  Object.assign(s, emptyNodeState(runId, lives + 1), { startReports, audit });
+  return DONE;
+}
+
 function postRoster(s: MemoryNodeState, call: Call<'post_roster'>, now: number): Reply<'post_roster'> {
   const { id, digest, known, drop, founds } = call;
   if (!/^[a-z0-9]*$/i.test(id)) return refused('BAD_ARGUMENT', { why: 'id' });
@@ -1075,6 +1098,9 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (stray !== '') view.strayConfig = record!.config;
   if (record?.head === 0 && s.locks?.fence) view.knowsLocks = true;
   if (s.history !== undefined) view.history = s.history;
+  const reports = s.startReports.filter(({ expiresAtMs }) => expiresAtMs > now);
+  if (reports.length > 0)
+    view.startReports = reports.map(({ text, atMs }) => ({ ageMs: Math.max(0, Math.floor(now - atMs)), text }));
   return withEndedAsAbsent(view);
 }
 

@@ -30,8 +30,8 @@ export const DATA = {
     causes: ['--store points to the wrong directory', 'the cluster was initialised again'],
     todo: [
       'use a separate store for each cluster and lane',
-      'if `seq cluster init` was run on nodes that had lost their data, empty those nodes again and ' +
-        'run `seq cluster recover` with this store',
+      'if `seq cluster init` was run on nodes that had lost their data, follow the steps of `seq status` ' +
+        '(docs/RECOVERY.md, "A mistaken cluster init")',
     ],
   },
   STORE_LOCKED: {

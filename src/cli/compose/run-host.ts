@@ -1,10 +1,8 @@
 // `seq run`: builds the adapters (Redis, store, producers, HTTP, service manager) and hands them to the host
-// (core/host). No port is opened and nothing is promised before the cluster is known to be the right one
-// (core/host/start).
+// (core/host). Until the cluster is known to be the right one (core/host/start), it answers only health checks.
 import { SeqError } from '../../core/base/errors.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { HostFacts } from '../../core/format/presence.js';
-import { announceForeignStore } from '../../core/host/announce-refusal.js';
 import { Host } from '../../core/host/host.js';
 import type { HostCluster, HostPorts } from '../../core/host/ports.js';
 import { agreedBy } from '../../core/host/start/agreed-settings.js';
@@ -33,6 +31,11 @@ import { scopedMachine, startPorts } from './run-start.js';
 import { openRunStore } from './run-store.js';
 import type { ServiceManager } from '../../core/adapters/service/service-manager.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { InitGuard } from '../../core/host/start/init-guard.js';
+import type { StartObstacle } from '../../core/host/start/ports.js';
+import type { StartReporter } from '../../core/host/start/start-reporter.js';
+import { acceptedViews, askingOf } from '../../core/nodes/found-cluster.js';
+import { createReporter, WaitingListener } from './run-report.js';
 
 /**
  * Runs until the signal aborts (then it resolves) or it cannot continue (then it throws SeqError). Closes everything
@@ -48,10 +51,25 @@ export async function runHost(
   // Before any child is started: no child must believe that the service manager asks it.
   const manager = await askedManager(log);
   const starter = manager ? 'service-manager' : process.stderr.isTTY ? 'terminal' : 'other';
-  const parts = { around, settings, log, signal, machine, manager };
+  const reporter = createReporter(around, settings, machine, log);
+  const listener = new WaitingListener(settings, around.clusterSettings().lane, machine);
+  const onWait = (obstacle: StartObstacle): void => {
+    reporter.reportWaiting(obstacle);
+    listener.show(obstacle);
+  };
+  const onRefused = (obstacle: StartObstacle): Promise<void> => reporter.reportExit(obstacle);
+  const parts = { around, settings, log, signal, machine, manager, reporter, listener, onWait };
   try {
-    await retryStart((onReady) => runOnce(parts, onReady), { starter, clock: machine.clock, log, signal });
+    await retryStart((onReady) => runOnce(parts, onReady), {
+      starter,
+      clock: machine.clock,
+      log,
+      signal,
+      onWait,
+      onRefused,
+    });
   } finally {
+    await Promise.all([reporter.close(), listener.close()]);
     manager?.close();
   }
 }
@@ -63,10 +81,13 @@ interface RunParts {
   signal: AbortSignal;
   machine: RunMachine;
   manager: ServiceManager | null;
+  reporter: StartReporter;
+  listener: WaitingListener;
+  onWait(obstacle: StartObstacle): void;
 }
 
 async function runOnce(
-  { around, settings, log, signal, machine: unscoped, manager }: RunParts,
+  { around, settings, log, signal, machine: unscoped, manager, reporter, listener, onWait }: RunParts,
   onReady: () => void,
 ): Promise<void> {
   const { listen, files } = settings;
@@ -78,7 +99,7 @@ async function runOnce(
     const adoptProducer = settings.adoptProducer || settings.lanes !== '';
     const found = await waitForCluster(
       { ...settings, adoptProducer },
-      await startPorts(machine, around, settings, log, signal),
+      await startPorts(machine, around, settings, { log, onWait }, signal),
       signal,
     ).catch(async (error: unknown) => {
       if (error instanceof SeqError && error.code === 'LANE_REMOVED')
@@ -94,11 +115,9 @@ async function runOnce(
     if (!found) return;
     const { cluster, agreed } = found;
     closers.push(() => cluster.close());
-    const reportFailure = async (error: unknown): Promise<never> => {
-      await announceForeignStore(error, cluster, settings);
-      throw error;
-    };
-    const store = await openRunStore(machine, settings, cluster.identity, log, signal).catch(reportFailure);
+    reporter.adopt(acceptedViews(cluster), cluster.identity.lane);
+    const guard = new InitGuard(askingOf(cluster), cluster.identity.cluster, reporter);
+    const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
     const { keepNodeList } = store;
     // The first start removes the other signs of a copy.
@@ -120,6 +139,7 @@ async function runOnce(
       clock: machine.clock,
       random: machine.random,
       eventLoop,
+      whyBarred: () => guard.whyBarred,
       log,
       facts,
       cluster: await hostCluster(cluster, agreed, settings),
@@ -140,12 +160,14 @@ async function runOnce(
       ...(listen && {
         async serve(lanes, members) {
           currentMembers = members;
+          await listener.close();
           return (http = await machine.serve({ settings, listen, cluster, facts, log, lanes, members, certificates }));
         },
       }),
       supervisor: {
         ready(loopAgeMs) {
           onReady();
+          void guard.watch(() => host.lane(cluster.identity.lane)?.status(), closing.signal);
           const joining = { scope, clock, keepNodeList, roster: agreed.autoRecover ? store.roster : undefined };
           // A disk that fails is reported by the lanes, which write to it next.
           keepNodeListOnceJoined(joining, closing.signal).catch(() => undefined);
@@ -156,14 +178,14 @@ async function runOnce(
         stopping: () => manager?.stopping(),
       },
     };
-    const host = new Host(settings, ports);
+    const host: Host = new Host(settings, ports);
     closers.push(machine.onUnexpected((error) => host.fail(error)));
     const stop = (): void => host.stop(signal.reason instanceof Interrupted ? signal.reason.signal : 'STOPPED');
     // A start may be retried without end, so each attempt removes its listener.
     signal.addEventListener('abort', stop);
     closers.push(() => signal.removeEventListener('abort', stop));
     if (signal.aborted) stop();
-    await host.run().catch(reportFailure);
+    await host.run();
   } catch (error) {
     // The signal has ended a migration of the store: that is an ordinary stop.
     if (!signal.aborted || error !== signal.reason) throw error;

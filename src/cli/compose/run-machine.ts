@@ -1,4 +1,5 @@
 // What `seq run` needs of its machine besides what every command does: a store to write, a port, and the process.
+import { startWaitingServer } from '../../core/adapters/serve/waiting-server.js';
 import { commitReason } from '../../core/adapters/store/chain-file.js';
 import { LaneStores } from '../../core/adapters/store/lane-stores.js';
 import { SeqError } from '../../core/base/errors.js';
@@ -10,6 +11,8 @@ import { startRunServer } from './run-server.js';
 export interface RunMachine extends Machine {
   openStores: typeof LaneStores.open;
   serve: typeof startRunServer;
+  /** Absent where nothing probes the health of a process. */
+  serveWhileWaiting?: typeof startWaitingServer;
   /** See `HostPorts.utilization`. */
   utilization(): number;
   /** Absent in virtual time, where timers are never late. */
@@ -23,6 +26,7 @@ export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
     ...thisMachine,
     openStores: (dir, watcher) => LaneStores.open(dir, watcher),
     serve: startRunServer,
+    serveWhileWaiting: startWaitingServer,
     utilization: loopUtilization(),
     monitorEventLoop: () => new EventLoopMonitor(thisMachine.clock),
     onUnexpected,

@@ -41,13 +41,14 @@ export async function startPorts(
   machine: ScopedMachine,
   around: Surroundings,
   { files, seeksNodes }: RunSettings,
-  log: HostLog,
+  { log, onWait }: Pick<StartPorts, 'log' | 'onWait'>,
   signal: AbortSignal,
 ): Promise<StartPorts<Cluster>> {
   return {
     clock: machine.clock,
     random: machine.random,
     log,
+    onWait,
     scope: machine.scope,
     openCluster(remembered) {
       const listed = around.clusterSettings();

@@ -7,6 +7,7 @@ import type { HostLog } from '../../core/base/log.js';
 import type { Clock } from '../../core/base/ports.js';
 import { pause } from '../../core/nodes/pause.js';
 import { backoffMs, type Backoff } from '../../core/protocol/backoff.js';
+import type { StartObstacle } from '../../core/host/start/ports.js';
 
 const BACKOFF: Backoff = { firstMs: 250, mostMs: 4000 };
 
@@ -37,6 +38,9 @@ export interface RetryOptions {
   clock: Clock;
   log: Pick<HostLog, 'line'>;
   signal: AbortSignal;
+  onWait?(obstacle: StartObstacle): void;
+  /** Called before the error of a sequencer that never became ready is thrown. */
+  onRefused?(obstacle: StartObstacle): Promise<void>;
 }
 
 /** `run` calls `onReady` when the sequencer serves. A later error is never retried. */
@@ -50,9 +54,13 @@ export async function retryStart(run: (onReady: () => void) => Promise<void>, op
     } catch (error) {
       const waitMs = isReady || starter === 'terminal' ? undefined : waitMsFor(error);
       firstFailureAt ??= clock.now();
-      if (waitMs === undefined || (starter === 'other' && clock.now() - firstFailureAt >= waitMs)) throw error;
-      const { message } = error as Error;
-      const [why, code] = error instanceof SeqError ? [` (${error.why})`, error.code] : ['', 'SYSTEM_ERROR'];
+      if (waitMs === undefined || (starter === 'other' && clock.now() - firstFailureAt >= waitMs)) {
+        if (!isReady && !signal.aborted) await options.onRefused?.(obstacleOf(error));
+        throw error;
+      }
+      const { code, message } = obstacleOf(error);
+      options.onWait?.({ code, message });
+      const why = error instanceof SeqError ? ` (${error.why})` : '';
       const limit = starter === 'other' ? ` for up to ${waitMs / 1000} s` : '';
       log.line(
         'warn',
@@ -63,6 +71,10 @@ export async function retryStart(run: (onReady: () => void) => Promise<void>, op
     }
     await pause(clock, backoffMs(BACKOFF, failures), signal);
   }
+}
+
+function obstacleOf(error: unknown): StartObstacle {
+  return { code: error instanceof SeqError ? error.code : 'SYSTEM_ERROR', message: (error as Error).message };
 }
 
 /** Undefined: waiting does not help. */

@@ -117,7 +117,7 @@ export async function runSettings(
   const bootstrap = get('bootstrap');
   const adoptNodes = get('adopt-nodes');
   const lanes = lanesOf(get('lanes'), cluster, { bootstrap, adoptNodes });
-  const id = idOf(get('id') ?? hostname());
+  const identity = runIdentity(sources);
   const store = get('store');
   const keepText = get('keep');
   const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
@@ -130,7 +130,7 @@ export async function runSettings(
       throw bad('PEER_URL', `--peer: ${target}`, 'a peer is the HTTP address of a sequencer, http://HOST:PORT');
   }
   return {
-    id,
+    ...identity,
     lanes,
     timing,
     retention,
@@ -142,7 +142,6 @@ export async function runSettings(
     peers,
     version,
     pid: process.pid,
-    hostname: hostname(),
     eager: get('eager'),
     maxQueueMs: get('max-queue-time'),
     maxAckMs: get('max-apply-time'),
@@ -162,14 +161,27 @@ export async function runSettings(
     admin,
     files,
     agreed,
+    warnings,
+    logLevel: get('log-level') as LogLevel,
+    secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
+  };
+}
+
+/** The settings that a start report needs. They can be read although other settings are wrong. */
+export type RunIdentity = Pick<RunSettings, 'id' | 'hostname' | 'lanes' | 'storeDir' | 'formerStores'>;
+
+export function runIdentity(sources: Sources): RunIdentity {
+  const id = idOf(setting(sources, 'id').value ?? hostname());
+  const store = setting(sources, 'store').value;
+  return {
+    id,
+    hostname: hostname(),
+    lanes: setting(sources, 'lanes').value ?? '',
     storeDir: (clusterId, lane) =>
       store !== ''
         ? store
         : join(stateHome(sources.env), 'seq', 'run', lane === DEFAULT_LANE ? clusterId : `${clusterId}-${lane}`, id),
     formerStores: () => (store !== '' ? [] : storesBelow(join(stateHome(sources.env), 'seq', 'run'), id)),
-    warnings,
-    logLevel: get('log-level') as LogLevel,
-    secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
 }
 

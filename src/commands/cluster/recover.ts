@@ -23,6 +23,8 @@ import {
   withoutDefaultLane,
 } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
+import { findUnusedCluster } from '../../cli/compose/unused-cluster.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export default class ClusterRecover extends ChangeCommand {
   static override summary = 'Restore the cluster after a quorum of nodes has restarted or lost its data';
@@ -85,7 +87,12 @@ export default class ClusterRecover extends ChangeCommand {
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(ClusterRecover);
     const fenceAbove = fenceFlag(flags['fence-above']);
-    await this.surroundings();
+    const unused = await findUnusedCluster(await this.surroundings(), {
+      machine: this.machine,
+      lane: flags.lanes === undefined ? undefined : DEFAULT_LANE,
+      onClose: (close) => this.onClose(close),
+    });
+    if (unused) this.machine = unused.machine;
     const found = await this.lanesCluster(flags);
     const gone = (flags['old-server-is-gone'] ?? []).flatMap((ids) => ids.split(','));
     // Only the confirmation of a plan that needs the flag repeats it. Every other step can then be `next`.
@@ -115,6 +122,7 @@ export default class ClusterRecover extends ChangeCommand {
     if (flags.lanes !== undefined) requireFit(plan.knownLanes.names, flags.lanes);
     else if (plan.lanes.at(-1)!.state === 'refused') requireFinished(withoutDefaultLane(plan.lanes, request), command);
     if (fenceAbove !== undefined && plan.recovers.length === 0) plan.warnings.push(FENCE_UNCHANGED);
+    if (unused) plan.warnings.unshift(unused.cluster.warning);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
     const toApply = (): NextStep[] =>
@@ -124,6 +132,10 @@ export default class ClusterRecover extends ChangeCommand {
         // The steps that can lower the risk belong before the confirmation.
         throw isUnconfirmed(error) ? amended(error, { next: toApply() }) : error;
       });
+    if (unused && !dryRun && plan.recovers.length > 0) {
+      this.changing();
+      await unused.cluster.discard(command);
+    }
     const restart = plan.lanes.length === 1 ? startAgain(found.settings) : START_STOPPED;
     const done = dryRun ? plan : await applyRecovery(plan, request).catch((error: unknown) => inPart(error, restart));
     const { result: home } = done.lanes.at(-1)!;

@@ -81,7 +81,7 @@ export interface StoreFolder {
 /** The way back to the chain in a store, when its nodes hold another cluster now. */
 export function ifInitialisedByMistake(dir: string): string {
   return (
-    'if the nodes were initialised again after they lost the chain that this store holds, stop the ' +
-    `sequencers, empty the nodes, and run seq cluster recover with --store ${dir}`
+    'if the nodes were initialised again after they lost the chain that this store holds, run seq cluster recover ' +
+    `with --store ${dir}; seq status shows whether the new cluster has committed`
   );
 }

@@ -1,30 +1,14 @@
 // A host that cannot open a lane says why in that lane, as a sequencer does that ends on a failure (docs/PROTOCOL.md
 // section 2). Otherwise `seq status` would tell the operator to start what already runs, or what is refused again.
-import { SeqError } from '../base/errors.js';
+import type { SeqError } from '../base/errors.js';
 import type { Clock } from '../base/ports.js';
 import { FINAL_RECORD_TTL_MS, lastWordOf } from '../format/final-record.js';
 import { FORMAT_LEVEL } from '../format/level.js';
 import { presenceRecord } from '../format/presence.js';
 import { BY_PROCESS } from '../format/process-lane.js';
 import { askAll } from '../nodes/ask-all.js';
-import { acceptedViews, type OpenCluster } from '../nodes/found-cluster.js';
 import type { LaneSeat } from './hosted-lane.js';
 import type { HostSettings } from './ports.js';
-
-/** Reports a start that ends with STORE_FOREIGN. The heartbeat of a running sequencer with the same id is kept. */
-export async function announceForeignStore(
-  error: unknown,
-  cluster: OpenCluster,
-  settings: HostSettings,
-): Promise<void> {
-  if (!(error instanceof SeqError) || error.code !== 'STORE_FOREIGN') return;
-  if (acceptedViews(cluster).some(({ sequencers }) => sequencers.some(({ id }) => id === settings.id))) return;
-  // A lane that fails to open closes its nodes.
-  const nodes = await cluster.reopen(cluster.identity.cluster);
-  const ports = { clock: cluster.clock, cluster: { limitMs: cluster.nodeTimeoutMs } };
-  await announceRefusal(error, { nodes, facts: {} }, { settings, ports });
-  await Promise.allSettled(nodes.map((node) => node.close()));
-}
 
 /** The next attempt to open the lane repeats it, so the answers of the nodes do not matter. */
 export async function announceRefusal(

@@ -85,7 +85,8 @@ export class HostedLane implements RunningLane {
     const members = seat.nodes.map(({ id, url }) => ({ id, url, incarnation: '' }));
     if (seat.agreed.autoRecover)
       this.parts.rememberedConfig = configurationText(firstConfiguration(members, seat.agreed));
-    this.parts.whyBarred = roster && ((settings) => roster.whyBarred(this.name, this.generation, settings, seat.nodes));
+    this.parts.whyBarred = (settings) =>
+      roster?.whyBarred(this.name, this.generation, settings, seat.nodes) || (options.ports.whyBarred?.() ?? '');
     try {
       this.sequencer = new Sequencer(this.parts);
     } catch (error) {

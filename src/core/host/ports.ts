@@ -75,6 +75,8 @@ export interface HostCluster extends Pick<LaneAccess, 'openLaneNode' | 'limitMs'
 }
 
 export interface LanePorts {
+  /** Why no lane of this process may start a term, or ''. */
+  whyBarred?(): string;
   clock: Clock;
   random: Random;
   /** Absent: the delays of the event loop are not measured. */

@@ -233,6 +233,10 @@ export type NodeCall =
   /** `selector`: names with spaces between them, or a cursor (lua/read_lanes.lua). Without `part`: every entry. */
   | { script: 'read_lanes'; part?: 'active' | 'named' | 'removed'; selector?: string }
   | { script: 'report_purges'; id: string; text: string }
+  /** Writes the start report `name`, unless that is '', and deletes the reports in `drop`. */
+  | { script: 'report_start'; name: string; text: string; ttlMs: number; drop: readonly string[] }
+  /** Empties a lane of the cluster `unused`, if the node has no block of it. */
+  | { script: 'discard_unused'; unused: string }
   /** Writes the post of the store `id`, unless that is '', and reads all posts (lua/post_roster.lua). */
   | {
       script: 'post_roster';
@@ -354,6 +358,8 @@ export interface CallResult {
   report_purges: { reports: { id: string; text: string }[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;
+  report_start: Record<string, never>;
+  discard_unused: Record<string, never>;
   read_locks: LocksView;
   hold_lock: LockNodeFacts;
   vouch_locks: Record<string, never>;
@@ -532,6 +538,8 @@ export interface NodeView extends HeadFacts {
   knowsLocks?: true;
   /** What the last leader has left of its child's history, with `announce` (format/carried-history.ts). */
   history?: string;
+  /** The reports of sequencers that cannot start (format/start-report.ts). Absent when there is none. */
+  startReports?: readonly { ageMs: number; text: string }[];
   /** The server's clock, ms. */
   timeMs: number;
   /**

@@ -25,7 +25,8 @@ import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined): Result {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
   const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes)] };
-  if (survey.lanes.length === 0) return { ...result, next: [seq('lane add', blank('NAME'))] };
+  if (survey.lanes.length === 0 && survey.whole.reasonCode !== 'STORE_FOREIGN')
+    return { ...result, next: [seq('lane add', blank('NAME'))] };
   if (leader === undefined) return result;
   const known = survey.sequencers.some(({ id }) => id === leader);
   return {
@@ -69,7 +70,7 @@ export function fleetStatusResult(survey: Overview, brief: boolean, home: Cluste
       ...noticeFacts(survey),
       // The processes report on their nodes and callers only in the default lane.
       ...home.notices
-        .filter(({ code }) => code !== 'LEADER_FLAPPING')
+        .filter(({ code }) => code !== 'LEADER_FLAPPING' && code !== 'START_BLOCKED')
         .map(({ reason }): [string, string] => ['notice', reason]),
     ],
     terminalFacts: recoveryFact(powerCut),
@@ -155,12 +156,16 @@ function openLanes({ lanes }: Overview): LaneRow[] {
   return lanes.filter(({ state }) => state === 'open');
 }
 
-function surveyResult({ whole, sequencers, nodes, margin, silent }: Overview, lanes: LaneRow[]): Result {
+function surveyResult(survey: Overview, lanes: LaneRow[]): Result {
+  const { whole, sequencers, nodes, margin, silent, startNotices = [] } = survey;
   const [worst] = whole.troubles;
   return {
     ...wholeResult(whole, { margin, sequencers, nodes, lanes }),
     items: lanes,
-    warnings: silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
+    warnings: [
+      ...silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
+      ...startNotices.flatMap(({ code, reason }) => (code === whole.reasonCode ? [] : reason)),
+    ],
     next: [...whole.next, ...(worst === undefined ? [] : [seq('status', { lane: worst.name })])],
   };
 }

@@ -196,6 +196,10 @@ const view = z.object({
     .default([]),
   knowsLocks: z.literal(true).exactOptional(),
   history: z.string().exactOptional(),
+  startReports: z
+    .array(z.object({ ageMs: whole, text: z.string() }))
+    .max(1024)
+    .exactOptional(),
   timeMs: whole,
   info: words,
 });

@@ -24,6 +24,8 @@ export interface NodeKeys {
   terms: string;
   /** The event log, for the timeline of `seq history`. */
   events: string;
+  /** The reports of sequencers that cannot start. */
+  start_reports: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
   lanes: string;
   /** Separates the registry's active entries from the removed ones. */
@@ -75,6 +77,7 @@ export function keysOf(lane: string): NodeKeys {
     history: `${prefix}child:history`,
     terms: `${prefix}leader:terms`,
     events: `${prefix}ops:events`,
+    start_reports: `${prefix}start:reports`,
     lanes: 'seq:lanes',
     lane_index: 'seq:lanes-index',
     purges: 'seq:purges',

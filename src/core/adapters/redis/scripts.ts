@@ -135,7 +135,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     parse: nothing,
   },
   inspect: {
-    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'history'],
+    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'sequencer', 'orphans', 'history', 'start_reports'],
     args: ['brief'],
     build: (call) => [call.brief === true ? '1' : ''],
     parse: parseView,
@@ -351,6 +351,18 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     args: ['id', 'text'],
     build: (call) => [call.id, call.text],
     parse: (reports) => ({ reports: [...record(reports)].map(([id, report]) => ({ id, text: text(report) })) }),
+  },
+  report_start: {
+    keys: ['start_reports'],
+    args: ['name', 'text', 'ttl_ms', 'drop'],
+    build: (call) => [call.name, call.text, String(call.ttlMs), call.drop.join(' ')],
+    parse: nothing,
+  },
+  discard_unused: {
+    keys: [...BASE, 'hold', 'handover', 'request', 'sequencers', 'terms', 'events'],
+    args: ['unused'],
+    build: (call) => [call.unused],
+    parse: nothing,
   },
   read_lanes: {
     keys: [...BASE, 'lanes', 'lane_index'],

@@ -74,6 +74,8 @@ export function parseView(values: unknown[]): NodeView {
   eachPair(view('info'), (name, value) => (info[name] = text(value)));
   const epoch = lenient(text(view('epoch')));
   const history = text(view('history') ?? '');
+  const timeMs = whole(view('time_ms'));
+  const startReports = parseStartReports(view('start_reports') ?? [], timeMs);
   const { id: node, level } = readNodeField(of('node'));
   const newer = whyNewer({ level, config: of('config'), epoch });
   const stray = admission === 'admitted' && newer === '' ? whyStray(of('config'), epoch) : '';
@@ -117,7 +119,7 @@ export function parseView(values: unknown[]): NodeView {
         seenAtMs: whole(seenAtMs),
         ...(text(lanes ?? '') === 'many' && { lanes: 'many' as const }),
       })),
-    timeMs: whole(view('time_ms')),
+    timeMs,
     info,
     // Last, because V8 adds each field behind a spread one by one.
     ...(level === 1 ? {} : { level }),
@@ -127,7 +129,18 @@ export function parseView(values: unknown[]): NodeView {
     ...challenged(of('challenge')),
     ...(Number(view('locks')) === 1 && { knowsLocks: true }),
     ...(history !== '' && { history }),
+    ...(startReports.length > 0 && { startReports }),
   });
+}
+
+/** A hash field has no expiry of its own, so the reader leaves out the reports that have expired. */
+function parseStartReports(fields: unknown, nowMs: number): { ageMs: number; text: string }[] {
+  const reports: { ageMs: number; text: string }[] = [];
+  eachPair(fields, (_name, value) => {
+    const [, writtenAtMs, expiresAtMs, report = ''] = /^(\d{1,15}) (\d{1,15}) (.*)$/s.exec(text(value)) ?? [];
+    if (Number(expiresAtMs) > nowMs) reports.push({ ageMs: Math.max(0, nowMs - Number(writtenAtMs)), text: report });
+  });
+  return reports;
 }
 
 function readable<T>(read: () => T | null): T | null {

@@ -119,7 +119,7 @@ function lanesLed(reply: FastifyReply, lanes: LaneDirectory): FastifyReply {
   return health(reply, leader > 0, { leader: leader > 0, id, lanes: { led: leader, running } });
 }
 
-function health(reply: FastifyReply, good: boolean, body: object): FastifyReply {
+export function health(reply: FastifyReply, good: boolean, body: object): FastifyReply {
   if (!good) reply.header('retry-after', retryAfter({ status: 503 }) ?? '1');
   return reply
     .code(good ? 200 : 503)

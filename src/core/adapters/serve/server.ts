@@ -154,7 +154,8 @@ export interface HttpServer {
 /** Listens, or throws SeqError 78 (HTTP_NOT_LOOPBACK, PORT_IN_USE, HTTP_ADDRESS). */
 export async function startHttpServer(options: HttpServerOptions): Promise<HttpServer> {
   const tokens = tokensOf(options);
-  const access = new TokenAccess(tokens, options.lanes);
+  const access = new TokenAccess(tokens, () => options.lanes.only && options.lanes.status().lane);
+  const appOptions = { ...options, id: options.lanes.status().id };
   const { authorize, readable } = access;
   const protection = { token: tokens !== undefined, tls: options.tls !== undefined };
   checkListen(options.listen, protection);
@@ -175,7 +176,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
-  const app = createApp(options, access, bounds, true);
+  const app = createApp(appOptions, access, bounds, true);
   const followers = new FollowerConnections(app.server);
   closing.signal.addEventListener('abort', () => followers.closeAll());
   const rest = new Rest();
@@ -251,7 +252,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   app.get('/v1/openapi.json', async (_request, reply) =>
     reply.type('application/json').send((description ??= Buffer.from(openApiText()))),
   );
-  const admin = options.admin ? createApp(options, access, bounds, false) : undefined;
+  const admin = options.admin ? createApp(appOptions, access, bounds, false) : undefined;
   const apps = admin ? [app, admin] : [app];
   for (const one of apps) {
     countAnswers(one, metrics);
@@ -307,7 +308,12 @@ function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {
 }
 
 /** Returns the address, with the actual port. Throws SeqError 78. */
-async function listenOn(app: FastifyInstance, listen: Listen, secure: boolean, flag = '--http'): Promise<string> {
+export async function listenOn(
+  app: FastifyInstance,
+  listen: Listen,
+  secure: boolean,
+  flag = '--http',
+): Promise<string> {
   try {
     await app.listen(listen);
   } catch (error) {
@@ -318,7 +324,7 @@ async function listenOn(app: FastifyInstance, listen: Listen, secure: boolean, f
   return `${secure ? 'https' : 'http'}://${host}:${port}`;
 }
 
-async function closeApp(app: FastifyInstance, closing: AbortController, closeMs: number): Promise<void> {
+export async function closeApp(app: FastifyInstance, closing: AbortController, closeMs: number): Promise<void> {
   closing.abort();
   const cut = setTimeout(() => app.server.closeAllConnections(), closeMs);
   try {
@@ -338,14 +344,17 @@ function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean)
     : { cert, key };
 }
 
-function createApp(
-  options: HttpServerOptions,
+type AppOptions = Pick<HttpServerOptions, 'token' | 'tokens' | 'tls' | 'onError'> & { id: string };
+
+/** A listener with the limits, access checks and error responses that all of a sequencer's ports share. */
+export function createApp(
+  options: AppOptions,
   access: TokenAccess,
   bounds: Bounds,
   asksClients: boolean,
 ): FastifyInstance {
   // Says who answers: an address may lead to another sequencer than the one that announced it.
-  const { id } = options.lanes.status();
+  const { id } = options;
   const shared = {
     logger: false as const,
     forceCloseConnections: 'idle' as const,
@@ -449,7 +458,7 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
 
 /** The access checks of the routes. Each throws its refusal. */
 function guardsOf(
-  options: HttpServerOptions,
+  options: AppOptions,
   access: TokenAccess,
   asksClients: boolean,
 ): ((request: FastifyRequest) => void)[] {
@@ -471,7 +480,7 @@ function sendFailure(reply: FastifyReply, error: unknown): void {
     .send(jsonLine(envelope(failure)));
 }
 
-function tokensOf({ token, tokens }: HttpServerOptions): HttpServerOptions['tokens'] {
+function tokensOf({ token, tokens }: Omit<AppOptions, 'id'>): HttpServerOptions['tokens'] {
   if (tokens !== undefined || token === undefined) return tokens;
   const fixed: [HttpToken] = [{ token, scopes: ['submit', 'read', 'metrics'] }];
   return () => fixed;

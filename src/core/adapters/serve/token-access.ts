@@ -2,7 +2,6 @@
 // name of the lane alone, so a token learns nothing of other lanes, not even whether they exist.
 import { createHash } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
-import type { LaneDirectory } from '../../host/directory.js';
 import { HttpError } from '../../routing/envelope.js';
 import { laneInPath, type ReadableLanes } from './lanes.js';
 import { routeOf } from './routes.js';
@@ -16,7 +15,8 @@ export class TokenAccess {
   /** `tokens`: those that are taken now. Undefined: this server asks for none. */
   constructor(
     private readonly tokens: (() => readonly HttpToken[]) | undefined,
-    private readonly directory: LaneDirectory,
+    /** The lane of a process without `--lanes`. */
+    private readonly onlyLane: () => string | undefined,
   ) {}
 
   /** Throws 401 or 403. A request that lasts is checked again, because the token file may change meanwhile. */
@@ -29,7 +29,7 @@ export class TokenAccess {
     if (route.needs === 'lanes') return void this.lanesLineOf(request);
     const scope = route.needs === 'token' ? undefined : route.needs;
     // Undefined: the route tells nothing of a lane, or only of those that `readable` allows.
-    const lane = route.ofLane ? (laneInPath(request) ?? this.#onlyLane()) : undefined;
+    const lane = route.ofLane ? (laneInPath(request) ?? this.onlyLane()) : undefined;
     if (lines.some((line) => allows(line, scope, lane))) return;
     const granted = lines.flatMap(({ scopes, laneScopes = [] }) => [
       ...scopes,
@@ -69,10 +69,6 @@ export class TokenAccess {
     if (lines.some(({ scopes }) => scopes.includes('read'))) return undefined;
     return (lane) => lines.some((line) => allows(line, 'read', lane));
   };
-
-  #onlyLane(): string | undefined {
-    return this.directory.only && this.directory.status().lane;
-  }
 
   /** The lines of the token file that have the request's token. Throws 401 when there is none. */
   #linesOf(request: FastifyRequest, tokens: readonly HttpToken[]): HttpToken[] {

@@ -5,13 +5,16 @@ import { advice, blank, seq, type NextStep } from '../../base/steps.js';
 import { LIST_WAS_LOST, PROCESS_LANE } from '../../format/process-lane.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { forgetRecord } from '../../inspect/view/epochs.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { amended, EXIT, SeqError } from '../../base/errors.js';
 import { familyOf } from '../../format/generation.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import type { NodeView } from '../../protocol/types.js';
 import { runningStores } from '../edit-roster.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseUnfit } from './unfit-nodes.js';
+import { mayHoldChain, reportsIn } from '../../format/start-report.js';
+import { readViews } from '../../nodes/mistaken-init.js';
+import { describeStores, giveUpChainStep, recoverySteps } from '../../nodes/start-reports.js';
 
 /** The chain that a bootstrap is to begin. */
 export interface NewChain {
@@ -41,6 +44,7 @@ export async function nonceToFinish(seen: readonly Seen[], options: NewChain, qu
   if (found === null && options.isNamed && !(await isLaneOfLivingCluster(options))) throw nameIsUsed(options.cluster);
   if (found === null && options.lane === DEFAULT_LANE) await refuseFleet(options);
   if (found === null && options.lane) await refuseFormerLane(options.lane, options);
+  if (options.lane !== undefined) await refuseReportedChain(seen, options);
   return found;
 }
 
@@ -156,6 +160,21 @@ function refuseLiving(seen: readonly Seen[]): void {
     ([id, { height, url }]) => `sequencer ${id}${url && ` (${url})`} is running with ${height} blocks`,
   );
   throw chainExists([...blocks.keys()], who.join(', '));
+}
+
+/** Keeps I18. Once a node is admitted, the cluster exists, and the reports hold back its first term instead. */
+async function refuseReportedChain(seen: readonly Seen[], options: NewChain): Promise<void> {
+  const views = seen.map(({ view }) => view);
+  if (views.some(({ admission }) => admission === 'admitted')) return;
+  const { lane = DEFAULT_LANE } = options;
+  // A fleet reports only in the default lane, and its store may hold a lane of this name.
+  const defaultViews = lane === DEFAULT_LANE ? [] : await readViews(options, DEFAULT_LANE);
+  const ofFleets = defaultViews.every(({ cluster }) => cluster === '') ? reportsIn(defaultViews) : [];
+  const reports = [...reportsIn(views), ...ofFleets.filter(({ pattern }) => pattern !== '')].filter(mayHoldChain);
+  if (reports.length === 0) return;
+  throw amended(chainExists([], describeStores(reports)), {
+    next: [...recoverySteps(reports), giveUpChainStep(reports)],
+  });
 }
 
 function chainExists(ids: readonly string[], who: string): SeqError {

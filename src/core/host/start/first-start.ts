@@ -13,6 +13,7 @@ import { firstSettings } from './agreed-settings.js';
 import { recoveryStep, storeWithChain } from './held-chain.js';
 import type { StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
+import { announceWait } from './wait.js';
 
 const PEER_LIMIT_MS = 1000;
 /** A sequencer that runs has connected to an empty node again, and has announced itself there, within this time. */
@@ -38,7 +39,8 @@ export async function firstBootstrap(
   const hanging = await refuseOldChain(cluster.identity, settings, ports);
   if (hanging.length > 0) {
     const text = `the peer ${hanging.join(', ')} did not respond; it may be paused and hold an existing chain`;
-    return log.line('warn', `bootstrap: ${text}; waiting until it responds or is stopped`, {}, 'peer-hangs');
+    const message = `bootstrap: ${text}; waiting until it responds or is stopped`;
+    return announceWait(ports, { code: 'NOT_INITIALISED', message }, 'peer-hangs');
   }
   log.line(
     'info',
@@ -72,7 +74,7 @@ export async function firstBootstrap(
     // Another sequencer does the same, or a node is not there yet. The next attempt judges the new state.
     if (!(error instanceof SeqError && BOOTSTRAP_AGAIN.includes(error.code))) throw error;
     if (error.code === 'ALREADY_INITIALISED' && cluster.settings.cluster !== '') throw error;
-    log.line('warn', `bootstrap: ${error.message}; trying again`, { code: error.code }, error.code);
+    announceWait(ports, { code: error.code, message: `bootstrap: ${error.message}; trying again` }, error.code);
   } finally {
     await Promise.allSettled(nodes.map((node) => node.close()));
   }
@@ -92,7 +94,7 @@ async function refuseOldChain(
       changed: 'nothing',
       next: [
         recover,
-        advice('or, if you no longer want the existing chain, point --store to an empty directory and omit that peer'),
+        advice('only to give up the existing chain, empty the nodes again, use a new --store and omit that peer'),
       ],
     });
   const held = await storeWithChain(identity, settings, ports);

@@ -5,11 +5,13 @@ import type { ClusterIdentity } from '../../base/ports.js';
 import { advice, seq, type NextStep } from '../../base/steps.js';
 import { ifInitialisedByMistake, type StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf, familyOf } from '../../format/generation.js';
-import { BY_PROCESS } from '../../format/process-lane.js';
+import type { ReportedChain, StartReport } from '../../format/start-report.js';
+import { areSameServers, lineageOf } from '../../nodes/lineage.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { parseConfiguration } from '../../protocol/configuration.js';
 import { FLEET_STORE, type StartPorts, type StartSettings } from './ports.js';
 import { findForeignLineage } from './store-origin.js';
+import { readOwnStore, storeDirFor } from './own-store.js';
 
 export interface HeldChain {
   dir: string;
@@ -17,35 +19,94 @@ export interface HeldChain {
   text: string;
   /** Its generation began on other servers, as that of a restore drill does. */
   isFromElsewhere: boolean;
+  chain: ReportedChain;
 }
+
+export type StoreSummary = Pick<StartReport, 'store' | 'chain' | 'isStoreUnreadable'>;
+
+type StoreSettings = Pick<StartSettings, 'lanes' | 'storeDir' | 'formerStores'>;
+type StorePorts = Pick<StartPorts, 'readStore'> & { scope: { listed: readonly string[] } };
 
 /** `cluster` is '' when nobody names one. Throws for a store that is there and cannot be read. */
 export async function storeWithChain(
-  { cluster, lane }: ClusterIdentity,
+  identity: ClusterIdentity,
+  settings: StoreSettings,
+  ports: StorePorts,
+): Promise<HeldChain | undefined> {
+  const former = identity.cluster === '' ? settings.formerStores() : [];
+  for (const dir of new Set([...namedStores(identity, settings), ...former])) {
+    const held = await readHeldChain(dir, identity.lane, settings, ports);
+    if (held !== undefined) return held;
+  }
+  return undefined;
+}
+
+/** For a start report. A store at the default location may be of any cluster, so it counts only if it ran here. */
+export async function summarizeStore(
+  identity: ClusterIdentity,
+  settings: StoreSettings,
+  ports: StorePorts,
+): Promise<StoreSummary> {
+  const named = namedStores(identity, settings);
+  // The report is renewed every second, and a check of every page would take longer.
+  const quick: StorePorts = { ...ports, readStore: (dir) => ports.readStore(dir, { skipsPageCheck: true }) };
+  for (const store of new Set([...named, ...settings.formerStores()])) {
+    try {
+      const { chain } = (await readHeldChain(store, identity.lane, settings, quick)) ?? {};
+      if (chain && (chain.ranHere || named.includes(store))) return { store, chain };
+    } catch {
+      if (named.includes(store)) return { store, isStoreUnreadable: true };
+    }
+  }
+  return { store: '' };
+}
+
+/** Whether the store that this start would open belongs to another cluster. */
+export async function isStoreForeign(
+  identity: ClusterIdentity,
   settings: StartSettings,
   ports: StartPorts,
+): Promise<boolean> {
+  const stored = await readOwnStore(
+    ports,
+    storeDirFor(settings, identity),
+    (folder) => folder.chainOf(settings.lanes === '' ? identity.lane : (folder.lanes[0] ?? identity.lane))?.cluster,
+  );
+  return stored !== undefined && clusterIdOf(stored) !== clusterIdOf(identity.cluster);
+}
+
+function namedStores({ cluster, lane }: ClusterIdentity, settings: StoreSettings): string[] {
+  return [lane, FLEET_STORE].map((name) => settings.storeDir(familyOf(cluster), name));
+}
+
+async function readHeldChain(
+  dir: string,
+  lane: string,
+  settings: StoreSettings,
+  { readStore, scope: { listed } }: StorePorts,
 ): Promise<HeldChain | undefined> {
-  const own = [lane, FLEET_STORE].map((name) => settings.storeDir(familyOf(cluster), name));
-  for (const dir of new Set([...own, ...(cluster === '' ? settings.formerStores() : [])])) {
-    let folder: StoreFolder | undefined;
-    try {
-      folder = ports.readStore(dir);
-      // The lanes of a fleet are lost with the default lane, which the fleet may never have held.
-      const lanes = settings.lanes === '' ? [lane] : folder.lanes;
-      for (const name of lanes) {
-        const chain = folder.chainOf(name);
-        const height = chain?.head().height ?? 0;
-        if (height === 0) continue;
-        const foreign = findForeignLineage(folder, lanes, ports.scope.listed);
-        const origin = foreign ? `, and was last recovered on other servers (${foreign.urls.join(', ')})` : '';
-        const text = `the store ${dir} holds ${height} blocks of cluster ${chain!.cluster}${origin}`;
-        return { dir, text, isFromElsewhere: foreign !== undefined };
-      }
-    } catch (error) {
-      if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
-    } finally {
-      await folder?.close();
+  let folder: StoreFolder | undefined;
+  try {
+    folder = readStore(dir);
+    // The lanes of a fleet are lost with the default lane, which the fleet may never have held.
+    const lanes = settings.lanes === '' ? [lane] : folder.lanes;
+    for (const name of lanes) {
+      const stored = folder.chainOf(name);
+      const height = stored?.head().height ?? 0;
+      if (stored === undefined || height === 0) continue;
+      const foreign = findForeignLineage(folder, lanes, listed);
+      const origin = foreign ? `, and was last recovered on other servers (${foreign.urls.join(', ')})` : '';
+      const text = `the store ${dir} holds ${height} blocks of cluster ${stored.cluster}${origin}`;
+      // A store of a release before 0.5.0 has no node list, and the list may spell the members' addresses differently.
+      const addresses = [folder.nodeList?.urls, lineageOf({ config: stored.config })?.urls];
+      const ranHere = foreign === undefined && addresses.some((urls = []) => areSameServers(urls, listed));
+      const chain = { cluster: clusterIdOf(stored.cluster), height, ranHere };
+      return { dir, text, chain, isFromElsewhere: foreign !== undefined };
     }
+  } catch (error) {
+    if (!(error instanceof SeqError && error.code === 'STORE_NOT_FOUND')) throw error;
+  } finally {
+    await folder?.close();
   }
   return undefined;
 }
@@ -84,33 +145,12 @@ export async function warnOfFormerChain(
       ports.log.line('warn', `${text}; ${ifInitialisedByMistake(dir)}`, { code: 'STORE_FOREIGN' });
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;
+      if (error.code !== 'STORE_NOT_FOUND')
+        ports.log.line('warn', `an earlier store of this sequencer may hold a chain: ${error.message}`, {
+          code: error.code,
+        });
     } finally {
       await folder?.close();
     }
   }
-}
-
-/**
- * Emptied nodes look like new ones. The record ends at once and bars nothing, but the nodes remember the id for a day,
- * so `seq status` leads to a recovery and not to `seq cluster init`. That recovery asks for this sequencer's store, so
- * a store from other servers leaves no trace.
- */
-export async function leaveTrace(
-  { nodes, nodeTimeoutMs }: FoundCluster,
-  held: HeldChain,
-  settings: StartSettings,
-): Promise<void> {
-  if (held.isFromElsewhere) return;
-  const id = settings.lanes === '' ? settings.id : settings.id + BY_PROCESS;
-  const presence = {
-    id,
-    role: 'stopping',
-    height: 0,
-    version: '',
-    url: '',
-    pid: 0,
-    configDigest: '',
-    extra: {},
-  } as const;
-  await Promise.all(nodes.map((node) => node.call({ script: 'announce', presence, ttlMs: 1 }, nodeTimeoutMs)));
 }

@@ -6,6 +6,7 @@ import { PROCESS_LANE } from '../../format/process-lane.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
 import { firstBootstrap } from './first-start.js';
 import type { StartPorts, StartSettings } from './ports.js';
+import { announceWait } from './wait.js';
 
 /** A waiting sequencer renews its report about once a second. */
 const REPORT_TTL_MS = 10_000;
@@ -38,7 +39,7 @@ export async function bootstrapJointly(
   const waitsFor = await exchangeReports(cluster, settings);
   if (waitsFor !== null) {
     const text = `the nodes and this sequencer's store are empty; before a cluster is created, ${waitsFor}`;
-    ports.log.line('warn', text, { event: 'start', code: 'NOT_INITIALISED' }, waitsFor);
+    announceWait(ports, { code: 'NOT_INITIALISED', message: text }, waitsFor, { event: 'start' });
   } else if (settings.bootstrapWith[0] === settings.id) await firstBootstrap(cluster, settings, ports, signal);
 }
 

@@ -8,6 +8,7 @@ import type { HostSettings } from '../ports.js';
 import type { HostLog } from '../../base/log.js';
 import type { AgreedGiven } from './agreed-settings.js';
 import type { FoundCluster } from '../../nodes/found-cluster.js';
+import type { ErrorCode } from '../../base/error-codes.js';
 
 /** Stands for the lane in the default directory of a process with --lanes. No lane can have this name. */
 export const FLEET_STORE = '+lanes';
@@ -32,11 +33,19 @@ export interface Remembered {
   config: string;
 }
 
+/** What keeps a sequencer from starting. */
+export interface StartObstacle {
+  code: ErrorCode;
+  message: string;
+}
+
 export interface StartPorts<Cluster extends FoundCluster = FoundCluster> {
   clock: Clock;
   random: Random;
   log: HostLog;
   scope: Pick<AddressScope, 'listed' | 'allows'>;
+  /** Called at each attempt that ends in a wait. */
+  onWait(obstacle: StartObstacle): void;
   /** Opens the listed nodes, or else the members of the remembered cluster under its name. */
   openCluster(remembered?: Remembered): Promise<Cluster>;
   /** Throws SeqError STORE_NOT_FOUND, STORE_FOREIGN or STORE_UNREADABLE. */

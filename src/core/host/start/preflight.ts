@@ -4,7 +4,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { stepLine } from '../../base/step-lines.js';
 import { advice, blank, manual, seq } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
+import { amended, SeqError } from '../../base/errors.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import { haveAllRestarted, sinceGeneration } from '../../nodes/membership.js';
 import { pause } from '../../nodes/pause.js';
@@ -28,12 +28,16 @@ import {
 import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
 import { bootstrapJointly, canBootstrapJointly } from './joint-start.js';
-import { leaveTrace, recoveryStep, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
+import { isStoreForeign, recoveryStep, storeWithChain, warnOfFormerChain, type HeldChain } from './held-chain.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
 import type { FoundCluster, OpenCluster } from '../../nodes/found-cluster.js';
 import { INIT_IF_NEW, unknownLaneSteps } from '../../nodes/unknown-lane.js';
 import { rememberedCluster } from './remembered.js';
 import { checkStoreOrigin } from './store-origin.js';
+import { announceWait } from './wait.js';
+import { whyNoFirstTerm } from './init-guard.js';
+import { reportsIn } from '../../format/start-report.js';
+import { describeStores, recoverySteps, rememberSequencer } from '../../nodes/start-reports.js';
 
 const RETRY_MS = 1000;
 /** Hosts that boot together start about this far apart. */
@@ -67,7 +71,7 @@ export async function waitForCluster<Cluster extends OpenCluster>(
         await cluster.close();
         const members = await openRemembered(remembered, ports);
         if (members) return { cluster: members, agreed: agreedForNow(settings.agreed, [remembered]) };
-      } else if (mayStart) {
+      } else if (mayStart && (await mayStartFirstTerm(cluster, shown, settings, ports))) {
         const views = shown.filter((view) => familyOf(view.cluster) === familyOf(cluster.identity.cluster));
         const agreed = hasLostQuorum(cluster, replies)
           ? agreedForNow(settings.agreed, views)
@@ -88,6 +92,20 @@ export async function waitForCluster<Cluster extends OpenCluster>(
   }
 }
 
+/** A new store waits before it is opened, so that it can still join the former chain once that is recovered. */
+async function mayStartFirstTerm(
+  { nodes, identity, nodeTimeoutMs: limitMs }: FoundCluster,
+  views: readonly NodeView[],
+  settings: StartSettings,
+  ports: StartPorts,
+): Promise<boolean> {
+  const why = await whyNoFirstTerm({ nodes, limitMs, clock: ports.clock }, identity.cluster, views);
+  // A store of the former chain goes on to its refusal, STORE_FOREIGN.
+  if (why === '' || (await isStoreForeign(identity, settings, ports))) return true;
+  announceWait(ports, { code: 'CHAIN_EXISTS', message: `waiting, because ${why}` }, 'former chain', { event: 'start' });
+  return false;
+}
+
 /** Undefined: the store is a copy, and fewer than a quorum of the members that it remembers are in the node list. */
 async function openRemembered<Cluster extends OpenCluster>(
   remembered: Remembered,
@@ -104,7 +122,7 @@ async function openRemembered<Cluster extends OpenCluster>(
   const text =
     `waiting, because the nodes are empty and this copied store belongs to ${name}, most of whose members are not ` +
     'in the node list. To join that cluster, list its nodes. To start a separate one here, run seq cluster recover';
-  log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'copied store');
+  announceWait(ports, { code: 'NO_QUORUM', message: text }, 'copied store', { event: 'recovery' });
   return undefined;
 }
 
@@ -128,8 +146,8 @@ async function usable(
   refuseUnfit(seen);
   // An identity that only few nodes reported is not enough to refuse a node: ask again.
   if (cluster.identity.cluster === '' && seen.some(({ view }) => view.cluster !== '')) return false;
-  if (!sameCluster(seen, log)) return false;
-  if (!quorumAnswers(cluster, replies, seen, log))
+  if (!sameCluster(seen, ports)) return false;
+  if (!quorumAnswers(cluster, replies, seen, ports))
     return hasLostQuorum(cluster, replies) && knowsOtherMembers(cluster, settings, ports);
   if (!seen.some(({ view }) => view.cluster !== '' && view.admission !== 'bootstrap')) {
     const remembered = await rememberedCluster(cluster.settings, settings, ports);
@@ -143,9 +161,22 @@ async function usable(
     }
     if (!settings.bootstrap) {
       const held = await storeWithChain(cluster.identity, settings, ports);
-      if (held !== undefined) await leaveTrace(cluster, held, settings);
-      else if (cluster.identity.lane === DEFAULT_LANE && (await isRecoveredSoon(cluster, ports, signal))) return false;
-      throw notInitialised(cluster.identity.lane, held);
+      // A recovery asks for the store of each remembered sequencer, and must not ask for that of a drill.
+      if (held?.isFromElsewhere === false)
+        await rememberSequencer(cluster.nodes, { id: settings.id, pattern: settings.lanes }, cluster.nodeTimeoutMs);
+      if (
+        held === undefined &&
+        cluster.identity.lane === DEFAULT_LANE &&
+        (await isRecoveredSoon(cluster, ports, signal))
+      )
+        return false;
+      const others = reportsIn(seen.map(({ view }) => view)).filter(({ chain }) => chain !== undefined);
+      const refusal = notInitialised(cluster.identity.lane, held);
+      if (held !== undefined || others.length === 0) throw refusal;
+      throw amended(refusal, {
+        message: `the nodes are empty, but ${describeStores(others)}`,
+        next: recoverySteps(others),
+      });
     }
     await firstBootstrap(cluster, settings, ports, signal);
     return false; // opened again, under the identity it now has
@@ -177,17 +208,14 @@ async function knowsOtherMembers(cluster: FoundCluster, settings: StartSettings,
 }
 
 /** A new, emptied or restored store remembers no cluster. The posts of the other stores show that there is one. */
-async function awaitsRecovery(
-  { nodes, nodeTimeoutMs: limitMs }: FoundCluster,
-  { clock, log }: StartPorts,
-): Promise<boolean> {
-  const names = (await runningStores({ nodes, limitMs, clock })).map(({ name }) => name).sort();
+async function awaitsRecovery({ nodes, nodeTimeoutMs: limitMs }: FoundCluster, ports: StartPorts): Promise<boolean> {
+  const names = (await runningStores({ nodes, limitMs, clock: ports.clock })).map(({ name }) => name).sort();
   if (names.length === 0) return false;
   const text =
     "the nodes have lost their data, and this sequencer's store is not registered for automatic " +
     `recovery; waiting until the cluster of ${names.join(', ')} is recovered (seq status shows what ` +
     'the recovery needs)';
-  log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'awaits recovery');
+  announceWait(ports, { code: 'NO_QUORUM', message: text }, 'awaits recovery', { event: 'recovery' });
   return true;
 }
 
@@ -217,13 +245,13 @@ function tolerate(cluster: FoundCluster, replies: readonly Answer[], faults: rea
 }
 
 /** False: a node has a guessed name, and its own record has another one. */
-function sameCluster(seen: readonly Seen[], log: HostLog): boolean {
+function sameCluster(seen: readonly Seen[], ports: StartPorts): boolean {
   // It got a guessed name while it was silent, unless another node shows the same record.
   const guessed = seen.find(({ port, view }) => view.cluster !== '' && view.node !== '' && view.node !== port.id);
   if (guessed === undefined) return true;
   const { port, view } = guessed;
   const text = `retrying, because ${port.url} is configured as ${port.id} here, but identifies itself as ${view.node}`;
-  log.line('warn', text, {}, port.url);
+  announceWait(ports, { code: 'WRONG_CLUSTER', message: text }, port.url);
   return false;
 }
 
@@ -231,18 +259,17 @@ function quorumAnswers(
   cluster: FoundCluster,
   replies: readonly Answer[],
   seen: readonly Seen[],
-  log: HostLog,
+  ports: StartPorts,
 ): boolean {
   const silent = replies
     .filter(({ reply }) => reply.outcome !== 'accepted')
     .map(({ node, reply }) => `${node.id}: ${silenceOf(reply)}`);
   if (seen.length < cluster.quorum) {
-    log.line(
-      'warn',
-      `waiting for a quorum of nodes: ${silent.join('; ')}`,
-      { answered: seen.length, quorum: cluster.quorum },
-      silent.join(),
-    );
+    const message = `waiting for a quorum of nodes: ${silent.join('; ')}`;
+    announceWait(ports, { code: 'NO_QUORUM', message }, silent.join(), {
+      answered: seen.length,
+      quorum: cluster.quorum,
+    });
     return false;
   }
   return true;

@@ -22,6 +22,7 @@ import { RosterPosts } from '../../nodes/roster-posts.js';
 import type { NodeView } from '../../protocol/types.js';
 import { readOwnStore, storeDirFor } from './own-store.js';
 import type { Remembered, StartPorts, StartSettings } from './ports.js';
+import { announceWait } from './wait.js';
 
 interface StoredLineage {
   lane: string;
@@ -60,9 +61,9 @@ export async function checkStoreOrigin(
     const { posts } = await new RosterPosts(clusterIdOf(family), access).exchange(cluster.nodes);
     if (!beganElsewhere(lineage, withWitnesses(servers, lineagesOf(posts)))) continue;
     const text =
-      `${originText(dir, lineage)}. The listed nodes have no quorum, and this sequencer waits without writing to ` +
+      `${originText(dir, lineage)}. The listed nodes have no quorum, and this sequencer does not recover ` +
       'them. Check the node list. Only if these nodes replace those servers for good, run seq cluster recover';
-    ports.log.line('warn', text, { event: 'recovery', code: 'NO_QUORUM' }, 'store from other servers');
+    announceWait(ports, { code: 'NO_QUORUM', message: text }, 'store from other servers', { event: 'recovery' });
     return false;
   }
   return true;

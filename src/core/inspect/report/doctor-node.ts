@@ -12,6 +12,8 @@ import type { CheckedNode, DoctorObservation, DoctorOptions, DoctorTopic, Severi
 import { isHanging } from '../../protocol/no-answer.js';
 import { admissionText } from '../../protocol/refusals.js';
 import type { Declarations } from '../view/findings/topic.js';
+import { reportsIn } from '../../format/start-report.js';
+import { recoverySteps } from '../../nodes/start-reports.js';
 
 const FINDINGS = {
   NODE_NOT_EXAMINED: {
@@ -198,7 +200,8 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
   if (view.outcome === 'accepted' && view.value.admission !== 'admitted' && judged === undefined) {
     const { admission, admissionWhy } = view.value;
     // No leader takes over another cluster's data. Before there is a cluster, no leader admits any node.
-    const fix = admission === 'foreign' ? seq('config show') : noCluster ? INIT_IF_NEW : seq('node admit', { on: id });
+    const [create = INIT_IF_NEW] = recoverySteps(reportsIn([view.value]));
+    const fix = admission === 'foreign' ? seq('config show') : noCluster ? create : seq('node admit', { on: id });
     return [remark('NODE_NOT_ADMITTED', `not admitted: ${admissionText(admission, admissionWhy)}`, fix)];
   }
   if (view.outcome === 'refused') {

@@ -1,12 +1,14 @@
 // `--lanes PATTERN` of the commands that only read: which lanes are meant.
 import { seq } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
+import { amended, SeqError } from '../../base/errors.js';
 import { lanePattern } from '../../fleet/pattern.js';
 import { LaneReader, type LaneList, type ListedLane } from './reader.js';
 import type { LaneSet } from './survey.js';
 import { fleetOf, laneAccess } from '../../fleet/lane-access.js';
-import type { OpenCluster } from '../../nodes/found-cluster.js';
+import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/found-cluster.js';
 import type { StartCommands } from '../view/cluster-view.js';
+import { observeReports } from '../view/findings/start-reports.js';
+import { readStartFacts } from '../view/start-facts.js';
 
 /**
  * Which lanes a survey covers. `open` and `closed too` throw when there is none, or when the list cannot be read.
@@ -76,13 +78,14 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
     const entries = list.entries.filter(({ state }) => state !== 'closed' || which === 'closed too');
     if (entries.length > 0) return { ...list, entries };
     await this.requireCertain(list);
-    throw new SeqError({
+    const error = new SeqError({
       code: 'LANE_NOT_FOUND',
       message: `no ${list.entries.length > 0 ? 'open ' : ''}lane of the cluster matches ${this.pattern}`,
       why: 'a pattern matches the lanes that were created with seq lane add',
       changed: 'nothing',
       next: [seq('lane ls')],
     });
+    throw await this.withStartReports(error);
   }
 
   /** `*` means every lane, and the cluster is known to have none but the default lane. */
@@ -101,7 +104,19 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
 
   /** Throws when there is no cluster, or when too few nodes showed the list. */
   async requireCertain({ doubt }: LaneList): Promise<void> {
-    await fleetOf(this.cluster);
-    if (doubt !== null) throw doubt;
+    try {
+      await fleetOf(this.cluster);
+      if (doubt !== null) throw doubt;
+    } catch (error) {
+      throw error instanceof SeqError ? await this.withStartReports(error) : error;
+    }
+  }
+
+  /** No lane is shown then, so only the error can name the sequencers that cannot start. */
+  private async withStartReports(error: SeqError): Promise<SeqError> {
+    if (!acceptedViews(this.cluster).some(({ startReports }) => startReports)) return error;
+    const observations = observeReports(await readStartFacts(askingOf(this.cluster)));
+    const message = [error.message, ...observations.map(({ reason }) => reason)].join('; ');
+    return amended(error, { message, next: [...observations.flatMap(({ next }) => next), ...error.steps] });
   }
 }

@@ -16,6 +16,7 @@ import { judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './w
 import type { LaneVerdict, Trouble, Whole } from './whole.js';
 import { withReplacedChain } from '../view/power-cut.js';
 import { withServiceFindings } from '../view/service.js';
+import { observeReports } from '../view/findings/start-reports.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -59,6 +60,8 @@ export interface Overview {
   findings: Trouble[];
   /** One for each code: that of the first lane by name, and the number of lanes that have it. */
   notices: LaneNotice[];
+  /** The sequencers that cannot start. They belong to no single lane. */
+  startNotices?: Notice[];
   /** The longest of all open lanes. */
   delays?: Delay[];
   /** By name. */
@@ -100,10 +103,18 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     return row;
   });
   await measureRates(set, heads, rateMs);
-  const whole = withDrains(judgeWhole(lanes, doubt), (await set.outside('OK'))?.finding ?? null);
-  const overview = { whole, lanes, ...tally.result(), manual: manual.sort(), silent };
+  const [outside, start] = await Promise.all([set.outside('OK'), coverage === 'all' ? set.startFacts?.() : undefined]);
+  const startNotices = (start ? observeReports(start) : []).map((one) => ({ ...one, next: [...one.next] }));
+  const whole = withForeignStores(withDrains(judgeWhole(lanes, doubt), outside?.finding ?? null), startNotices);
+  const overview = { whole, startNotices, lanes, ...tally.result(), manual: manual.sort(), silent };
   if (silent[0] !== undefined) overview.restartUnsafe = `${silent[0].node} did not return the list of lanes`;
   return overview;
+}
+
+/** Healthy lanes do not show that they are those of a second chain. */
+function withForeignStores(whole: Whole, notices: readonly Notice[]): Whole {
+  const foreign = notices.find(({ code }) => code === 'STORE_FOREIGN');
+  return foreign && whole.verdict === 'OK' ? { ...whole, ...judgementOf({ ...foreign, verdict: 'WARN' }) } : whole;
 }
 
 function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): LaneRow {
@@ -227,6 +238,7 @@ class Tally {
   }
 
   private addNotice(name: string, notice: Notice): void {
+    if (notice.code === 'START_BLOCKED') return;
     const known = this.notices.get(notice.code);
     const first = known !== undefined && known.name < name ? known : { ...notice, name };
     this.notices.set(notice.code, { ...first, lanes: (known?.lanes ?? 0) + 1 });

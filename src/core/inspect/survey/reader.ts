@@ -23,6 +23,7 @@ import { HangingServers } from './hanging.js';
 import type { LaneSet, ReadLane, Survey } from './survey.js';
 import { judgeDrains } from './whole.js';
 import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
+import { readStartFacts } from '../view/start-facts.js';
 
 export interface LaneReaderOptions extends RegistryNodes, StartCommands {
   /** Of the default lane. '' when it is not known. */
@@ -86,6 +87,10 @@ export class LaneReader {
         const { entries, silent, doubt } = await list();
         const lanes = await this.each(entries, (lane) => judge(lane, entries.length), atOnce);
         return { lanes, only: null, silent, doubt };
+      },
+      startFacts: () => {
+        const nodes = this.options.openLane(DEFAULT_LANE, '').map(this.hanging.guard);
+        return readStartFacts({ ...this.options, nodes });
       },
       outside: async () => {
         const finding = judgeDrains(await this.processes());

@@ -8,6 +8,7 @@ import type { Judgement, Verdict } from '../../base/verdicts.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
+import type { StartFacts } from '../../format/start-report.js';
 
 export interface ReadLane {
   /** '' for the default lane. */
@@ -47,6 +48,8 @@ export interface LaneSet<Lane extends ReadLane = ReadLane> {
   survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
   /** `own`: the verdict on the lanes of the set. Null when there is nothing to report. */
   outside(own: Verdict, coverage?: Coverage): Promise<Outside | null>;
+  /** The start reports of the default lane, where a set of other lanes would not show them. */
+  startFacts?(): Promise<StartFacts>;
 }
 
 export interface LaneOptions extends InspectOptions {

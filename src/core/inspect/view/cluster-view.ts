@@ -8,6 +8,7 @@ import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } 
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { PowerCut } from './power-cut.js';
+import type { StartFacts } from '../../format/start-report.js';
 
 /**
  * findings/registry.ts adds the codes that the topics declare, which needs this export.
@@ -196,6 +197,8 @@ export interface SummarizeOptions {
   sharedRoster?: Posts;
   /** The running processes of the fleet whose pattern fits the lane. Read only where nobody is seen to lead it. */
   fitting?: readonly string[];
+  /** The start reports, with what other lanes add to them. Without it, only the lane's own nodes count. */
+  start?: StartFacts;
   /** The id to suggest where no sequencer is known. */
   newId?: string;
 }

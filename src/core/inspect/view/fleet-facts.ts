@@ -5,9 +5,10 @@ import { entriesOf, hasEnded, judgeLanes, type Lanes } from '../../fleet/entries
 import { liveProcesses } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
-import { bounded } from '../../nodes/ask-all.js';
+import { readViews } from '../../nodes/mistaken-init.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
+import { readStartFacts } from './start-facts.js';
 
 interface Asking {
   nodes: readonly NodePort[];
@@ -17,11 +18,22 @@ interface Asking {
   clock: Clock;
 }
 
+type FleetFacts = Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start'>;
+
 /** Undefined: there is nothing to add. */
-export async function fleetFacts(
-  view: ClusterView,
-  asking: Asking,
-): Promise<Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting'> | undefined> {
+export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+  const facts = await processFacts(view, asking);
+  const needsOtherLanes =
+    asking.lane === DEFAULT_LANE
+      ? view.serviceFindings?.some(({ code }) => code === 'STORE_FOREIGN') && !view.committed?.height
+      : view.reasonCode === 'NOT_INITIALISED' || view.reasonCode === 'NO_LEADER';
+  if (!needsOtherLanes) return facts;
+  const nodes = asking.nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state !== 'DOWN'));
+  const start = await readStartFacts({ ...asking, nodes });
+  return start.reports.length === 0 ? facts : { ...facts, start };
+}
+
+async function processFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
   if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
   if (view.reasonCode === 'NO_QUORUM')
     return (await wasRemoved(view, asking)) ? { wasRemoved: true } : waitingProcesses(view, asking);
@@ -95,13 +107,6 @@ async function fittingProcesses(view: ClusterView, asking: Asking): Promise<stri
     : [];
 }
 
-async function viewsIn(lane: string, nodes: readonly NodePort[], { limitMs, clock }: Asking): Promise<NodeView[]> {
-  const replies = await Promise.all(
-    nodes
-      .flatMap((node) => node.inLane?.(lane) ?? [])
-      .map((port) =>
-        bounded(port.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock).finally(() => port.close()),
-      ),
-  );
-  return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value : []));
+function viewsIn(lane: string, nodes: readonly NodePort[], asking: Asking): Promise<NodeView[]> {
+  return readViews({ ...asking, nodes }, lane);
 }

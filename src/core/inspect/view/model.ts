@@ -23,6 +23,7 @@ import { proveCommitted, withForks, type Pending } from './proof.js';
 import { judge } from './verdict.js';
 import { canVote } from './write-refusal.js';
 import { powerCutOf, withReplacedChain } from './power-cut.js';
+import { startFactsIn, withForeignStores } from './start-facts.js';
 
 export function summarize(probed: readonly NodeProbe[], options: SummarizeOptions = {}): ClusterView {
   const { configuration, members: probes, strangers } = membershipOf(probed, options.expectedCluster);
@@ -70,7 +71,13 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
   const pending = proof.pending !== null && isSettledPending(proof.pending, options.earlier) ? proof.pending : null;
 
   const views = admitted.map((a) => a.view);
-  const absent = withWaiting(absentSequencers(own.map((a) => a.view)), options);
+  const start =
+    options.start ??
+    startFactsIn(
+      options.lane ?? DEFAULT_LANE,
+      answers.map((a) => a.view),
+    );
+  const absent = withWaiting(withForeignStores(absentSequencers(own.map((a) => a.view)), start, sequencers), options);
   const producer = configuration?.settings.producer ?? '';
   // Every sequencer's term begins with a block, so one that has ever led is never forgotten.
   const hadSequencer = producer !== '' || sequencers.length + absent.length > 0 || own.some((a) => a.view.head > 0);
@@ -124,6 +131,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     producer,
     newer: answers.filter(({ view }) => view.newer).map(({ id }) => id),
     retired: answers.filter(({ view }) => isOfRemovedLane(view)).map(({ id }) => id),
+    start,
     copied: copiedNodes(probes, facts.cluster),
     otherLeader: otherLeaderOf({ strangers, members: probes }, facts.cluster, leader?.id ?? ''),
     clusters: answers.map((a) => ({ id: a.id, cluster: a.view.cluster })),

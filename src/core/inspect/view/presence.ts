@@ -106,6 +106,8 @@ export interface AbsentSequencer {
   lanes?: 'many';
   /** Its process runs, and has not opened the lane yet, as before a recovery. */
   waiting?: true;
+  /** The cluster of the chain in its store, if it has reported another one than that of the nodes. */
+  storeCluster?: string;
 }
 
 /** Marks those whose stores post that the lane is lost, and the processes of `waiting`. */

@@ -11,6 +11,7 @@ import { declarationOf, TOPICS } from './findings/registry.js';
 import { withLostHosts, withRecovery } from './findings/roster.js';
 import { isFault, type Observation } from './findings/topic.js';
 import { withStoreDirectories } from './findings/known-stores.js';
+import { withStartReports } from './findings/start-reports.js';
 
 export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const observations = runRules(facts, options);
@@ -46,7 +47,7 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
   const advised = [...ofCluster, ...others]
     .map((one) => withLostHosts(one, facts, options))
     .map((one) => withStoreDirectories(one, facts, options));
-  return withFork(advised, facts, options);
+  return withStartReports(withFork(advised, facts, options), facts);
 }
 
 function groupByKind(observations: readonly Observation[]) {

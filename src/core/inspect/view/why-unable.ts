@@ -99,7 +99,9 @@ export function beforeStart(absent: readonly AbsentSequencer[]): NextStep[] {
 }
 
 /** A fleet's store may be the only one with the chains of its other lanes, so it stays in use. */
-function withoutItsChain({ id, lanes }: AbsentSequencer): NextStep[] {
+function withoutItsChain({ id, lanes, storeCluster }: AbsentSequencer): NextStep[] {
+  // That chain may be the one to continue. The finding STORE_FOREIGN has the steps.
+  if (storeCluster !== undefined) return [];
   if (lanes === undefined)
     return [
       manual(

@@ -8,6 +8,7 @@ import type { OffClock } from '../off-clocks.js';
 import type { OtherLeader } from '../other-leader.js';
 import type { ClusterView, Diagnosis, NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import type { StartFacts } from '../../../format/start-report.js';
 
 export type Facts = Omit<ClusterView, keyof Diagnosis> & {
   /** '' is the default lane. */
@@ -22,6 +23,7 @@ export type Facts = Omit<ClusterView, keyof Diagnosis> & {
   copied: readonly CopiedNode[];
   /** Members whose data was retired because the lane was removed. */
   retired: string[];
+  start: StartFacts;
 };
 
 export const LOCKS_ONLY = 'the default lane is used only for seq lock and needs no leader';

@@ -3,7 +3,6 @@ import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
 import { ERRORS } from './errors.js';
-import { FOREIGN_STORES } from './foreign-stores.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
 import { LEADER } from './leader.js';
@@ -12,6 +11,7 @@ import { NODES } from './nodes.js';
 import { REACH } from './reach.js';
 import { ROSTER } from './roster.js';
 import { SLOWNESS } from './slowness.js';
+import { START_REPORTS } from './start-reports.js';
 import { STATES } from './states.js';
 import type { Declaration } from './topic.js';
 import { WARNINGS } from './warnings.js';
@@ -29,7 +29,7 @@ export const TOPICS = [
   ROSTER,
   REACH,
   SLOWNESS,
-  FOREIGN_STORES,
+  START_REPORTS,
   FAILOVERS,
   LINKS,
   ERRORS,

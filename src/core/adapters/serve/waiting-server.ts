@@ -1,0 +1,49 @@
+// The HTTP server of a sequencer that is waiting to start. It passes the liveness probe, so that no supervisor kills
+// the process, and tells every other caller why it waits. The access rules are those of the real server.
+import type { FastifyInstance } from 'fastify';
+import { unavailable } from '../../routing/envelope.js';
+import { health } from './health-routes.js';
+import { closeApp, createApp, DEFAULT_BOUNDS, listenOn, type HttpServerOptions } from './server.js';
+import { TokenAccess } from './token-access.js';
+
+export interface WaitingServerOptions extends Pick<HttpServerOptions, 'listen' | 'admin' | 'tokens' | 'tls'> {
+  id: string;
+  /** Undefined for a process with `--lanes`. */
+  lane: string | undefined;
+  why(): string;
+}
+
+/** Throws SeqError PORT_IN_USE or HTTP_ADDRESS. */
+export async function startWaitingServer(options: WaitingServerOptions): Promise<{ close(): Promise<void> }> {
+  const access = new TokenAccess(options.tokens, () => options.lane);
+  const apps: FastifyInstance[] = [];
+  const close = async (): Promise<void> => {
+    await Promise.all(apps.map((app) => closeApp(app, new AbortController(), DEFAULT_BOUNDS.closeMs)));
+  };
+  try {
+    for (const listen of options.admin ? [options.listen, options.admin] : [options.listen]) {
+      const app = createApp(options, access, DEFAULT_BOUNDS, listen === options.listen);
+      apps.push(app);
+      addRoutes(app, options);
+      await listenOn(app, listen, options.tls !== undefined);
+    }
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { close };
+}
+
+function addRoutes(app: FastifyInstance, options: WaitingServerOptions): void {
+  const { id } = options;
+  app.addHook('onRequest', (request, reply, done) => {
+    // A request that met this server's end on a reused connection would have an unknown outcome.
+    reply.header('connection', 'close');
+    if (!request.is404) return done();
+    done(unavailable('NO_LEADER', `${id} is waiting to start; /readyz has the reason`, 'ask another sequencer'));
+  });
+  const live = { live: true, loopAgeMs: 0, limitMs: DEFAULT_BOUNDS.loopAgeLimitMs, pid: process.pid };
+  app.get('/livez', async (_request, reply) => health(reply, true, live));
+  app.get('/readyz', async (_request, reply) => health(reply, false, { ready: false, why: options.why() }));
+  app.get('/leader', async (_request, reply) => health(reply, false, { leader: false, id, seen: null }));
+}

@@ -1,0 +1,49 @@
+// Guards a sequencer against a mistaken `seq cluster init` (docs/PROTOCOL.md section 8, "Start reports"). In the new
+// cluster it holds back the first term. In the former cluster it reports that the nodes were replaced. Keeps I18.
+import type { SequencerStatus } from '../../base/ports.js';
+import { findFirstTermBlockers, readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
+import { pause } from '../../nodes/pause.js';
+import { describeStores } from '../../nodes/start-reports.js';
+import { generationOf } from '../../format/generation.js';
+import type { NodeView } from '../../protocol/types.js';
+import type { StartReporter } from './start-reporter.js';
+
+const POLL_MS = 500;
+
+/** Why the cluster must not start its first term. '' if it may, or has committed already. */
+export async function whyNoFirstTerm(at: LaneNodes, cluster: string, views: readonly NodeView[]): Promise<string> {
+  const reports = await findFirstTermBlockers(at, cluster, views);
+  if (reports.length === 0) return '';
+  return (
+    `a first block in cluster ${cluster} would start a second chain on these nodes; ` +
+    `${describeStores(reports)}; seq status shows how to recover that chain`
+  );
+}
+
+export class InitGuard {
+  /** The latest result of `whyNoFirstTerm`. */
+  whyBarred = '';
+
+  constructor(
+    private readonly at: LaneNodes,
+    private readonly cluster: string,
+    private readonly reporter: StartReporter,
+  ) {}
+
+  /** `statusOf` describes the lane of `at`, if that runs. A healthy lane with a block costs no request. */
+  async watch(statusOf: () => SequencerStatus | undefined, signal: AbortSignal): Promise<void> {
+    const { at, cluster, reporter } = this;
+    let hasCommitted = generationOf(cluster) > 1;
+    await reporter.withdraw();
+    for (;;) {
+      await pause(at.clock, POLL_MS, signal);
+      if (signal.aborted) return;
+      const status = statusOf();
+      hasCommitted ||= (status?.height ?? 0) > 0;
+      this.whyBarred = hasCommitted ? '' : await whyNoFirstTerm(at, cluster, await readViews(at));
+      const states = status?.role === 'stopping' ? [] : (status?.nodes.map(({ state }) => state) ?? []);
+      if (2 * states.filter((state) => state === 'admitted').length > states.length) await reporter.withdraw();
+      else if (states.length === 0 || states.includes('foreign')) await reporter.reportIfReplaced(cluster);
+    }
+  }
+}

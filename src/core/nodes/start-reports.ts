@@ -1,0 +1,89 @@
+// Start reports in messages, and the steps that they lead to. Errors, findings and the log use the same words.
+import { DEFAULT_LANE } from '../base/default-lane.js';
+import type { NodePort } from '../base/ports.js';
+import { advice, seq, type NextStep } from '../base/steps.js';
+import { BY_PROCESS } from '../format/process-lane.js';
+import { isStillWaiting, type SeenReport, type StartReport } from '../format/start-report.js';
+
+const MAX_DESCRIBED = 3;
+
+/** What each sequencer waits for, or was refused for. */
+export function describeReports(reports: readonly SeenReport[]): string {
+  return describeFirst(reports, (report) => {
+    const state = isStillWaiting(report) ? 'is waiting to start' : 'could not start';
+    return `${sequencerName(report)} ${state} (${report.code}: ${report.message})`;
+  });
+}
+
+/** What the store of each sequencer holds. */
+export function describeStores(reports: readonly SeenReport[]): string {
+  return describeFirst(reports, (report) => {
+    const { host, store, chain } = report;
+    const contents = chain ? `holds a chain of cluster ${chain.cluster}` : 'cannot be read, and may hold a chain';
+    return `the store of ${sequencerName(report)} (${host}:${store}) ${contents}`;
+  });
+}
+
+function describeFirst(reports: readonly SeenReport[], describe: (report: SeenReport) => string): string {
+  const rest = reports.length - MAX_DESCRIBED;
+  return [...reports.slice(0, MAX_DESCRIBED).map(describe), ...(rest > 0 ? [`and ${rest} more`] : [])].join('; ');
+}
+
+function sequencerName({ id, lane }: StartReport): string {
+  return lane === DEFAULT_LANE ? id : `${id} in lane ${lane}`;
+}
+
+/**
+ * The way back to the reported chains. The commands are advice, because the stores may be on other hosts, and because
+ * a store from other addresses may be that of a restore drill.
+ */
+export function recoverySteps(reports: readonly SeenReport[]): NextStep[] {
+  const unreadable = reports
+    .filter(({ isStoreUnreadable }) => isStoreUnreadable)
+    .map(({ id, host, store }) => advice(`make ${store} on ${host} readable, and start ${id} again`));
+  const first = reports.find(({ chain }) => chain?.ranHere) ?? reports.find(({ chain }) => chain);
+  if (first?.chain === undefined) return unreadable;
+  const { cluster, ranHere } = first.chain;
+  const ofChain = reports.filter(({ chain }) => chain?.cluster === cluster && chain.ranHere === ranHere);
+  const store = [...new Set(ofChain.flatMap((report) => (report.host === first.host ? report.store : [])))];
+  const coversCluster = ofChain.some(({ lane }) => lane === DEFAULT_LANE);
+  const recover = {
+    ...seq('cluster recover', { store, 'dry-run': true }),
+    ...(coversCluster && { lane: DEFAULT_LANE }),
+  };
+  const condition = ranHere
+    ? `recover the chain on ${first.host}, and add --store for the store of every other sequencer`
+    : `the store of ${first.id} last ran on other addresses, so check its node list; only if these nodes are those ` +
+      `servers, or replace them for good, recover the chain on ${first.host}`;
+  return [...unreadable, advice(condition, recover)];
+}
+
+export function giveUpChainStep(reports: readonly SeenReport[]): NextStep {
+  const lanes = new Set([DEFAULT_LANE, ...reports.map(({ lane }) => lane)]);
+  const keys = [...lanes].map((lane) => `seq:${lane && `${lane}:`}start:reports`).join(' ');
+  const ids = [...new Set(reports.map(({ id }) => id))].join(', ');
+  return advice(`only to give up that chain, stop ${ids}, and run DEL ${keys} on every node`);
+}
+
+/**
+ * Adds a sequencer to the index of an empty lane, with a heartbeat that expires at once. A recovery then asks for its
+ * store, and earlier releases see that the lane had a chain.
+ */
+export async function rememberSequencer(
+  nodes: readonly NodePort[],
+  sequencer: Pick<StartReport, 'id' | 'pattern'>,
+  timeoutMs: number,
+): Promise<void> {
+  const id = sequencer.pattern === '' ? sequencer.id : sequencer.id + BY_PROCESS;
+  const presence = {
+    id,
+    role: 'stopping',
+    height: 0,
+    version: '',
+    url: '',
+    pid: 0,
+    configDigest: '',
+    extra: {},
+  } as const;
+  await Promise.all(nodes.map((node) => node.call({ script: 'announce', presence, ttlMs: 1 }, timeoutMs)));
+}
