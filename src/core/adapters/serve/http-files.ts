@@ -3,7 +3,13 @@
 // ignored, and its last valid content stays in effect.
 import { readFileSync } from 'node:fs';
 import { advice } from '../../base/steps.js';
-import { authorityIn, neededCertificates, validityOf, type CertificateSource } from '../../base/certificates.js';
+import {
+  authorityIn,
+  certificatesIn,
+  neededCertificates,
+  validityOf,
+  type CertificateSource,
+} from '../../base/certificates.js';
 import { SeqError } from '../../base/errors.js';
 import type { ClientTls } from '../../base/http-call.js';
 import { caFault, pairFault } from '../../base/pem.js';
