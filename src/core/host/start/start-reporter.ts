@@ -13,6 +13,9 @@ import type { NodeCall, NodeView } from '../../protocol/types.js';
 import type { StoreSummary } from './held-chain.js';
 import type { StartObstacle, StartSettings } from './ports.js';
 
+/** A listed node may be gone for good. A report that stays on it expires. */
+const MAX_WITHDRAWALS = 10;
+
 export interface ReporterPorts {
   clock: Clock;
   log: Pick<HostLog, 'line'>;
@@ -27,6 +30,7 @@ export class StartReporter {
   /** Writes are serialised, so that a late report cannot follow its withdrawal. */
   private queue: Promise<void> = Promise.resolve();
   private queued = 0;
+  private withdrawalsLeft = MAX_WITHDRAWALS;
   private isClosed = false;
   /** This sequencer's reports that may be on the nodes. */
   private readonly names = new Set<string>();
@@ -68,7 +72,8 @@ export class StartReporter {
     if (this.names.size > 0)
       await this.enqueue(async (at) => {
         const isAnswered = await this.send(at, { name: '', text: '', ttlMs: 0, drop: [...this.names] });
-        if (isAnswered) this.names.clear();
+        this.withdrawalsLeft -= 1;
+        if (isAnswered || this.withdrawalsLeft <= 0) this.names.clear();
       });
     if (this.names.size === 0) await this.disconnect();
   }
@@ -99,6 +104,7 @@ export class StartReporter {
     if (views.filter((view) => idOn(view) === summary.chain?.cluster).length >= quorumOf(views.length))
       delete report.chain;
     this.names.add(reportName(report));
+    this.withdrawalsLeft = MAX_WITHDRAWALS;
     const drop = [reportName({ lane, id }), reportName({ lane, id, chain: summary.chain })];
     await this.send(at, { name: reportName(report), text: encodeReport(report), ttlMs: reportTtlMs(report), drop });
   }
