@@ -99,7 +99,10 @@ export const RUNS = [
     title: '[Rehearsal](#rehearsal) in virtual time',
     entryPoints: ['test/rehearsal/run.ts', ...REHEARSED_COMMANDS.map((file) => `src/commands/${file}`)],
     steps: inChunks('scripts/rehearse.mjs --whole --from', 5000, 250),
-    count: matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) failed$/gm),
+    count: (output) => ({
+      ...matching(/^(?<stories_passed>\d+) passed, (?<failed>\d+) failed$/gm)(output),
+      ...matching(/^(?<met_a_stated_limit>\d+) stories meet a stated limit/gm)(output),
+    }),
   },
   {
     name: 'chaos-child',

@@ -52,6 +52,7 @@ export const FAULTS = {
   'copy-leaves-its-list': [['nodes/address-scope.ts', 'return !this.store.isConfined ||', 'return true ||']],
   'dump-frees-copy': [['nodes/address-scope.ts', "admission !== 'admitted' ||", '']],
   'restart-frees-copy': [['host/start/copied-store.ts', 'nodeList?.isCopy ??', '']],
+  'partial-forgets-nothing': [['change/recovery/recovery.ts', ' || storesToForget(roster).length > 0', '']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],

@@ -135,6 +135,14 @@ export class Ledger {
     this.forgetFences();
   }
 
+  /** Whether any store that still exists, in use or not, holds a displaced receipt, and so could reveal the fork. */
+  async hasForkWitness(): Promise<boolean> {
+    const stores = [...this.site.services, ...this.site.storesAside.map((dir) => ({ dir }))];
+    for (const [lane, displaced] of this.displaced)
+      for (const one of displaced) if (await this.isHeld(lane, one, stores)) return true;
+    return false;
+  }
+
   /** Call it before the sequencers boot. */
   watchForgotten(): void {
     this.hasForgottenLed();
@@ -210,7 +218,11 @@ export class Ledger {
     throw new Failure(1, kind, `${lost.key} was at height ${lost.height} of ${nameOf(lane)}`);
   }
 
-  private async isHeld(lane: string, { key, height, index }: Kept, holders: readonly Service[]): Promise<boolean> {
+  private async isHeld(
+    lane: string,
+    { key, height, index }: Kept,
+    holders: readonly { dir: string }[],
+  ): Promise<boolean> {
     const { stage } = this.site;
     const bears = (block: Pick<Block, 'data'> | undefined) =>
       block !== undefined && keysOf(block.data).some((one) => one.key === key && one.index === index);

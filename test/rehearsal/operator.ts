@@ -198,7 +198,7 @@ export class Operator {
       // It looks at the cluster first, which may have stopped because of this very store.
       const status = await this.site.ask(['status']);
       if (status.code === 'FORKED') return status;
-      this.site.hasStoreAside = true;
+      this.site.storesAside.push(service.dir);
       service.dir = this.site.newDir(service.id);
       return this.start([service]);
     };

@@ -6,12 +6,14 @@ import { changeOf } from './commands.js';
 import { Drill } from './drill.js';
 import { Ledger, nameOf } from './ledger.js';
 import { Operator, statusOf } from './operator.js';
-import { EndsEarly, Failure, lineOf, type Service, type Site } from './site.js';
+import { EndsEarly, Failure, lineOf, StatedLimit, type Service, type Site } from './site.js';
 import { pick, THOROUGH, type Event, type Manner, type PowerCut, type WrongNodes } from './story.js';
 
 /** A lease runs out, and another sequencer takes over, well within this time. */
 const FAILOVER_MS = 15_000;
 const LEASE_MS = 3000;
+/** A starting sequencer has compared its store with the nodes within this time. */
+const START_MS = 500;
 /** An automatic recovery waits 30 s for a silent node. */
 const RECOVERY_MS = 45_000;
 /** Events come this far apart. */
@@ -301,7 +303,7 @@ export class Play {
     }
     // A store that a recovery did without is not back: it may hold an abandoned chain.
     const isBack = ({ state, dir }: Service) => state === 'enabled' && !ledger.givenUp.has(dir);
-    const isAllBack = site.services.every(isBack) && !this.needsPerson && !site.hasStoreAside && !isHeld;
+    const isAllBack = site.services.every(isBack) && !this.needsPerson && site.storesAside.length === 0 && !isHeld;
     const isDue = this.changes.autoRecover === true && isAllBack;
     // Two recoveries have each done without the other's store. Only a person can choose between their chains.
     const meetsRival = site.services.some(({ running, dir }) => running && ledger.rivals.has(dir));
@@ -403,8 +405,9 @@ export class Play {
     const { site, ledger } = this;
     if (await this.isWhollyLost()) throw new EndsEarly();
     let verdict = await this.work(manner, '');
-    // Nobody can know of a killed leader before its lease is late.
-    if (site.stage.now() - site.killedAt < LEASE_MS) {
+    // Nobody can know of a killed leader before its lease is late, or of a refusal before the sequencer has checked.
+    const now = site.stage.now();
+    if (now - site.killedAt < LEASE_MS || now - site.startedAt < START_MS * site.stage.slowness) {
       await site.stage.sleep(LEASE_MS);
       verdict = await this.work(manner, '');
     }
@@ -439,7 +442,10 @@ export class Play {
     if (lane !== undefined) for (const service of site.services) if (service.state !== 'lost') site.start(service);
     for (let waitedMs = 0; (await site.ask(['status'])).code !== 'FORKED'; waitedMs += 1000) {
       if (lane === undefined) return false;
-      if (waitedMs > FAILOVER_MS) throw new Failure(1, 'a fork is not reported', nameOf(lane));
+      if (waitedMs > FAILOVER_MS)
+        throw this.hasLostStore && !(await ledger.hasForkWitness())
+          ? new StatedLimit('forgotten stores have recovered, and every store of the current chain is destroyed')
+          : new Failure(1, 'a fork is not reported', nameOf(lane));
       await site.stage.sleep(1000);
     }
     return true;

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { rehearse } from '../support/rehearse.js';
 import { FAULTS } from './faults.mjs';
+import { WRITTEN_STORIES } from './written-stories.js';
 
 test('rehearsal: stories in virtual time → none fails', async () => {
   expect(await rehearse('--from', '6', '--seeds', '8')).toMatch(/^8 passed, 0 failed\n$/m);
@@ -12,6 +13,21 @@ test.each(Object.entries(FAULTS))('the fault %s → each of its edits fits the s
   for (const [file, from] of edits)
     expect(readFileSync(new URL(`../../src/core/${file}`, import.meta.url), 'utf8').split(from!)).toHaveLength(2);
 });
+
+test('rehearsal: the written stories → none fails, and only the fork without a witness meets a stated limit', async () => {
+  const names = Object.keys(WRITTEN_STORIES);
+  const printed = await rehearse('--only', names.join(), '--whole');
+  expect(printed).toContain('seed fork-without-witness meets a stated limit');
+  expect(printed).toContain(`\n${names.length - 1} passed, 0 failed\n`);
+}, 300_000);
+
+test.each([['partial-forgets-nothing', 'partial-recovery', 2]])(
+  'the fault %s → the story %s fails condition %i',
+  async (fault, name, condition) => {
+    expect(await rehearse('--fault', fault, '--only', name, '--whole')).toContain(`fails condition ${condition}`);
+  },
+  300_000,
+);
 
 const MENDED = [
   ['a store returns to a generation that it has given up', 36],

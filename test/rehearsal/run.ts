@@ -6,14 +6,16 @@ import { MemoryStage } from './memory/stage.js';
 import { useNoFiles } from './memory/time.js';
 import { Play } from './play.js';
 import { shorten } from './shorten.js';
-import { EndsEarly, Failure, Site } from './site.js';
+import { EndsEarly, Failure, Site, StatedLimit } from './site.js';
 import type { Stage } from './stage.js';
 import { drawStory, type Story } from './story.js';
+import { WRITTEN_STORIES } from './written-stories.js';
 
 const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [OPTION…]
   --minutes  begins no story after this time
   --fault    puts a fault of test/rehearsal/faults.mjs back, in virtual time
   --first    stops at the first story that fails
+  --only     also takes the names in test/rehearsal/written-stories.ts
   --real     the short form of the stories, on real processes (after npm run build)
   --whole    does not shorten a story that fails
   --trace    prints a story that fails with the logs of the sequencers; with --whole or --real, each as it happens`;
@@ -24,6 +26,7 @@ interface Outcome {
   failure: Failure | undefined;
   transcript: string[];
   endsEarly: boolean;
+  limit?: StatedLimit;
   /** See `Site.tally`. */
   tally: string[];
 }
@@ -51,6 +54,7 @@ async function perform(story: Story, stageOf: StageOf, traces = false): Promise<
     await stage.during(() => new Play(site).play(story.events));
   } catch (error) {
     if (error instanceof EndsEarly) outcome.endsEarly = true;
+    else if (error instanceof StatedLimit) outcome.limit = error;
     else if (error instanceof Failure) outcome.failure = error;
     else outcome.failure = new Failure(0, `a process throws ${String(error)}`, (error as Error).stack);
   }
@@ -64,18 +68,18 @@ function optionsOf(args: string[]) {
     const options = { from: text, seeds: text, only: text, minutes: text, real: on, whole: on, trace: on, first: on };
     const { from = '1', seeds, only, minutes, ...switches } = parseArgs({ args, options }).values;
     const listed = only?.split(',');
-    if (![from, seeds ?? '1', minutes ?? '1', ...(listed ?? [])].every((value) => /^\d{1,15}$/.test(value)))
-      return undefined;
+    const numbered = listed?.filter((name) => !Object.hasOwn(WRITTEN_STORIES, name)) ?? [];
+    if (![from, seeds ?? '1', minutes ?? '1', ...numbered].every((value) => /^\d{1,15}$/.test(value))) return undefined;
     const most = minutes === undefined ? 200 : Infinity;
-    const drawn = listed?.map(Number) ?? countFrom(Number(from), Number(seeds ?? most));
+    const drawn = listed ?? countFrom(Number(from), Number(seeds ?? most));
     return { ...switches, seeds: drawn, minutes: Number(minutes ?? Infinity) };
   } catch {
     return undefined;
   }
 }
 
-function* countFrom(first: number, count: number): Generator<number> {
-  for (let seed = first; seed < first + count; seed++) yield seed;
+function* countFrom(first: number, count: number): Generator<string> {
+  for (let seed = first; seed < first + count; seed++) yield String(seed);
 }
 
 function memoryStages(commands: Commands): StageOf {
@@ -102,17 +106,19 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   }
   const stageOf = options.real ? await realStages() : memoryStages(commands);
   const isWhole = options.whole || options.real;
-  const kinds = new Map<string, number[]>();
+  const kinds = new Map<string, string[]>();
   const tally = new Map<string, number>();
-  const counts = { passed: 0, failed: 0, early: 0 };
+  const counts = { passed: 0, failed: 0, limited: 0, early: 0 };
   for (const seed of options.seeds) {
     if (process.uptime() > 60 * options.minutes || (options.first && counts.failed > 0)) break;
-    const story = drawStory(seed, options.real);
+    const story = WRITTEN_STORIES[seed] ?? drawStory(Number(seed), options.real);
     const outcome = await perform(story, stageOf, options.trace && isWhole);
-    const { failure } = outcome;
-    counts[failure ? 'failed' : 'passed'] += 1;
+    const { failure, limit } = outcome;
+    counts[failure ? 'failed' : limit ? 'limited' : 'passed'] += 1;
+    if (limit) say(`seed ${seed} meets a stated limit: ${limit.message}`);
     counts.early += Number(outcome.endsEarly);
-    if ((counts.passed + counts.failed) % PROGRESS_EVERY === 0) say(`up to seed ${seed}: ${counts.failed} failed`);
+    if ((counts.passed + counts.failed + counts.limited) % PROGRESS_EVERY === 0)
+      say(`up to seed ${seed}: ${counts.failed} failed`);
     for (const what of outcome.tally) tally.set(what, (tally.get(what) ?? 0) + 1);
     if (failure === undefined) continue;
     const kind = `${failure.condition}: ${failure.kind}`;
@@ -127,6 +133,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   for (const [kind, seeds] of [...kinds].sort()) say(`${seeds.length} × ${kind} (${seeds.slice(0, 6).join(', ')})`);
   for (const [what, count] of [...tally].sort()) say(`${count} ${what}`);
   if (counts.early > 0) say(`${counts.early} stories end early, where no step could help`);
+  say(`${counts.limited} stories meet a stated limit, and are not counted below`);
   say(`${counts.passed} passed, ${counts.failed} failed`);
   return counts.failed === 0 ? 0 : 1;
 }

@@ -42,6 +42,9 @@ export class Failure extends Error {
 /** No step could help: a chain is lost for good, or its owner cannot tell which lanes or members the cluster has. */
 export class EndsEarly extends Error {}
 
+/** Receipts are lost under the conditions of a limit in docs/RECOVERY.md. The story neither passes nor fails. */
+export class StatedLimit extends Error {}
+
 export class Site {
   readonly transcript: string[] = [];
   /** One entry for each confirmed plan, lost receipt and fork. The run counts them. */
@@ -59,13 +62,15 @@ export class Site {
   clockBackMs = 0;
   /** Fences keep the lead over the clocks that they got then, and only stores remember it. */
   wereClocksBack = false;
-  /** A sequencer was given an empty store, and its former one does not run any more. */
-  hasStoreAside = false;
+  /** The former directories of sequencers that were given an empty store. */
+  readonly storesAside: string[] = [];
   beforeStart = (): void => undefined;
   /** A sequencer ended with this bug. */
   bug: Answer | undefined;
   /** When a sequencer was last killed. */
   killedAt = -Infinity;
+  /** When a sequencer was last started by its owner or by a boot. */
+  startedAt = -Infinity;
   private stores = 0;
 
   constructor(
@@ -181,6 +186,7 @@ export class Site {
   start(service: Service): void {
     if (service.running !== undefined) return;
     this.beforeStart();
+    this.startedAt = this.stage.now();
     this.note(`${lineOf(this.runWords(service))} &`);
     service.state = 'enabled';
     service.last = undefined;

@@ -39,7 +39,7 @@ import { lostTogether, withoutDefaultLane } from './next-steps.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes, relistLateLane } from './relist.js';
-import { evidenceOf, type KnownRoster } from './roster-evidence.js';
+import { evidenceOf, storesToForget, type KnownRoster } from './roster-evidence.js';
 import { findKnownLanes, findStoredHeads, unreadProcesses, withStoredHeads, type KnownLanes } from './known-lanes.js';
 
 export interface RecoveryRequest extends ProbeOptions, Omit<LaneScope, 'names'> {
@@ -114,8 +114,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   const plans = plansOf(recovers);
   const forgets =
-    home === DEFAULT_LANE &&
-    lanes.every(({ state }) => state !== 'left' && (state !== 'refused' || request.roster === undefined)) &&
+    updatesRoster(lanes, request) &&
     plans.some(({ lane, configuration }) => configuration.settings.autoRecover && (request.roster || lane === home));
   const dataLoss = dataLossOf(plans);
   const mayBeDurable = dataLoss.risk === 'possible' && plans.every(({ doubts }) => doubts.length === 0);
@@ -159,19 +158,23 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
     );
   const changed = lanes.filter(({ state }) => state === 'changed').map(({ lane }) => lane);
   if (!request.vouched) await resolveForks(options.access, request.roster, changed);
-  // A store that is away may have a lane that is still lost, so it is not forgotten yet. Without a roster there is
-  // none to forget, and the recovered lanes need one before anybody leads them.
-  const beginsRoster = request.roster === undefined && home.state === 'changed';
-  if (!beginsRoster) requireRecovered(lanes, request);
-  if (
-    !request.vouched &&
-    request.home === DEFAULT_LANE &&
-    plan.recovers.length > 0 &&
-    !lanes.some(({ state }) => state === 'left')
-  )
+  // The operator repeats a recovery in which a planned lane has failed, and that plan must still name every store.
+  const hasFailed = lanes.some(({ state }, at) => state === 'refused' && plan.lanes[at]!.state !== 'refused');
+  if (plan.recovers.length > 0 && updatesRoster(lanes, request) && !(hasFailed && request.roster))
     await rosterAfterRecovery(options.access, request.roster, { confirms: plan.dataLoss.risk !== 'none' });
   requireRecovered(lanes, request);
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+}
+
+/**
+ * Whether the recovery forgets the stores that it does without. A lane that stays lost does not prevent that, because
+ * the other lanes may have no leader until then. The roster marks that lane, so that it never restarts empty by itself.
+ */
+function updatesRoster(lanes: readonly LaneOutcome[], { home, vouched, roster }: RecoveryRequest): boolean {
+  if (vouched || home !== DEFAULT_LANE || lanes.some(({ state }) => state === 'left')) return false;
+  if (lanes.every(({ state }) => state !== 'refused')) return true;
+  const recoversHome = ['planned', 'changed'].includes(lanes.at(-1)!.state);
+  return recoversHome && (roster === undefined || storesToForget(roster).length > 0);
 }
 
 function requireRecovered(lanes: readonly LaneOutcome<LaneDecision>[], { command }: RecoveryRequest): void {

@@ -25,6 +25,11 @@ export type KnownRoster = Roster &
     posts?: readonly Membership[];
   };
 
+/** The stores that an operator's recovery takes off the roster. */
+export function storesToForget({ others = [] }: KnownRoster): (Seat & { id: string })[] {
+  return others.flatMap(({ id, seat, isRunning }) => (isRunning ? [] : { id, ...seat }));
+}
+
 export function evidenceOf(
   roster: KnownRoster,
   lane: string,

@@ -1,0 +1,95 @@
+// Stories that do not depend on the generator, so that a change of it cannot weaken them. `--only NAME` plays one.
+import {
+  THOROUGH,
+  type Deployment,
+  type Duty,
+  type Event,
+  type Manner,
+  type PowerCut,
+  type Story,
+  type WrongNodes,
+} from './story.js';
+
+const DEFAULT: Duty = { lane: '' };
+const FLEET: Duty = { lanes: '*' };
+const HASTY: Manner = { isPatient: false, haste: 3, leavesWarnings: false };
+
+const ONE_LANE: Deployment = {
+  nodes: 3,
+  persistence: 'none',
+  autoRecover: true,
+  lanes: [],
+  ownLanes: [],
+  sequencers: [DEFAULT, DEFAULT],
+  initFlags: [],
+  runFlags: ['--eager', '--rest'],
+  namesWindow: false,
+  fleetAloneMs: 0,
+  isSpread: true,
+  itemBytes: 8,
+};
+const A_FLEET: Partial<Deployment> = { lanes: ['x', 'y'], sequencers: [FLEET, FLEET] };
+
+const DUMP: Event = { is: 'dump', all: true, at: 0 };
+const CUT: PowerCut = {
+  is: 'power cut',
+  hitsSequencers: true,
+  downMs: 120_000,
+  clockBackMs: 0,
+  bootsAll: true,
+  lateNodeMs: 0,
+  apartMs: 0,
+  manner: THOROUGH,
+};
+const DRILL: WrongNodes = {
+  is: 'wrong nodes',
+  store: 'copy',
+  nodes: 'empty',
+  rehearsesPowerCut: false,
+  isUnchecked: false,
+  count: 3,
+};
+
+function story(deployment: Partial<Deployment>, ...events: Event[]): Story {
+  return { seed: 1, deployment: { ...ONE_LANE, ...deployment }, events };
+}
+
+export const WRITTEN_STORIES: Record<string, Story> = {
+  // The only sequencer of the default lane returns with an abandoned store, just as the operator runs `seq status`.
+  'status-during-start': {
+    ...story(
+      { ...A_FLEET, sequencers: [FLEET, FLEET, DEFAULT, DEFAULT], runFlags: ['--eager', '--retain-blocks', '6'] },
+      { is: 'lost', at: 0 },
+      { is: 'lost', at: 1 },
+      { ...CUT, casualty: { at: 1, is: 'away' }, manner: { ...HASTY, leavesWarnings: true, isCareful: true } },
+      { ...DRILL, store: 'restore', nodes: 'renamed', cut: { ...CUT, hitsSequencers: false } },
+    ),
+    seed: 1146,
+  },
+  // Two stores are lost, and one of them had the only copy of a lane.
+  'partial-recovery': story(
+    {
+      persistence: 'dumps',
+      lanes: ['x', 'y'],
+      ownLanes: ['own'],
+      sequencers: [DEFAULT, DEFAULT, { lane: 'x' }, { lane: 'y' }, { lane: 'own' }],
+      hasLoneLanes: true,
+      isSpread: false,
+    },
+    DUMP,
+    { is: 'change', what: 'add lane', at: 0 },
+    { is: 'items', at: 1, count: 25 },
+    { is: 'lost', at: 3 },
+    { is: 'scale down', at: 0 },
+    { ...CUT, downMs: 2000, casualty: { at: 3, is: 'lost' }, manner: { ...THOROUGH, isCareful: true } },
+  ),
+  // A recovery forgets b. Then b recovers its old chain, after the only store that could reveal that is destroyed.
+  'fork-without-witness': story(
+    { ...A_FLEET, persistence: 'dumps' },
+    DUMP,
+    { is: 'scale down', at: 0 },
+    { ...CUT, manner: { ...HASTY, isPatient: true } },
+    { ...CUT, casualty: { at: 0, is: 'away' }, manner: HASTY },
+    { ...CUT, casualty: { at: 0, is: 'emptied' } },
+  ),
+};
