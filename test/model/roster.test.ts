@@ -56,6 +56,7 @@ const MUTANTS: Record<string, Partial<Rules>> = {
   'another store than the highest recovers': { recovererOf: (_, answers) => [...answers.keys()].sort()[0]! },
   'what a store has given up does not survive its crash': { syncsAnswer: false },
   'a copy of a store speaks for the original': { copyIsNew: false },
+  'a recovery from copies keeps the originals on the roster': { replacedByCopies: () => [] },
   'a store that has left comes back as a member': { returnIsJoining: false },
   'a store that the operator did not know comes back as a member': { isMember: ({ joined }) => joined },
   'a member from before the confirmation lets a newcomer join': {

@@ -1,15 +1,16 @@
 // Is recovery without a person safe (docs/PROTOCOL.md section 8, I16)? Random histories of stores that join, lead, leave,
-// are copied, crash, return and recover, on two sets of servers that answer for the same addresses and lose their memory at any
+// are copied, move, crash, return and recover, on two sets of servers that answer for the same addresses and lose their memory at any
 // time. The stores decide by the shipped rules (protocol/roster.ts). A generation on one set of servers is taken to be
 // safe in itself: the other models check that. Posts are read late, and any old post may be read again.
-// Checked: no height of a lane is acknowledged twice, and every recovery begins with all that was acknowledged.
+// Checked: no height of a lane is acknowledged twice, every recovery begins with all that was acknowledged, and after a
+// move every store that was read may lead.
 import * as shipped from '../../src/core/protocol/roster.js';
 import type { Call, Membership, Post } from '../../src/core/protocol/roster.js';
 import { Prng } from '../sim/random.js';
 
 export type Rules = Pick<
   typeof shipped,
-  'merged' | 'isMember' | 'hasJoined' | 'mayLead' | 'answering' | 'answersTo' | 'recovererOf'
+  'merged' | 'isMember' | 'hasJoined' | 'mayLead' | 'answering' | 'answersTo' | 'recovererOf' | 'replacedByCopies'
 > & {
   /** What the host does around the rules (host/recovery). A mutant leaves one out. */
   syncsAnswer: boolean;
@@ -33,6 +34,8 @@ export const RULES: Rules = {
 const LANES = ['a', 'b'];
 const STEPS = 250;
 const CALM_STEPS = 40;
+/** Enough for every running store to join, although old posts are read again. */
+const SETTLING_TURNS = 12;
 
 /** A chain is the list of its blocks' names. */
 type Chain = readonly string[];
@@ -212,9 +215,41 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
       for (const store of running) exchange(Object.assign(store, { at, isAway: true }));
   }
 
-  function copy(store: Store): void {
+  function copy(store: Store): Store {
     const own = rules.copyIsNew ? newcomer(store.disk) : store.disk;
     stores.push({ own, disk: own, chains: new Map(store.chains), at: prng.pick(sets) });
+    return stores.at(-1)!;
+  }
+
+  /**
+   * Everything stops, and an operator recovers from all stores, most of them copied. As in `confirm`, an original returns
+   * to servers that show the confirmation.
+   */
+  function move(at: Servers): void {
+    const read = stores.map((store) => ({ store, id: store.disk.id, isCopy: prng.chance(0.8) }));
+    const disks = stores.map(({ disk }) => disk);
+    const known = disks.reduce((all, { roster }) => rules.merged(all, roster), shipped.EMPTY_ROSTER);
+    const generation = 2 + Math.max(...disks.map(({ round }) => round));
+    for (const servers of sets) Object.assign(servers, { lanes: new Map(), posts: [], founding: servers === at });
+    for (const lane of LANES) {
+      const chains = stores.map((store) => store.chains.get(lane) ?? []);
+      at.lanes.set(lane, { generation, chain: chains.sort((a, b) => b.length - a.length)[0]! });
+    }
+    const members = disks.flatMap((disk) => (rules.isMember(disk, known) ? disk.id : []));
+    const roster = rules.merged(known, {
+      confirmed: { generation, epoch: 0, turn: 0, members },
+      gone: new Set(rules.replacedByCopies(read)),
+      least: new Map([...at.lanes].map(([lane, { chain }]) => [lane, { generation: 1, height: chain.length }])),
+    });
+    confirmation = { id: 'operator', joined: false, round: 0, roster, lost: [], doubts: new Map() };
+    for (const store of stores) Object.assign(store, { own: store.disk, share: undefined, isAway: true });
+    const running = read.map(({ store, isCopy }) => (isCopy ? copy(store) : store));
+    // A starting sequencer opens its chains in the generation that the nodes show.
+    for (const store of running) keep(store, { ...store.own, round: generation });
+    for (let turn = 0; turn < SETTLING_TURNS; turn++)
+      for (const store of running) exchange(Object.assign(store, { at, isAway: true }));
+    if (!running.every(({ own }) => rules.mayLead(own, LANES[0]!, generation)))
+      run.violation = 'a moved store never leads';
   }
 
   for (let step = 0; step < STEPS && run.violation === ''; step++) {
@@ -225,6 +260,7 @@ export function runRoster(seed: number, rules: Rules = RULES): RosterRun {
     const lane = prng.pick(LANES);
     const dice = prng.int(0, isCalm ? 43 : 99);
     if (confirms && step % 100 === CALM_STEPS / 2) confirm(isCalm ? sets[0]! : prng.pick(sets));
+    else if (seed % 6 === 1 && step === CALM_STEPS) move(prng.pick(sets));
     else if (store.isAway) void (!isCalm && dice < 10 && exchange(store));
     else if (dice < 24) exchange(store);
     else if (dice < 44) lead(store, lane);

@@ -70,20 +70,27 @@ export class Drill {
   private async run(): Promise<boolean> {
     const { site, event } = this;
     if (event.store !== 'snapshot' && !(await this.recover())) return false;
+    if (event.isInterrupted) {
+      for (const name of site.members()) await site.stage.dump(name);
+      await this.restartServers();
+    }
     for (const service of site.services) site.start(service);
     await site.stage.sleep(SETTLE_MS);
-    if (event.store === 'copy')
-      for (const { id } of this.production.services) await site.type(['store', 'forget', id, '--yes']);
-    const hasCommitted = await this.commit();
+    const hasRun = event.isInterrupted === true || (await this.commit());
     if (event.rehearsesPowerCut) {
-      site.note('# power cut of the spare servers');
-      for (const name of site.members()) await site.killServer(name);
-      for (const name of site.members()) await site.startServer(name);
+      await this.restartServers();
       await site.stage.sleep(SETTLE_MS);
     }
     await Promise.all(site.services.map((service) => site.end(service, 'SIGKILL')));
     for (const name of site.members()) await site.killServer(name);
-    return hasCommitted;
+    return hasRun;
+  }
+
+  private async restartServers(): Promise<void> {
+    const { site } = this;
+    site.note('# power cut of the spare servers');
+    for (const name of site.members()) await site.killServer(name);
+    for (const name of site.members()) await site.startServer(name);
   }
 
   /** The mistake. It has a head start on whatever the story does next. */

@@ -53,6 +53,8 @@ export const FAULTS = {
   'dump-frees-copy': [['nodes/address-scope.ts', "admission !== 'admitted' ||", '']],
   'restart-frees-copy': [['host/start/copied-store.ts', 'nodeList?.isCopy ??', '']],
   'partial-forgets-nothing': [['change/recovery/recovery.ts', ' || storesToForget(roster).length > 0', '']],
+  'copies-await-originals': [['change/recovery/roster-evidence.ts', ', ...originals]', ']']],
+  'drill-forgets-in-production': [['change/edit-roster.ts', ', home: recovered }', ' }']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],

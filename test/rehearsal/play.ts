@@ -5,9 +5,10 @@ import { Changes } from './changes.js';
 import { changeOf } from './commands.js';
 import { Drill } from './drill.js';
 import { Ledger, nameOf } from './ledger.js';
+import { moveCluster } from './move.js';
 import { Operator, statusOf } from './operator.js';
 import { EndsEarly, Failure, lineOf, StatedLimit, type Service, type Site } from './site.js';
-import { pick, THOROUGH, type Event, type Manner, type PowerCut, type WrongNodes } from './story.js';
+import { pick, THOROUGH, type Event, type Manner, type MoveCluster, type PowerCut, type WrongNodes } from './story.js';
 
 /** A lease runs out, and another sequencer takes over, well within this time. */
 const FAILOVER_MS = 15_000;
@@ -106,6 +107,8 @@ export class Play {
       }
       case 'move stores':
         return this.moveStores();
+      case 'move cluster':
+        return this.move(event);
       case 'wrong nodes':
         return this.wrongNodes(event);
       case 'change':
@@ -256,6 +259,18 @@ export class Play {
     const { data } = await site.ask(['store', 'forget', '--dry-run', '-o', 'json']);
     if ((data?.['stores'] as { dir: string }[] | undefined)?.some((store) => store.dir === dir))
       throw new Failure(4, `a start that is refused with ${answer.code} has put its store on the roster`);
+  }
+
+  private async move(event: MoveCluster): Promise<void> {
+    const { site } = this;
+    if ((await this.stalledLane(1000)) !== undefined) return;
+    await moveCluster(site, this.changes, event, async () => {
+      for (const lane of site.servedLanes()) await this.items(lane, 3);
+    });
+    const stalled = await this.stalledLane(FAILOVER_MS);
+    if (stalled === undefined) return site.stage.sleep(LEASE_MS);
+    const { code, says } = await site.type(statusOf(stalled));
+    throw new Failure(5, `a moved cluster does not commit, at ${code}`, `${nameOf(stalled)}: ${says}`);
   }
 
   private async wrongNodes(event: WrongNodes): Promise<void> {

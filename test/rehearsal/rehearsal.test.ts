@@ -21,7 +21,12 @@ test('rehearsal: the written stories → none fails, and only the fork without a
   expect(printed).toContain(`\n${names.length - 1} passed, 0 failed\n`);
 }, 300_000);
 
-test.each([['partial-forgets-nothing', 'partial-recovery', 2]])(
+test.each([
+  ['partial-forgets-nothing', 'partial-recovery', 2],
+  ['copies-await-originals', 'move', 5],
+  ['drill-forgets-in-production', 'interrupted-drill', 8],
+  ['fork-not-reported', 'move-originals-first', 1],
+])(
   'the fault %s → the story %s fails condition %i',
   async (fault, name, condition) => {
     expect(await rehearse('--fault', fault, '--only', name, '--whole')).toContain(`fails condition ${condition}`);

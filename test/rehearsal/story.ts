@@ -76,17 +76,30 @@ export interface PowerCut {
 /** Copies of the stores are started on spare servers, recovered there as a drill, and then given production's nodes. */
 export interface WrongNodes {
   is: 'wrong nodes';
-  /** A drill from a `copy` forgets the stores of production. */
   store: CopyKind;
   /** The spare servers are empty, are empty and have other ids, or have loaded dumps of production. */
   nodes: 'empty' | 'renamed' | 'dumps';
   rehearsesPowerCut: boolean;
+  /** The spare servers restart from dumps right after the recovery, so the drill's sequencers never see a quorum. */
+  isInterrupted?: boolean;
   /** The drill's stores send their heartbeats without any check, as with an earlier release. */
   isUnchecked: boolean;
   /** Production commits this many items in each lane after the drill. */
   count: number;
   /** The drill's sequencers are the first to start after this power cut of production. */
   cut?: PowerCut;
+}
+
+/** Everything is stopped, and the cluster is recovered from copies of all stores. */
+export interface MoveCluster {
+  is: 'move cluster';
+  /** Replaced servers are empty, and have other addresses. */
+  nodes: 'restarted' | 'replaced';
+  /** `kept`: on hosts that are switched off, and may return. `started`: the copies serve only the recovery. */
+  originals: 'deleted' | 'kept' | 'started';
+  /** The copies lack the newest items. */
+  isCopiedEarly: boolean;
+  apartMs: number;
 }
 
 const CHANGES = [
@@ -112,6 +125,7 @@ const REFUSALS = ['port', 'id', 'store', 'settings', 'lane'] as const;
 export type Event =
   | PowerCut
   | WrongNodes
+  | MoveCluster
   | { is: 'items'; at: number; count: number }
   | { is: 'wait'; ms: number }
   | { is: 'dump'; all: boolean; at: number }
@@ -137,7 +151,7 @@ export const pick = <T>(from: readonly T[], at: number): T | undefined => from[a
 /** Sizes are those of `--retain-bytes 4MiB` and blocks of 900 kB, divided by 256. */
 const SMALL = { retainBytes: 16_384, maxBlockBytes: 4096, itemBytes: 3500, spareBytes: 256 * 1024 };
 
-type DrawnKind = Exclude<Event['is'], 'move stores' | 'wrong nodes'>;
+type DrawnKind = Exclude<Event['is'], 'move stores' | 'move cluster' | 'wrong nodes'>;
 
 /** How often each kind is drawn. A story draws from some of the kinds only, so that those meet more often. */
 const WEIGHTS: Record<DrawnKind, number> = {
@@ -189,8 +203,24 @@ export function drawStory(seed: number, isShort = false): Story {
   // From the first day on, servers save dumps and jobs take locks.
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
-  if (!isShort) events.push(...drawHardware(seed, deployment), ...drawWrongNodes(seed, deployment));
+  if (!isShort)
+    events.push(...drawHardware(seed, deployment), ...drawMove(seed, deployment), ...drawWrongNodes(seed, deployment));
   return { seed, deployment, events };
+}
+
+function drawMove(seed: number, deployment: Deployment): Event[] {
+  if (seed % 7 !== 3) return [];
+  const random = new Prng(seed, 'move');
+  const originals = random.pick(['deleted', 'kept', 'kept', 'started'] as const);
+  const move: MoveCluster = {
+    is: 'move cluster',
+    nodes: random.pick(['restarted', 'replaced'] as const),
+    originals,
+    isCopiedEarly: originals !== 'started' && random.chance(0.25),
+    apartMs: random.pick([0, 30, 1500]),
+  };
+  const later = (['back', 'items', 'back', 'power cut'] as const).filter(() => random.chance(0.5));
+  return [{ is: 'operator', manner: THOROUGH }, move, ...later.map((is) => drawEvent(is, random, deployment))];
 }
 
 function drawWrongNodes(seed: number, deployment: Deployment): Event[] {

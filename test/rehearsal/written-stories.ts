@@ -5,6 +5,7 @@ import {
   type Duty,
   type Event,
   type Manner,
+  type MoveCluster,
   type PowerCut,
   type Story,
   type WrongNodes,
@@ -49,6 +50,14 @@ const DRILL: WrongNodes = {
   isUnchecked: false,
   count: 3,
 };
+const MOVE: MoveCluster = {
+  is: 'move cluster',
+  nodes: 'replaced',
+  originals: 'kept',
+  isCopiedEarly: false,
+  apartMs: 0,
+};
+const BACK: Event = { is: 'back', at: 0 };
 
 function story(deployment: Partial<Deployment>, ...events: Event[]): Story {
   return { seed: 1, deployment: { ...ONE_LANE, ...deployment }, events };
@@ -92,4 +101,16 @@ export const WRITTEN_STORIES: Record<string, Story> = {
     { ...CUT, casualty: { at: 0, is: 'away' }, manner: HASTY },
     { ...CUT, casualty: { at: 0, is: 'emptied' } },
   ),
+  move: story({}, { ...MOVE, nodes: 'restarted', originals: 'deleted' }, CUT),
+  'move-fleet-and-own-lane': story(
+    { ...A_FLEET, ownLanes: ['own'], sequencers: [FLEET, FLEET, { lane: 'own' }] },
+    MOVE,
+  ),
+  'move-with-fresh-heartbeats': story({ persistence: 'append-only' }, { ...MOVE, nodes: 'restarted' }),
+  'move-originals-started': story({}, { ...MOVE, originals: 'started' }, CUT),
+  'move-originals-return': story({}, MOVE, BACK, BACK, { is: 'wait', ms: 6000 }, CUT),
+  'move-newer-original-returns': story({}, { ...MOVE, isCopiedEarly: true }, BACK),
+  'move-originals-first': story({}, MOVE, { ...CUT, apartMs: 8000 }),
+  'drill-from-copies': story({}, DRILL, CUT),
+  'interrupted-drill': story({}, { ...DRILL, isInterrupted: true, isUnchecked: true }, CUT),
 };

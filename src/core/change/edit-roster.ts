@@ -9,11 +9,13 @@ import { clusterIdOf, generationOf } from '../format/generation.js';
 import { operatorPost, parseMembership } from '../format/roster-text.js';
 import { pause } from '../nodes/pause.js';
 import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
+import { configurationText } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
   isMember,
   isOn,
   merged,
+  replacedByCopies,
   resolvingForks,
   seatsIn,
   withSeats,
@@ -26,7 +28,7 @@ import { MAX_NUMBER, type Height } from '../protocol/types.js';
 import { findLane, memberViews, openFound, type FoundLane, type LaneAccess } from '../nodes/find-lane.js';
 import { inTurns } from '../nodes/in-turns.js';
 import { LANES_AT_ONCE } from '../fleet/lanes-held.js';
-import type { KnownRoster } from './recovery/roster-evidence.js';
+import { storesToForget, type KnownRoster } from './recovery/roster-evidence.js';
 import type { FolderAtHand } from './recovery/read-store.js';
 
 const POLL_MS = 50;
@@ -175,20 +177,26 @@ export const FORK_REMEDIES =
 /** A copy of a store remembers production's stores, and a recovery on other servers forgets those too. */
 const IF_DRILL = "In a restore drill, leave production's stores and nodes as they are";
 
-/** For a recovery of every lane, which forgets each store that is neither passed nor running. */
+/** A copy may have its original's path, or may have been made only to read all stores on one host. */
+const IF_COPIES =
+  'some of the stores that were read count as copies. Start each sequencer on either the copy or the original, ' +
+  'which then registers as a new store. Keep that directory, even if the next warning names its path';
+
+/** For a recovery of every lane, which forgets each store that neither runs nor is passed as the original. */
 export function forgettingWarnings(known: KnownRoster | undefined): string[] {
   if (known === undefined)
     return [
       'this recovery resets the list of stores that automatic recovery waits for (the roster), so ' +
         `every earlier store is forgotten. ${FORK_REMEDIES}. ${IF_DRILL}`,
     ];
-  const absent = (known.others ?? []).filter(({ isRunning }) => !isRunning);
-  if (absent.length === 0) return [];
-  const forgotten = absent.map(({ id, seat }) => ({ id, ...seat }));
+  const forgotten = storesToForget(known);
+  if (forgotten.length === 0) return [];
   const [risk] = forkWarnings(forgotten, { roster: known, posts: known.posts ?? [] });
-  const forgets =
-    'after this recovery, automatic recovery no longer waits for ' + `${namesText(absent.map(({ text }) => text))}`;
-  return [risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`];
+  const forgets = `after this recovery, automatic recovery no longer waits for ${namesText(forgotten.map(seatText))}`;
+  return [
+    ...(known.originals?.length ? [IF_COPIES] : []),
+    risk === undefined ? forgets : `${forgets}; ${risk}. ${IF_DRILL}`,
+  ];
 }
 
 /** The stores that these identities or ids of sequencers mean. Throws for one that is unknown, or runs. */
@@ -282,11 +290,34 @@ export function rosterForRecovery(
     return seat ? seatText({ id: post.id, ...seat }) : [];
   });
   const isCurrent = isOn(roster) && heard.length > 0;
-  return { ...roster, others, members: [...new Set(members)], posts: seen.posts, isEveryMemberAway, isCurrent, copies };
+  return {
+    ...roster,
+    others,
+    members: [...new Set(members)],
+    posts: seen.posts,
+    isEveryMemberAway,
+    isCurrent,
+    copies,
+    originals: isOn(roster) ? originalsOf(stores, { ...seen, roster }) : [],
+  };
+}
+
+function originalsOf(stores: readonly FolderAtHand[], { roster, posts }: Posts): (Seat & { id: string })[] {
+  const given = stores.flatMap((store) =>
+    recordsIn([store]).map(({ post }) => ({ id: post.id, isCopy: startsAsCopy(store) })),
+  );
+  const running = posts.flatMap(({ id, isLive, hasStopped }) => (isLive && !hasStopped ? { id, isCopy: false } : []));
+  const replaced = replacedByCopies([...given, ...running]);
+  return [...roster.stores].flatMap(([id, seat]) => (replaced.includes(id) ? { id, ...seat } : []));
+}
+
+/** A store whose journal loss was accepted is marked as a copy at its next start. */
+function startsAsCopy(store: FolderAtHand): boolean {
+  return store.isCopy === true || store.chainOf(store.lanes[0] ?? DEFAULT_LANE)?.isLossAccepted === true;
 }
 
 /**
- * A person has recovered every lane, and so has done without the stores that were neither given nor running. After the
+ * An operator has recovered the cluster, and has done without some stores (`storesToForget`). After the
  * loss of everything, the first store that starts forms a new roster. `confirms` is false if no loss was accepted. A
  * member that the plan did not know then stays a member, so that it can report a fork.
  */
@@ -298,14 +329,20 @@ export async function rosterAfterRecovery(
   const home = await findLane(access, DEFAULT_LANE);
   if (!home.configuration?.settings.autoRecover) return;
   // Stores of release 0.3.0 drop bounds and forks, so the command would wait in vain until they have synced those.
-  const { others = [], members = [], bounds: _bounds, forks: _forks, ...roster } = known ?? { switched: 1 };
-  const absent = others.filter(({ isRunning }) => !isRunning);
+  const { members = [], bounds: _bounds, forks: _forks, ...roster } = known ?? { switched: 1 };
+  // A store learns who is forgotten only together with the generation that has forgotten them. If this is a drill,
+  // production then recognises that store's roster as foreign (I17).
+  const { configuration } = home;
+  const recovered = {
+    generation: generationOf(home.cluster),
+    ...configuration.version,
+    config: configurationText(configuration),
+  };
   const at = { ...access, cluster: home.cluster, nodes: await openFound(access, home) };
-  await forgetStores(
-    at,
-    absent.map(({ id }) => id),
-    { known: roster, ...(confirms && { members }) },
-  ).finally(() => Promise.all(at.nodes.map((one) => one.close())));
+  await forgetStores(at, known ? storesToForget(known).map(({ id }) => id) : [], {
+    known: { ...roster, home: recovered },
+    ...(confirms && { members }),
+  }).finally(() => Promise.all(at.nodes.map((one) => one.close())));
 }
 
 /** An operator has recovered these lanes, and so has chosen a side of each fork in them. */

@@ -251,6 +251,15 @@ export function leaving({ id, round, roster }: Membership, heads: Roster['least'
   return { id, joined: false, round, roster: merged(roster, { gone: new Set([id]), least }) };
 }
 
+/**
+ * The identities that an operator's recovery has read only in copies. A copy joins as a new store, and would wait for
+ * its original forever, so the recovery forgets these.
+ */
+export function replacedByCopies(read: readonly { id: string; isCopy: boolean }[]): string[] {
+  const originals = new Set(read.flatMap(({ id, isCopy }) => (isCopy ? [] : id)));
+  return [...new Set(read.map(({ id }) => id))].filter((id) => !originals.has(id));
+}
+
 /** Also whether it may follow: a follower's store may be the only one with a block that it has acknowledged. */
 export function mayLead({ id, joined, roster }: Membership, lane: string, generation: number): boolean {
   return joined && !roster.gone.has(id) && !isGivenUp(roster, lane, generation);

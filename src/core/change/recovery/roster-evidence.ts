@@ -23,11 +23,13 @@ export type KnownRoster = Roster &
   Partial<Pick<RosterEvidence, 'others' | 'isEveryMemberAway' | 'isCurrent' | 'copies'>> & {
     members?: readonly string[];
     posts?: readonly Membership[];
+    /** The stores on the roster that do not run, and whose copies take their place. */
+    originals?: readonly (Seat & { id: string })[];
   };
 
 /** The stores that an operator's recovery takes off the roster. */
-export function storesToForget({ others = [] }: KnownRoster): (Seat & { id: string })[] {
-  return others.flatMap(({ id, seat, isRunning }) => (isRunning ? [] : { id, ...seat }));
+export function storesToForget({ others = [], originals = [] }: KnownRoster): (Seat & { id: string })[] {
+  return [...others.flatMap(({ id, seat, isRunning }) => (isRunning ? [] : { id, ...seat })), ...originals];
 }
 
 export function evidenceOf(

@@ -1,5 +1,6 @@
 // Recognises a copied or restored store that has not joined a cluster yet (nodes/address-scope.ts). A store records its
 // node list when it has joined, and a copy of that record shows that it was written into another file.
+import { SeqError } from '../../base/errors.js';
 import type { Clock } from '../../base/ports.js';
 import type { NodeListRecord, StoreFolder } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -19,10 +20,15 @@ export async function readStoreAddresses(
   settings: StartSettings,
   ports: Pick<StartPorts, 'readStore'>,
 ): Promise<StoreAddresses> {
-  const read = (dir: string) => readOwnStore(ports, dir, (folder) => addressesIn(folder, identity.lane));
-  const named = await read(storeDirFor(settings, identity));
+  const read = (dir: string, ifUnreadable?: StoreAddresses): Promise<StoreAddresses | undefined> =>
+    readOwnStore(ports, dir, (folder) => addressesIn(folder, identity.lane)).catch((error: unknown) => {
+      if (!(error instanceof SeqError)) throw error;
+      return ifUnreadable;
+    });
+  // An unreadable store may be a copy. A later check refuses it, and can report that on the nodes.
+  const named = await read(storeDirFor(settings, identity), { isConfined: true, urls: [] });
   if (named !== undefined) return named;
-  const candidates = await Promise.all(settings.formerStores().map(read));
+  const candidates = await Promise.all(settings.formerStores().map((dir) => read(dir)));
   return { isConfined: candidates.some((one) => one?.isConfined), urls: candidates.flatMap((one) => one?.urls ?? []) };
 }
 
