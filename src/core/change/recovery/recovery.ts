@@ -202,7 +202,10 @@ function refuseOtherFleet(
     stores.some(({ registry }) => registry?.entries.some(({ name }) => name === lane)) ||
     [...knownLanes.processes.values()].some((names) => names.has(lane));
   const planned = lanes.flatMap((one) => (one.result?.outcome === 'plan' && inFleet(one.lane) ? one.result : []));
-  const stored = result.outcome === 'not-needed' ? stores.flatMap((one) => one.chainOf('')?.cluster ?? []) : [];
+  const stored =
+    result.outcome === 'not-needed'
+      ? stores.flatMap((one) => one.chainOf('')?.cluster ?? one.registry?.cluster ?? [])
+      : [];
   const theirs = [...planned.map(clusterAfter), ...stored].map(clusterIdOf).find((id) => id !== ours);
   if (theirs === undefined) return;
   throw new SeqError({
@@ -212,7 +215,15 @@ function refuseOtherFleet(
     changed: 'nothing',
     next: [
       seq('status'),
-      advice(`if cluster ${ours} was created by mistake, stop its sequencers and empty its nodes, then run`, command),
+      advice(
+        `if cluster ${ours} was created by mistake and has never committed, start an old sequencer once, so that ` +
+          'its store reports to the nodes, then run',
+        command,
+      ),
+      advice(
+        `to give up what cluster ${ours} has committed, stop its sequencers and empty its nodes, then run`,
+        command,
+      ),
     ],
   });
 }
