@@ -19,6 +19,7 @@ const ORDER = [
   'journal',
   'applications',
   'overload',
+  'forwarding',
   'replicas',
   'replay',
   'commit',
