@@ -16,6 +16,12 @@ import type { RunMachine } from './run-machine.js';
 import type { RunSettings } from '../run/settings.js';
 import { takeOverChain } from '../../core/adapters/store/take-over-chain.js';
 
+const DAMAGE_TEXTS = {
+  corrected: 'was damaged in one bit, and was corrected from its checksum',
+  rebuilt: 'was damaged, and was rebuilt from the blocks',
+  damaged: 'is damaged, and is not used',
+};
+
 export interface RunStore {
   dir: string;
   openStore: HostPorts['openStore'];
@@ -58,6 +64,10 @@ export async function openRunStore(
         'purge',
       ),
     snapshotsUnreadable: ({ message }) => log.line('warn', `cannot list the snapshots: ${message}`, { event: 'store' }),
+    recordDamaged: ({ lane, record, outcome }) => {
+      const text = `${lane || 'the default lane'}: the metadata record '${record}' in ${dir} ${DAMAGE_TEXTS[outcome]}`;
+      log.line('warn', `${text}; check the disk`, { event: 'store', code: 'STORE_DAMAGED', lane, record, outcome });
+    },
     lossAccepted: () => log.line('warn', lossAcceptedWarning(dir), { event: 'store' }),
     setAside: (path) => log.line('warn', setAsideWarning(dir, path), { event: 'store' }),
     noJournal: () =>

@@ -2,10 +2,13 @@
 import { setTimeout } from 'node:timers/promises';
 import { closeSync, fdatasyncSync, fsyncSync, openSync, type BigIntStats } from 'node:fs';
 import type { RootDatabase } from 'lmdb';
+import { parseObject } from '../../base/http-answer.js';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { SeqError } from '../../base/errors.js';
 import type { CommittedBlock } from '../../base/ports.js';
+import { keyNamesOf } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
+import type { CheckedRecord } from './record-checksum.js';
 import {
   JOURNAL_FORMAT,
   MARKER_FORMAT,
@@ -16,7 +19,16 @@ import {
   type KeyWindow,
   type StoredHeader,
 } from './records.js';
-import { firstFileGone, foreign, lmdbSays, newerFormat, twoChains, unreadable, writeFailed } from './store-errors.js';
+import {
+  damagedRecord,
+  firstFileGone,
+  foreign,
+  lmdbSays,
+  newerFormat,
+  twoChains,
+  unreadable,
+  writeFailed,
+} from './store-errors.js';
 
 /** A text stands for its bytes in UTF-8. */
 export type TableKey = Buffer | string;
@@ -38,12 +50,26 @@ export interface Table {
   entries(after: Buffer | undefined, limit: number): { key: Buffer; value: Buffer }[];
 }
 
+export interface RecordDamage {
+  lane: string;
+  /** The name of the metadata record. */
+  record: string;
+  outcome: 'corrected' | 'rebuilt' | 'damaged';
+}
+
+/** A table whose reads verify and strip the records' checksums (checked-meta.ts). */
+export interface MetaTable extends Table {
+  /** As `get`, with the result of the verification. */
+  check(key: TableKey): CheckedRecord | undefined;
+  report(key: TableKey, outcome: RecordDamage['outcome']): void;
+}
+
 type Root = Pick<RootDatabase<Buffer, Buffer>, 'batch' | 'resetReadTxn'>;
 
 export interface ChainFile {
   root: Root;
   /** Text keys: `about` (JSON: format, cluster, lane, generation), `head` (height), `window` (JSON: KeyWindow). */
-  meta: Table;
+  meta: MetaTable;
   /** Height → header record. Headers are apart from the payloads, so that reading a header never touches a payload. */
   headers: Table;
   /** Height → payload. */
@@ -80,10 +106,13 @@ export const META = {
   rebuild: Buffer.from('rebuild'),
   /** The configuration, as text, with which the lane's agreed settings last changed. */
   config: Buffer.from('config'),
+  configChecksum: Buffer.from('config checksum'),
   /** From which head on the chain is of its generation (proof-record.ts). */
   proof: Buffer.from('proof'),
   /** In the default lane: the copy of the lane registry (JSON: RegistryCopy). */
   registry: Buffer.from('registry'),
+  /** In the default lane: the length of the tombstone log (registry-records.ts). */
+  tombstoneCount: Buffer.from('tombstone-count'),
   /** In the default lane: the store's identity and its roster (roster-record.ts). */
   roster: Buffer.from('roster'),
   /** In the default lane: the node list with which the store last ran (roster-record.ts). */
@@ -105,6 +134,8 @@ export const META = {
   /** Written to measure the disk. Nobody reads it. */
   checked: Buffer.from('checked'),
 };
+/** The prefix of the keys of the tombstone log. */
+export const TOMBSTONE_LOG: Buffer = Buffer.from('tombstone-log ');
 /** How many headers at the top are checked on opening. An incomplete last write shows there. */
 const CHECKED_HEADERS = 64;
 
@@ -190,23 +221,24 @@ export async function commitReason(error: unknown): Promise<unknown> {
 
 /** undefined for a new store. */
 export function readAbout(file: ChainFile, dir: string): About | undefined {
-  const text = file.meta.get(META.about);
+  const about = readAboutOrDamage(file, dir);
+  if (about instanceof SeqError) throw about;
+  return about;
+}
+
+/** Returns the error if only this lane is damaged. Throws an error that concerns the whole store. */
+export function readAboutOrDamage(file: ChainFile, dir: string): About | SeqError | undefined {
+  const text = file.meta.get(META.about)?.toString();
   if (text === undefined) {
-    if (lastHeight(file) > 0) throw unreadable(dir, 'the store has blocks but no record of their cluster and lane');
-    return undefined;
+    if (lastHeight(file) === 0) return undefined;
+    return unreadable(dir, 'the store has blocks but no record of their cluster and lane');
   }
-  if (isMarker(file)) throw firstFileGone(dir);
-  let about: Partial<About>;
-  try {
-    about = JSON.parse(text.toString()) as Partial<About>;
-  } catch (error) {
-    throw unreadable(dir, "the store's format record is corrupt", error);
-  }
-  if (!Number.isSafeInteger(about.format) || typeof about.cluster !== 'string' || typeof about.lane !== 'string') {
-    throw unreadable(dir, "the store's format record is corrupt");
-  }
+  if (text.startsWith(MARKER_START)) throw firstFileGone(dir);
+  const about = (parseObject(text) ?? {}) as Partial<About>;
+  if (!Number.isSafeInteger(about.format) || typeof about.cluster !== 'string' || typeof about.lane !== 'string')
+    return damagedRecord(dir, META.about);
   if (about.format! > JOURNAL_FORMAT) throw newerFormat(dir, about.format!, JOURNAL_FORMAT);
-  if (about.format! < 1) throw unreadable(dir, `the store's format number, ${about.format}, is invalid`);
+  if (about.format! < 1) return unreadable(dir, `the store's format number, ${about.format}, is invalid`);
   return { generation: 0, ...about } as About;
 }
 
@@ -217,7 +249,7 @@ export function verifiedHead(
   about: { cluster: string; lane: string },
 ): StoredHeader | undefined {
   try {
-    const height = Number(file.meta.get(META.head)?.toString() ?? 'NaN');
+    const height = readCount(file, META.head) ?? lastHeight(file);
     const first = readFirst(file);
     const counted = [heightsIn(file.headers, first), heightsIn(file.blocks, first), lastHeight(file) - first + 1];
     if (!counted.every((count) => count === height - first + 1) || first > Math.max(1, height)) {
@@ -272,12 +304,30 @@ export function readRetained(file: ChainFile): KeyWindow {
   return text === undefined ? { from: 1, keyed: 0, prunedTo: 0 } : (JSON.parse(text.toString()) as KeyWindow);
 }
 
-export function readFirst(file: ChainFile): Height {
-  return Number(file.meta.get(META.first)?.toString() ?? 1);
+/** The keyed items in a block's payload. No hash covers the count in its header. */
+export function countKeys({ blocks }: ChainFile, height: Height): number {
+  return keyNamesOf(blocks.get(heightKey(height)) ?? new Uint8Array(0)).length;
 }
 
+/** Undefined if the record is missing or invalid. */
+export function readCount({ meta }: ChainFile, key: Buffer): number | undefined {
+  const text = meta.get(key)?.toString() ?? '';
+  return /^\d+$/.test(text) ? Number(text) : undefined;
+}
+
+export function isInvalidCount(file: ChainFile, key: Buffer): boolean {
+  return file.meta.get(key) !== undefined && readCount(file, key) === undefined;
+}
+
+export function readFirst(file: ChainFile): Height {
+  if (file.meta.get(META.first) === undefined) return 1;
+  return readCount(file, META.first) ?? heightOfKey(file.headers.firstKey() ?? heightKey(1));
+}
+
+/** An invalid record stops the lane's writer. Readers get the head, so that the blocks can still be copied. */
 export function readKeysWholeAt(file: ChainFile): Height {
-  return Number(file.meta.get(META.keysWholeAt)?.toString() ?? 0);
+  if (file.meta.get(META.keysWholeAt) === undefined) return 0;
+  return readCount(file, META.keysWholeAt) ?? lastHeight(file);
 }
 
 /** Highest height with a header, 0 when there is none. */

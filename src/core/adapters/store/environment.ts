@@ -6,7 +6,15 @@ import { dirname, join } from 'node:path';
 import { open, type Database, type RangeOptions, type RootDatabase } from 'lmdb';
 import { SeqError } from '../../base/errors.js';
 import type { StoreReadOptions } from '../../base/store-folder.js';
-import { syncDirectory, type ChainFile, type FileOnDisk, type Table, type TableKey } from './chain-file.js';
+import {
+  syncDirectory,
+  type ChainFile,
+  type FileOnDisk,
+  type RecordDamage,
+  type Table,
+  type TableKey,
+} from './chain-file.js';
+import { checkedMeta } from './checked-meta.js';
 import { MapRoom, mapBytes } from './map-size.js';
 import { checkPages } from './meta-pages.js';
 import { PageReader } from './page-reader.js';
@@ -31,12 +39,15 @@ export interface Environment extends Tables {
   mapAgain(): Promise<void>;
   /** For a reader: what it has read so far is on disk when the call returns. */
   syncRead?(): void;
+  onRecordDamage?(damage: RecordDamage): void;
 }
 
 export interface Opening extends StoreReadOptions {
   readOnly?: boolean;
   /** The last writer crashed. A damaged page may have been the cause, so every page is checked. */
   afterCrash?: boolean;
+  /** Called once for each damaged metadata record and outcome. */
+  recordDamaged?: ((damage: RecordDamage) => void) | undefined;
 }
 
 const BINARY = { encoding: 'binary', keyEncoding: 'binary' } as const;
@@ -57,8 +68,14 @@ export function openEnvironment(dir: string, path: string, opening: Opening): En
   const tables = readOnly ? readerTables(dir, path) : openTables(dir, path);
   const inode = (): number | undefined => statSync(path, { throwIfNoEntry: false })?.ino;
   const opened = inode();
+  const reported = new Set<string>();
   const environment: Environment = {
     ...tables,
+    onRecordDamage(damage) {
+      const id = JSON.stringify(damage);
+      if (!reported.has(id)) opening.recordDamaged?.(damage);
+      reported.add(id);
+    },
     onDisk: {
       stat: () => statSync(path, { bigint: true }),
       syncName() {
@@ -157,7 +174,10 @@ function chainFile(environment: Environment, prefix: Buffer): ChainFile {
       return environment.root;
     },
     onDisk: environment.onDisk,
-    meta: tableUnder(() => environment.meta, prefix),
+    meta: checkedMeta(
+      tableUnder(() => environment.meta, prefix),
+      (damage) => environment.onRecordDamage?.({ lane: prefix.subarray(0, -1).toString(), ...damage }),
+    ),
     headers: tableUnder(() => environment.headers, prefix),
     blocks: tableUnder(() => environment.blocks, prefix),
     keys: tableUnder(() => environment.keys, prefix),

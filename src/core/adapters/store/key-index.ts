@@ -3,7 +3,7 @@
 import { keyNamesOf, type keysOf } from '../../format/items.js';
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
-import { META, readBlock, readHeader, readRetained, type ChainFile } from './chain-file.js';
+import { META, countKeys, readBlock, readHeader, readRetained, type ChainFile } from './chain-file.js';
 import { KeyQueue } from './key-queue.js';
 import { KeysOfBlock, ProvenKeys, type Remembered } from './proven-keys.js';
 import { RECEIPT_BYTES, decodeReceipt, encodeReceipt, writeReceipt } from './records.js';
@@ -56,6 +56,8 @@ const PRUNE_KEYS = 10_000;
 const PRUNE_BLOCKS = 10_000;
 /** Blocks without keys that one append moves out of the window. */
 const KEYLESS_AT_ONCE = 1000;
+/** Their bytes that one append reads, to confirm that they have no keys. */
+const KEYLESS_BYTES_AT_ONCE = 16 * 1024 * 1024;
 /** Keys that one transaction puts back when the table of keys is made anew. */
 const REBUILT_AT_ONCE = 4096;
 /** More than a block has items. A key that is forgotten only costs a second lookup. */
@@ -232,15 +234,33 @@ export class KeyIndex {
     const { dedupItems, dedupMs } = this.limits;
     let { from, keyed } = this.window;
     keyed += head.keyed;
-    for (let keyless = 0; from < head.height;) {
+    for (let keyless = 0, readBytes = 0; from < head.height;) {
       if (this.oldest?.height !== from) this.oldest = this.chain.header(from);
       const { oldest } = this;
-      const isInside = oldest.timestamp >= head.timestamp - dedupMs && keyed - oldest.keyed < dedupItems;
-      if (isInside && (oldest.keyed > 0 || ++keyless > KEYLESS_AT_ONCE)) break;
+      const isInside = keyed - oldest.keyed < dedupItems && !this.isOlderThan(oldest, head.timestamp - dedupMs);
+      if (isInside && (oldest.keyed > 0 || ++keyless > KEYLESS_AT_ONCE || readBytes > KEYLESS_BYTES_AT_ONCE)) break;
+      // A flipped bit can make a stored header claim no keys. That is possible only if the window has older keys.
+      if (isInside && keyed > head.keyed && from <= this.chain.storedHeight()) {
+        readBytes += oldest.size;
+        this.oldest = { ...oldest, keyed: countKeys(this.chain.file, from) };
+        if (this.oldest.keyed > 0) break;
+      }
       keyed -= oldest.keyed;
       from++;
     }
     return { from, keyed };
+  }
+
+  /**
+   * A flipped bit in a stored timestamp must not expire a block's keys. Timestamps never decrease, so a successor that
+   * is also too old confirms it. Otherwise the block's hash must.
+   */
+  private isOlderThan({ height, timestamp }: StoredHeader, oldestMs: number): boolean {
+    if (timestamp >= oldestMs) return false;
+    const { chain } = this;
+    const stored = chain.storedHeight();
+    if (height > stored || (height < stored && chain.header(height + 1).timestamp < oldestMs)) return true;
+    return (chain.stored(height)?.timestamp ?? Infinity) < oldestMs;
   }
 
   /** Keys in the table of blocks below the window, up to about `limit` of them. */

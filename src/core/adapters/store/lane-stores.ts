@@ -11,13 +11,30 @@ import { genesisHash } from '../../format/block.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { configurationText, parseConfiguration, type AgreedSettings } from '../../protocol/configuration.js';
 import { proofAtOpening, type GenerationProof } from '../../protocol/provenance.js';
-import { META, claimFor, readAbout, requireOwn, verifiedHead, written, type ChainFile } from './chain-file.js';
+import {
+  META,
+  claimFor,
+  isInvalidCount,
+  readAbout,
+  requireOwn,
+  verifiedHead,
+  written,
+  type ChainFile,
+} from './chain-file.js';
 import { Commits } from './commits.js';
-import { laneFile, lanesIn, lanesPath, openEnvironment, usedBytes, type Environment } from './environment.js';
+import {
+  laneFile,
+  lanesIn,
+  lanesPath,
+  openEnvironment,
+  usedBytes,
+  type Environment,
+  type Opening,
+} from './environment.js';
 import { markFleet } from './fleet-mark.js';
 import { setAsideStray, settleJournal, type JournalWatcher } from './journal/settle.js';
 import { LaneEraser, type EraseWatcher } from './lane-eraser.js';
-import { LmdbStore, type StoreOptions } from './lmdb-store.js';
+import { LmdbStore, keyLimitsOf, type StoreOptions } from './lmdb-store.js';
 import { folderIn } from './lmdb-reader.js';
 import { RecentRecords } from './recent-records.js';
 import { noteOwner } from './owner-record.js';
@@ -26,14 +43,15 @@ import { readProof, writeProof } from './proof-record.js';
 import { repairHead } from './proven.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { RegistryRecords } from './registry-records.js';
+import { addChecksums, rebuildInvalid, rewriteCorrected } from './repair-metadata.js';
 import { readRosterRecord, writeNodeList, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
-import { closed as storeClosed, lanePurged, readFailed } from './store-errors.js';
+import { closed as storeClosed, damagedRecord, lanePurged, readFailed } from './store-errors.js';
 import { settleRecords } from './stored-history.js';
 import { takeWriterLock } from './writer-lock.js';
 
-interface StoreWatcher extends MoveWatcher, JournalWatcher, EraseWatcher {
+interface StoreWatcher extends MoveWatcher, JournalWatcher, EraseWatcher, Pick<Opening, 'recordDamaged'> {
   /** A living process has read for so long that the file grows, because its pages cannot be used again. */
   heldBack?: (pid: number) => void;
   /** The disk has no room for a journal, so every block goes straight to LMDB. */
@@ -90,10 +108,13 @@ export class LaneStores {
     const { afterCrash } = lock;
     let environment: Environment | undefined;
     let stopWatching: (() => void) | undefined;
-    const opened = (): Environment => (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash }));
+    const opened = (): Environment =>
+      (environment ??= openEnvironment(dir, lanesPath(dir), { afterCrash, recordDamaged: watcher.recordDamaged }));
     try {
-      if (exists(lanesPath(dir))) await settleJournal(opened(), dir, watcher);
-      else setAsideStray(dir, watcher);
+      if (exists(lanesPath(dir))) {
+        await rewriteCorrected(opened(), dir);
+        await settleJournal(opened(), dir, watcher);
+      } else setAsideStray(dir, watcher);
       await migrate(dir, opened, { ...watcher, afterCrash });
       await settleRecords(opened(), dir);
       stopWatching = watchReaders(opened(), (pid) => watcher.heldBack?.(pid));
@@ -160,10 +181,11 @@ export class LaneStores {
   /** The generation and its proof share a transaction. */
   private async claim(
     file: ChainFile,
-    { cluster, lane, generation = 0, agreed, fetchHead }: LaneOptions,
+    { cluster, lane, generation = 0, agreed, fetchHead, ...limits }: LaneOptions,
   ): Promise<{ head: StoredHeader | undefined; proof: GenerationProof | undefined }> {
     const about = readAbout(file, this.dir);
     if (about !== undefined) requireOwn(about, this.dir, { cluster, lane });
+    if (isInvalidCount(file, META.keysWholeAt)) throw damagedRecord(this.dir, META.keysWholeAt);
     if (about && fetchHead) await repairHead(file, this.dir, fetchHead);
     const head = about && verifiedHead(file, this.dir, { cluster, lane });
     const { height, hash } = head ?? { height: 0, hash: genesisHash(cluster, lane) };
@@ -171,9 +193,12 @@ export class LaneStores {
     const chain = { generation: about?.generation ?? 0, height, hash, proof: kept };
     const proof = agreed === undefined ? kept : proofAtOpening(chain, generation, agreed);
     // Only now, so that a store that is refused stays as it is.
+    if (about) await rebuildInvalid(file, this.dir, keyLimitsOf(limits));
     this.journal ??= this.startJournal();
     const format = (await this.journal) ? JOURNAL_FORMAT : FORMAT_VERSION;
     await Promise.all([
+      // First, because the next two writes may replace its records.
+      addChecksums(file, this.dir),
       claimFor(file, this.dir, { format, cluster, lane, generation }),
       proof !== undefined && proof !== kept && writeProof(file, this.dir, proof),
     ]);

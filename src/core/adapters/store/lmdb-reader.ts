@@ -1,5 +1,6 @@
 // Reads a store from another process while its sequencer writes. Every call sees the newest state, in LMDB and in the
 // journal, and a head is given only when it is synced. The reader changes nothing.
+import { SeqError } from '../../base/errors.js';
 import { exists } from '../../base/missing-file.js';
 import { blockHash, genesisHash } from '../../format/block.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
@@ -14,6 +15,7 @@ import {
   lastHeight,
   mustBeOneChain,
   readAbout,
+  readAboutOrDamage,
   readBlock,
   readFirst,
   readHeader,
@@ -22,6 +24,7 @@ import {
   type ChainFile,
 } from './chain-file.js';
 import { readEarlierWindows } from './chain-notes.js';
+import { damagedChain } from './damaged-chain.js';
 import { laneFile, lanesIn, lanesPath, openEnvironment, type Environment } from './environment.js';
 import { openFirstChain } from './first-layout.js';
 import { noStore } from './journal/checkpoint.js';
@@ -48,6 +51,7 @@ interface Chain {
 /** Throws SeqError STORE_NOT_FOUND (66), STORE_FOREIGN (76) or STORE_UNREADABLE (78). */
 export function openStoreFolder(dir: string, options: StoreReadOptions = {}): StoreFolder {
   const chains = new Map<string, Chain>();
+  const damaged = new Map<string, SeqError>();
   let registry: RegistryCopy | undefined;
   let tombstones: RegistryRecords | undefined;
   let record: ReturnType<typeof readRosterRecord>;
@@ -77,17 +81,26 @@ export function openStoreFolder(dir: string, options: StoreReadOptions = {}): St
         if (tombstones.isPurged(lane)) continue;
         const file = laneFile(environment, lane);
         const other = chains.get(lane);
-        const about = other && isMarker(file) ? undefined : readAbout(file, dir);
+        const about = other && isMarker(file) ? undefined : readAboutOrDamage(file, dir);
+        if (about instanceof SeqError) {
+          damaged.set(lane, about);
+          chains.delete(lane);
+          continue;
+        }
         const chain = about && { file, about, environment, journal };
         if (chain) chains.set(lane, other ? longerOf(other, chain, dir) : chain);
       }
-      registry = tombstones.read([...chains.keys()]);
+      const [damage] = damaged.values();
+      if (damage && chains.size === 0) throw damage;
+      registry = tombstones.read([...chains.keys(), ...damaged.keys()]);
     } else if (chains.size === 0) throw noStore(dir);
   } catch (error) {
     void close();
     throw readFailed(dir, error);
   }
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
+    const damage = damaged.get(lane);
+    if (damage) return damagedChain(lane, [...chains.values()][0]!.about.cluster, damage);
     const chain = chains.get(lane);
     try {
       return chain && reader(chain, dir);
@@ -96,7 +109,7 @@ export function openStoreFolder(dir: string, options: StoreReadOptions = {}): St
     }
   };
   const { text: roster, isCopy } = record ?? {};
-  const lanes = [...chains.keys()];
+  const lanes = [...chains.keys(), ...damaged.keys()];
   return { lanes, registry, tombstones, roster, isCopy, nodeList, owner, restoredAtMs, chainOf, close };
 }
 
@@ -107,12 +120,14 @@ export function folderIn(
   journal?: JournalTail,
 ): Omit<StoreFolder, 'close' | 'roster'> {
   const tombstones = new RegistryRecords(environment, dir);
-  const aboutOf = (lane: string): About | undefined =>
-    tombstones.isPurged(lane) ? undefined : readAbout(laneFile(environment, lane), dir);
+  const aboutOf = (lane: string): About | SeqError | undefined =>
+    tombstones.isPurged(lane) ? undefined : readAboutOrDamage(laneFile(environment, lane), dir);
   const chainOf = (lane: string): Omit<StoreReader, 'close'> | undefined => {
     const file = laneFile(environment, lane);
     const about = aboutOf(lane);
-    return about && reader({ file, about, environment, journal }, dir);
+    if (!(about instanceof SeqError)) return about && reader({ file, about, environment, journal }, dir);
+    const intact = lanes.map(aboutOf).find((other): other is About => !(other instanceof SeqError));
+    return damagedChain(lane, intact?.cluster ?? '', about);
   };
   const lanes = lanesIn(environment).filter(aboutOf);
   return { lanes, registry: tombstones.read(lanes), tombstones, owner: ownerOf(environment), chainOf };

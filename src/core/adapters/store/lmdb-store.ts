@@ -40,6 +40,10 @@ export interface StoreOptions {
 const KEEP_ITEMS = 1_000_000;
 const KEEP_MS = 24 * 3600 * 1000;
 
+export function keyLimitsOf({ keepItems, keepMs }: Pick<StoreOptions, 'keepItems' | 'keepMs'>): KeyLimits {
+  return { dedupItems: keepItems ?? KEEP_ITEMS, dedupMs: keepMs ?? KEEP_MS };
+}
+
 export class LmdbStore implements ChainStore {
   keysWholeAt: Height;
   proof: GenerationProof | undefined;
@@ -83,10 +87,7 @@ export class LmdbStore implements ChainStore {
       inDoubt: () => this.doubtListeners.forEach((tell) => tell()),
       closed: () => this.isClosed,
     };
-    this.keys = new KeyIndex(chain, {
-      dedupItems: options.keepItems ?? KEEP_ITEMS,
-      dedupMs: options.keepMs ?? KEEP_MS,
-    });
+    this.keys = new KeyIndex(chain, keyLimitsOf(options));
     this.tail = new ChainTail(file, commits, this.keys, this.history);
     this.scrubber = new Scrub({
       file,

@@ -24,6 +24,7 @@ import { chainsIn, isOfFleet } from './fleet-mark.js';
 import { noStore } from './journal/checkpoint.js';
 import { settleJournal, type JournalWatcher } from './journal/settle.js';
 import { FORMAT_VERSION, heightKey } from './records.js';
+import { rewriteCorrected } from './repair-metadata.js';
 import {
   absent,
   existsInStore,
@@ -110,6 +111,7 @@ export async function downgrade(dir: string, lane: string, watcher: Downgrading 
   try {
     if (!existsInStore(dir, lanesPath(dir))) return await alreadyThere(dir, lane, []);
     const lanes = (environment = openEnvironment(dir, lanesPath(dir), { afterCrash: lock.afterCrash }));
+    await rewriteCorrected(lanes, dir);
     await settleJournal(lanes, dir, watcher);
     if (watcher.to === '0.2.0') return { outcome: 'settled', height: lastHeight(laneFile(lanes, lane)) };
     // Only a fleet of release 0.1.0 leaves a store without `chain.mdb`.

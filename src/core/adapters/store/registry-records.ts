@@ -4,19 +4,22 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { parseObject } from '../../base/http-answer.js';
 import type { RegistryCopy } from '../../base/ports.js';
 import { withTombstones, type Tombstone, type TombstoneReader } from '../../base/tombstones.js';
-import { META, written, type ChainFile, type Table } from './chain-file.js';
+import { META, TOMBSTONE_LOG, readCount, written, type ChainFile, type Table } from './chain-file.js';
 import { laneFile, type Environment } from './environment.js';
 import { heightKey, heightOfKey } from './records.js';
 
-const LOG_PREFIX = Buffer.from('tombstone-log ');
-const LOG_LENGTH = 'tombstone-count';
 /** Tombstones in one transaction or read. A commit may have to wait for one batch. */
 const BATCH_SIZE = 250;
+
+interface LogEntry {
+  position: number;
+  tombstone: Tombstone;
+}
 
 type BatchListener = (changed: readonly Tombstone[]) => void;
 
 const indexKey = (name: string): string => `tombstone ${name}`;
-const logKey = (position: number): Buffer => Buffer.concat([LOG_PREFIX, heightKey(position)]);
+const logKey = (position: number): Buffer => Buffer.concat([TOMBSTONE_LOG, heightKey(position)]);
 
 function readObject(table: Table, key: Buffer | string): Record<string, unknown> {
   const bytes = table.get(key);
@@ -41,17 +44,14 @@ export class RegistryRecords implements TombstoneReader {
   }
 
   get(name: string): Tombstone | undefined {
-    const position = this.positionOf(name);
-    const tombstone = position === undefined ? undefined : asTombstone(readObject(this.file.meta, logKey(position)));
-    // A damaged index must not give one lane the purge mark of another.
-    return tombstone?.name === name ? tombstone : undefined;
+    return this.find(name)?.tombstone;
   }
 
-  *after(start: number): Generator<{ position: number; tombstone: Tombstone }> {
+  *after(start: number): Generator<LogEntry> {
     for (let position = start, length = this.logLength(); position < length;) {
       const batch = this.file.meta
         .entries(logKey(position), Math.min(BATCH_SIZE, length - position))
-        .filter(({ key }) => LOG_PREFIX.equals(key.subarray(0, -8)));
+        .filter(({ key }) => TOMBSTONE_LOG.equals(key.subarray(0, -8)));
       if (batch.length === 0) return;
       for (const { key, value } of batch) {
         position = heightOfKey(key.subarray(-8));
@@ -114,12 +114,12 @@ export class RegistryRecords implements TombstoneReader {
       let length = this.logLength();
       const transaction = root.batch(() => {
         for (const { name, text, purge } of changed) {
-          const replaced = this.get(name) && this.positionOf(name);
+          const replaced = this.find(name)?.position;
           if (replaced !== undefined) void meta.put(logKey(replaced), Buffer.from(JSON.stringify({ name })));
           void meta.put(logKey(++length), Buffer.from(JSON.stringify({ name, text, purge })));
           void meta.put(indexKey(name), heightKey(length));
         }
-        if (changed.length > 0) void meta.put(LOG_LENGTH, Buffer.from(String(length)));
+        if (changed.length > 0) void meta.put(META.tombstoneCount, Buffer.from(String(length)));
         if (isLast) void meta.put(META.registry, Buffer.from(JSON.stringify(copy)));
       });
       await written(this.dir, transaction);
@@ -133,12 +133,26 @@ export class RegistryRecords implements TombstoneReader {
     return stored?.text !== text || stored.purge !== purge;
   }
 
-  private positionOf(name: string): number | undefined {
-    const bytes = this.file.meta.get(indexKey(name));
-    return bytes?.length === 8 ? heightOfKey(bytes) : undefined;
+  /** A damaged index must neither hide a tombstone nor return that of another lane, so the log is searched then. */
+  private find(name: string): LogEntry | undefined {
+    const { meta } = this.file;
+    const index = meta.get(indexKey(name));
+    if (index === undefined) return undefined;
+    const entryAt = (position: number): LogEntry | undefined => {
+      const tombstone = asTombstone(readObject(meta, logKey(position)));
+      return tombstone?.name === name ? { position, tombstone } : undefined;
+    };
+    let entry = index.length === 8 ? entryAt(heightOfKey(index)) : undefined;
+    if (entry) return entry;
+    meta.report(indexKey(name), 'damaged');
+    for (let position = this.logLength(); position > 0 && !entry; position--) entry = entryAt(position);
+    return entry;
   }
 
   private logLength(): number {
-    return Number(this.file.meta.get(LOG_LENGTH)?.toString()) || 0;
+    let length = readCount(this.file, META.tombstoneCount) ?? 0;
+    // A damaged count must not let a new entry overwrite an old one.
+    while (this.file.meta.get(logKey(length + 1)) !== undefined) length++;
+    return length;
   }
 }

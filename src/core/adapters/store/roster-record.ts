@@ -37,8 +37,14 @@ export async function markAsCopy(file: ChainFile, dir: string): Promise<void> {
 }
 
 function readRecord({ meta, onDisk }: ChainFile, key: Buffer): { text: string; isCopy: boolean } | undefined {
-  const [, inode, birth, text] = RECORD.exec(meta.get(key)?.toString() ?? '') ?? [];
-  if (text === undefined) return undefined;
+  const record = meta.get(key)?.toString();
+  if (record === undefined) return undefined;
+  const [, inode, birth, text] = RECORD.exec(record) ?? [];
+  if (text === undefined) {
+    // Without its identity, the store cannot prove that it is the original. The roster's JSON may still be intact.
+    meta.report(key, 'damaged');
+    return { text: /\{".*/s.exec(record)?.[0] ?? '', isCopy: true };
+  }
   const { ino, birthtimeNs } = onDisk.stat();
   return { text, isCopy: inode !== String(ino) || (birth !== '0' && birth !== String(birthtimeNs)) };
 }

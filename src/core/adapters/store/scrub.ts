@@ -5,9 +5,9 @@
 // into memory first: a disk that hangs must not stop the main loop.
 import type { CommittedBlock } from '../../base/ports.js';
 import type { Height } from '../../protocol/types.js';
-import { commitReason, readHeader, type ChainFile } from './chain-file.js';
+import { commitReason, countKeys, readHeader, type ChainFile } from './chain-file.js';
 import { KeysOfBlock, type ProvenKeys } from './proven-keys.js';
-import { decodeReceipt, encodeReceipt, heightKey, type StoredReceipt } from './records.js';
+import { decodeReceipt, encodeHeader, encodeReceipt, headerOf, heightKey, type StoredReceipt } from './records.js';
 
 /** The limits of one step in blocks and in bytes, which keep it to a few milliseconds. */
 const STEP_BLOCKS = 256;
@@ -109,6 +109,7 @@ export class Scrub {
     const { file, keys, closed, repaired } = this.options;
     const own = new KeysOfBlock(block);
     const { names } = own;
+    await this.repairHeader(block, names.length);
     let count = 0;
     for (let from = 0; from < names.length; from += STEP_KEYS) {
       const some = names.slice(from, from + STEP_KEYS);
@@ -125,6 +126,17 @@ export class Scrub {
     }
     if (count > 0) repaired(block.height, count);
     return true;
+  }
+
+  /** No hash covers the size and the key count in a header. */
+  private async repairHeader(block: CommittedBlock, distinctKeys: number): Promise<void> {
+    const { file } = this.options;
+    const { height, data } = block;
+    const stored = readHeader(file, height)!;
+    const keyed = stored.keyed === distinctKeys ? distinctKeys : countKeys(file, height);
+    if (stored.keyed === keyed && stored.size === data.length) return;
+    await written(file.headers.put(heightKey(height), encodeHeader(headerOf(block, keyed))));
+    file.meta.report(`header ${height}`, 'rebuilt');
   }
 
   private isRight(name: string, right: StoredReceipt): boolean {

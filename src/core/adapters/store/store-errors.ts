@@ -33,6 +33,10 @@ function cannotRead(dir: string, why: string, next: NextStep[], cause?: unknown)
   return new SeqError({ code: 'STORE_UNREADABLE', message, why, changed: 'nothing', cause, next });
 }
 
+export function damagedRecord(dir: string, key: Buffer): SeqError {
+  return unreadable(dir, `the lane's metadata record '${key.toString()}' is damaged, and the blocks cannot supply it`);
+}
+
 export function noLocks(dir: string): SeqError {
   return cannotRead(
     dir,

@@ -5,7 +5,7 @@ import { parseObject } from '../../base/http-answer.js';
 import type { StateHistory, HistoryMark, HistoryRecord } from '../../base/state-history.js';
 import { decodeHistoryRecord, encodeHistoryRecord, readHistoryMark } from '../../format/state-history.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { META, commitReason, readAbout, readFirst, written, type ChainFile } from './chain-file.js';
+import { META, commitReason, readAboutOrDamage, readFirst, written, type ChainFile } from './chain-file.js';
 import { laneFile, type Environment } from './environment.js';
 import { readRecentRecords, removeRecentRecords, type RecentRecords } from './recent-records.js';
 import { heightKey, heightOfKey } from './records.js';
@@ -46,7 +46,7 @@ export function readRecord(
 export async function settleRecords(environment: Environment, dir: string): Promise<void> {
   const left = [...readRecentRecords(dir)].flatMap(([lane, records]) => {
     const file = laneFile(environment, lane);
-    const above = readAbout(file, dir) === undefined ? Infinity : readMark(file).agreed;
+    const above = readAboutOrDamage(file, dir) === undefined ? Infinity : readMark(file).agreed;
     const lacking = [...records].filter(([height]) => height > above && file.meta.get(keyOf(height)) === undefined);
     return lacking.map(([height, bytes]) => ({ file, height, bytes }));
   });

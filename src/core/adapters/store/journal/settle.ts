@@ -2,11 +2,13 @@
 // until LMDB has all of them, so this can be interrupted at any moment, and a full disk loses nothing.
 import { closeSync, openSync, readSync, renameSync, rmSync } from 'node:fs';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { SeqError } from '../../../base/errors.js';
 import { exists } from '../../../base/missing-file.js';
-import { lastHeight, readAbout, readHeader, syncDirectory } from '../chain-file.js';
+import { lastHeight, readAboutOrDamage, readHeader, syncDirectory } from '../chain-file.js';
 import { Commits } from '../commits.js';
 import { laneFile, type Environment } from '../environment.js';
 import { LmdbStore } from '../lmdb-store.js';
+import { rebuildInvalid } from '../repair-metadata.js';
 import { markAsCopy } from '../roster-record.js';
 import { journalPath, journaledChains, readCheckpoint, removeCheckpoint } from './checkpoint.js';
 import type { JournalEntry } from './entries.js';
@@ -88,10 +90,14 @@ async function replay(
 ): Promise<void> {
   const { lane } = entries[0]!;
   const file = laneFile(environment, lane);
-  const about = readAbout(file, dir);
+  const about = readAboutOrDamage(file, dir);
   if (about === undefined) throw damagedJournal(dir, 'the journal has blocks of a lane that is not in lanes.mdb');
   const head = readHeader(file, lastHeight(file));
-  const store = new LmdbStore(file, commits, async () => {}, { dir, cluster: about.cluster, lane }, head);
+  // Only block 1 needs the cluster's id. A damaged lane takes its later blocks, so that the other lanes can start.
+  if (about instanceof SeqError && head === undefined) throw about;
+  const cluster = about instanceof SeqError ? '' : about.cluster;
+  await rebuildInvalid(file, dir, entries[0]!.limits);
+  const store = new LmdbStore(file, commits, async () => {}, { dir, cluster, lane }, head);
   const appends = entries.map(async ({ block, limits }) => {
     store.keepKeys(limits);
     await store.append(block);
