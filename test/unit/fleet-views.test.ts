@@ -50,6 +50,7 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): O
     load: null,
     lag: 0,
     sequencers: 2,
+    settings: null,
     ...changes[at],
   }));
   return {

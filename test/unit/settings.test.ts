@@ -91,6 +91,10 @@ describe.each(SETTINGS)('setting $name', (declared) => {
   });
 });
 
+test('an agreed setting that is not set → config show refers to the cluster instead of the default', () => {
+  expect(shown(sourcesOf({}), 'max-block-bytes')?.value).toContain('seq status -o wide');
+});
+
 test('noColor and noInput of the config file → they apply on a terminal', () => {
   for (const stream of [process.stdin, process.stdout, process.stderr]) {
     const { isTTY } = stream;

@@ -1,6 +1,7 @@
 // The settings in effect with their origins, as `seq config show` prints them. For a secret only its source is shown,
 // never its value.
 import { SeqError } from '../../core/base/errors.js';
+import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 import { setting, settingText, type Sources } from '../config/settings.js';
 import { withoutSecrets } from '../support/node-url.js';
 import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/settings-table.js';
@@ -43,6 +44,9 @@ function commonSetting(sources: Sources, declared: DeclaredSetting): EffectiveSe
   const { context } = sources;
   if (origin === 'default' && name === 'lane' && context?.entry.lane !== undefined)
     return { name, origin: 'context', from: `context ${context.name}`, value: context.entry.lane };
+  // This command reads no node, and the built-in default says nothing about what a cluster has agreed on.
+  if (origin === 'default' && NUMERIC_SETTINGS.some(({ flag }) => flag === name))
+    return { name, origin, from, value: `${defaultText(declared)} (see seq status -o wide)` };
   if (origin === 'default' && declared.default === undefined)
     return { name, origin, from, value: defaultText(declared) };
   return { name, origin, from, value: typeof value === 'boolean' ? value : (type.format?.(value) ?? String(value)) };

@@ -45,6 +45,8 @@ export interface Result {
   verdict?: Omit<Judgement, 'next'>;
   /** `name: value` lines below the verdict. */
   facts?: [name: string, value: Cell][];
+  /** Further facts, which only `-o wide` shows. */
+  wideFacts?: Result['facts'];
   /** What a terminal shows in the place of a fact; null leaves it out. `plain` and csv keep the released name. */
   terminalFacts?: Record<string, [name: string, value: Cell] | null>;
   /** The first table is the main one: csv prints only that one, and --fields picks its columns. */

@@ -272,7 +272,8 @@ function bodyLines(result: Result, style: TextStyle, hasHead: boolean): string[]
   const gap = (): string[] => (hasHead || lines.length > 0 ? [''] : []);
   const only = style.fields.length > 0 || style.quiet;
   const main = result.tables?.[0];
-  const facts = (result.facts ?? [])
+  const wideFacts = style.format === 'wide' ? (result.wideFacts ?? []) : [];
+  const facts = [...(result.facts ?? []), ...wideFacts]
     .filter(([name]) => style.fields.length === 0 || (!main && style.fields.includes(name)))
     .flatMap((fact) => {
       const shown = result.terminalFacts?.[fact[0]];

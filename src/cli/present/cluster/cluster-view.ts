@@ -12,6 +12,7 @@ import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cu
 import { marginText, restartSafety, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Column, Result, Table } from '../result.js';
+import { settingsText } from './lane-settings.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 
 /** `only`: the nodes that are shown (`--on`); the verdict is over all of them. */
@@ -42,6 +43,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       restart: restartSafety(view),
       powerCut: view.powerCut,
       format: format ?? null,
+      settings: view.settings,
       load,
     },
     verdict: view,
@@ -78,6 +80,7 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
         .filter(({ reason }) => !causes.includes(reason))
         .map(({ reason }): [string, string] => ['notice', reason]),
     ],
+    wideFacts: [['settings', settingsText(view.settings)]],
     terminalFacts: {
       ...recoveryFact(view.powerCut),
       ...(committed &&

@@ -18,6 +18,7 @@ import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspec
 import { unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
 import { count } from '../../../core/inspect/view/words.js';
 import type { Result, Table } from '../result.js';
+import { fleetSettingsFacts } from './lane-settings.js';
 import { delayFacts, recoveryFact } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
@@ -73,6 +74,7 @@ export function fleetStatusResult(survey: Overview, brief: boolean, home: Cluste
         .filter(({ code }) => code !== 'LEADER_FLAPPING' && code !== 'START_BLOCKED')
         .map(({ reason }): [string, string] => ['notice', reason]),
     ],
+    wideFacts: fleetSettingsFacts(survey.lanes),
     terminalFacts: recoveryFact(powerCut),
     tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
   };
@@ -193,7 +195,7 @@ function laneTable(lanes: readonly LaneRow[]): Table {
       { key: 'by', wide: true },
       { key: 'place', wide: lanes.every(({ place }) => place === undefined) },
     ],
-    rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, load: _load, ...row }) => ({
+    rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, load: _load, settings: _settings, ...row }) => ({
       lane: name,
       ...row,
       leader: leader ?? '-',

@@ -14,6 +14,7 @@ import type { LaneList, ListedLane } from './reader.js';
 import type { Coverage, LaneSet } from './survey.js';
 import { judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
 import type { LaneVerdict, Trouble, Whole } from './whole.js';
+import type { ReportedSettings } from '../view/lane-settings.js';
 import { withReplacedChain } from '../view/power-cut.js';
 import { withServiceFindings } from '../view/service.js';
 import { observeReports } from '../view/findings/start-reports.js';
@@ -30,6 +31,7 @@ export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | '
   lag: number | null;
   /** Sequencers that announce themselves in the lane. */
   sequencers: number;
+  settings: ReportedSettings | null;
 }
 
 /** In how many lanes a sequencer has each role. */
@@ -138,6 +140,7 @@ function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): L
     load: laneLoad(view),
     lag: view.committed === null ? null : Math.max(0, ...lags),
     sequencers: view.sequencers.length,
+    settings: view.settings,
   };
 }
 

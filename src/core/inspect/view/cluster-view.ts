@@ -7,6 +7,7 @@ import type { SequencerRelease } from '../../format/skew.js';
 import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
+import type { ReportedSettings } from './lane-settings.js';
 import type { PowerCut } from './power-cut.js';
 import type { StartFacts } from '../../format/start-report.js';
 
@@ -146,6 +147,8 @@ export interface ClusterView extends Diagnosis {
   sequencers: SequencerRow[];
   /** Sequencers of the last day that no node shows any more. */
   absent: AbsentSequencer[];
+  /** Null when no node shows the lane's configuration. */
+  settings: ReportedSettings | null;
   /** Whether the lane has automatic recovery turned on. */
   autoRecover: boolean;
   /** As far as this lane and the roster of stores say. */

@@ -1,0 +1,37 @@
+// The agreed settings as lines of `seq status -o wide`, under the names of their flags. Pure.
+import { formatSettingValue } from '../../../core/base/setting-text.js';
+import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
+import { count } from '../../../core/inspect/view/words.js';
+import { NUMERIC_SETTINGS } from '../../../core/protocol/lane-settings.js';
+import { producerText } from '../../../core/protocol/producers.js';
+
+type Settings = ClusterView['settings'];
+
+const NOT_CHOSEN = 'not chosen yet';
+const MAX_NAMED_LANES = 3;
+
+export function settingsText(settings: Settings): string {
+  if (!settings) return 'unknown';
+  return [
+    ...NUMERIC_SETTINGS.map((setting) => {
+      const value = settings[setting.name];
+      return `${setting.flag} ${value === null ? NOT_CHOSEN : formatSettingValue(setting, value)}`;
+    }),
+    `producer ${settings.producer === null ? NOT_CHOSEN : producerText(settings.producer)}`,
+    `auto-recover ${settings.autoRecover ? 'on' : 'off'}`,
+  ].join(', ');
+}
+
+/** One line for each group of lanes that have the same settings. */
+export function fleetSettingsFacts(lanes: readonly { name: string; settings: Settings }[]): [string, string][] {
+  const groups = new Map<string, string[]>();
+  for (const { name, settings } of lanes) {
+    const text = settingsText(settings);
+    if (!groups.has(text)) groups.set(text, []);
+    groups.get(text)!.push(name);
+  }
+  return [...groups].map(([text, names]) => [
+    'settings',
+    `${text} (${names.length > MAX_NAMED_LANES ? count(names.length, 'lane') : names.join(', ')})`,
+  ]);
+}
