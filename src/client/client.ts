@@ -26,6 +26,7 @@ import {
 import { forPrograms, withClientAdvice, usage } from './errors.js';
 import { followBlocks } from './follow.js';
 import { Heads } from './head.js';
+import { headerSourceOf } from './headers.js';
 import { itemsOf } from './items.js';
 import { LaneChanger } from './lanes.js';
 import { Submitter } from './submit.js';
@@ -82,6 +83,7 @@ export class SequencerClient {
       tls,
       wanted,
       readProofs: readCredentials,
+      headers: headerSourceOf(options.headers),
     });
     this.#session = new Session(this.#sequencers, { giveUpMs });
     this.#submitter = new Submitter(this.#session);

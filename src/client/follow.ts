@@ -9,6 +9,7 @@ import { EXIT, SeqError } from '../core/base/errors.js';
 import { familyOf } from '../core/format/generation.js';
 import type { SequencerError } from '../core/base/http-answer.js';
 import { fetchFromPeer } from '../core/nodes/peer-feed.js';
+import { hostOf } from '../core/nodes/probes.js';
 import type { StatusAnswer } from '../core/nodes/sequencer-client.js';
 import type { CommittedBlock } from '../core/base/ports.js';
 import type { Height } from '../core/protocol/types.js';
@@ -93,9 +94,9 @@ async function* readFeeds(
         hasOpened = true;
         sequencers.turns.gotThrough();
       };
-      const { token, tls } = sequencers.access;
+      const { token, tls, gateway } = sequencers.access;
       const to = range.to === Infinity ? undefined : range.to;
-      const feed = fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, onRefusal, onOpen });
+      const feed = fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, gateway, onRefusal, onOpen });
       try {
         for await (const block of feed) {
           if (block.height === range.cursor?.height && block.hash !== range.cursor.hash) {
@@ -113,7 +114,7 @@ async function* readFeeds(
         continue;
       } catch (error) {
         if (signal.aborted || !(error instanceof SeqError)) throw error;
-        if (!hasOpened && refusal === undefined) sequencers.turns.lost(url);
+        if (!hasOpened && refusal === undefined && !gateway?.findRefusal(hostOf(url))) sequencers.turns.lost(url);
         if (refusal?.code === 'TOKEN_SCOPE') throw notForReading(url, refusal);
         // The token was removed here. The next question for a status shows whether the others still take it.
         const isTokenGone = refusal?.code === 'TOKEN_NEEDED';

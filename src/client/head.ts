@@ -129,6 +129,8 @@ async function askNamedLeader(
   if (LANE_ADDRESS.test(named.from)) await askHead(named.from, sequencers, signal);
   if (sequencers.access.token !== undefined && isLessPrivate(named.from, named.url))
     return { why: `the leader ${named.id} is at ${named.url}, and the token is not sent without TLS` };
+  if (sequencers.gateway.hasHeaders && isLessPrivate(named.from, named.url))
+    return { why: `the leader ${named.id} is at ${named.url}, and \`headers\` are not sent without TLS` };
   // A head does not say of which chain it is.
   const there = await sequencers.askOne(named.url, signal);
   return there.answered ? askInTurns(there, sequencers, signal) : { why: whyNobody([there]) };
@@ -147,7 +149,7 @@ async function askInTurns({ url, status }: Target, sequencers: Sequencers, signa
     // A balancer of connections has tied each kept one to its sequencer.
     const answer = await askHead(url, sequencers, signal, turn === 1 ? 'kept' : 'new');
     if (answer.head) sequencers.turns.gotThrough();
-    else if (answer.by === undefined) sequencers.turns.lost(url);
+    else if (answer.by === undefined && !sequencers.gateway.findRefusal(hostOf(url))) sequencers.turns.lost(url);
     if (answer.head || answer.by === undefined || answer.by === leader) return answer;
     met.add(answer.by);
     if (turn >= (met.size > 1 ? MOST_TURNS : TURNS_AT_ONE_SEQUENCER)) return answer;

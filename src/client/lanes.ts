@@ -4,7 +4,7 @@ import { isErrorCode } from '../core/base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../core/base/errors.js';
 import { refusedOnTheWay } from '../core/base/http-answer.js';
 import { callRoute, type Reply, type RouteCall } from '../core/nodes/call-route.js';
-import { Probes } from '../core/nodes/probes.js';
+import { hostOf, Probes } from '../core/nodes/probes.js';
 import { LANE_ADDRESS } from '../core/nodes/sequencer-client.js';
 import type { RouteValue } from '../core/nodes/sequencer-routes.js';
 import { STATUS_MS, type Sequencers } from '../core/submit/sequencers.js';
@@ -59,6 +59,8 @@ export class LaneChanger {
         if (reply.outcome === 'refused' && concernsLane(reply)) throw refusalError(reply, isInDoubt);
         failures.set(url, reply);
       }
+      const { headerError } = this.sequencers.gateway;
+      if (headerError && !isInDoubt) throw headerError;
       const refusal = findFinalRefusal([...failures.values()]);
       const isRotated = this.sequencers.hasNewerCredentials(credentials);
       if (refusal && (!isRotated || patience.isOver)) throw refusalError(refusal, isInDoubt);
@@ -72,10 +74,10 @@ export class LaneChanger {
     url: string,
     call: LaneCall,
   ): Promise<Reply<RouteValue<Route>>> {
-    const { token, tls, agents } = this.sequencers.access;
+    const { token, tls, agents, gateway } = this.sequencers.access;
     // A hung process would otherwise hold the call for the whole timeout, although another one could serve it.
-    if (this.#urls.length > 1) {
-      const probe = await this.#probes.ask(url, { token, tls, agents }, STATUS_MS, call.signal);
+    if (this.#urls.length > 1 && !gateway?.isRetryDue(hostOf(url))) {
+      const probe = await this.#probes.ask(url, { token, tls, agents, gateway }, STATUS_MS, call.signal);
       if (!probe.answered && probe.timedOut) return { outcome: 'not-sent', why: probe.why };
     }
     const query = { ...call.query, cluster: this.sequencers.cluster };
@@ -86,6 +88,7 @@ export class LaneChanger {
       query,
       token,
       tls,
+      gateway,
       timeoutMs: CHANGE_TIMEOUT_MS,
       connectMs: CONNECT_TIMEOUT_MS,
     });

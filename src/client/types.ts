@@ -18,6 +18,11 @@ export interface ClientOptions {
    * last result stays in force.
    */
   credentials?: () => Pick<ClientOptions, 'token' | 'ca' | 'certificate'>;
+  /**
+   * Added to every request, such as a gateway's API key or `traceparent`. A function is called for each request, and
+   * must be synchronous. Undefined values are left out.
+   */
+  headers?: Record<string, string | undefined> | (() => Record<string, string | undefined> | undefined);
   /** `<cluster id>.<generation>`. Without it, the first sequencer that answers decides. */
   cluster?: string;
   /** The lane. Without it, the first sequencer that answers decides. The lane without a name is `''`. */

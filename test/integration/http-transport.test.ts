@@ -111,8 +111,9 @@ test('request: a base path and credentials are sent, a path is escaped, and an i
   expect(await call({ token: 'two\r\nlines' })).toBe('not-sent');
   await call({ url: `${url.replace('//', '//me:p%40ss@')}/base/`, path: '/a ü\n' });
   const authorization = `authorization: Basic ${btoa('me:p@ss')}`;
+  const userAgent = `user-agent: seqctl node/${process.versions.node}`;
   expect(requests).toEqual([
-    `GET /base/a%20%C3%BC%0A HTTP/1.1\r\nhost: ${new URL(url).host}\r\n${authorization}\r\n\r\n`,
+    `GET /base/a%20%C3%BC%0A HTTP/1.1\r\nhost: ${new URL(url).host}\r\n${userAgent}\r\n${authorization}\r\n\r\n`,
   ]);
 });
 

@@ -155,6 +155,7 @@ export class HttpExchange implements Borrower, RequestListener {
 
   onHead(head: ResponseHead): void {
     this.#responseHead = head;
+    this.call.gateway?.recordResponse(this.#endpoint.host, head);
     this.onStep('received');
   }
 
@@ -181,8 +182,10 @@ export class HttpExchange implements Borrower, RequestListener {
   }
 
   #start(endpoint: Endpoint): void {
-    const { agents } = this.call;
+    const { agents, gateway } = this.call;
     this.#endpoint = endpoint;
+    const refusal = gateway?.findRefusal(endpoint.host);
+    if (refusal) return this.#settle(refusal);
     try {
       this.#requestHead = formatHead(endpoint, this.call, agents !== undefined);
       if (agents === undefined) return this.onConnection(new Connection(endpoint, this.tls));

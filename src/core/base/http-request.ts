@@ -1,4 +1,5 @@
 // Turns a base URL and a request into the text that is sent.
+import type { Gateway } from './gateway.js';
 
 /** A parsed base URL. */
 export interface Endpoint {
@@ -23,10 +24,12 @@ export interface HttpRequest {
   headers?: Readonly<Record<string, string>>;
   /** Sent as a bearer token. */
   token?: string;
+  gateway?: Gateway | undefined;
 }
 
 const MAX_CACHED_ENDPOINTS = 1024;
-const INVALID_IN_HEADER = /[^\t\x20-\x7e\x80-\xff]/;
+const USER_AGENT = `seqctl node/${process.versions.node}`;
+export const INVALID_IN_HEADER = /[^\t\x20-\x7e\x80-\xff]/;
 const ESCAPED_IN_PATH = /[^\x21-\x7e]+/g;
 
 const endpoints = new Map<string, Endpoint>();
@@ -64,7 +67,11 @@ export function formatHead({ host, basePath, userInfo }: Endpoint, request: Http
   let head = `${method} ${basePath}${path.replace(ESCAPED_IN_PATH, encodeURI)} HTTP/1.1\r\nhost: ${host}\r\n`;
   if (!keepAlive) head += 'connection: close\r\n';
   for (const name in headers) head += formatHeader(name, headers[name]!);
+  const { authorization, 'user-agent': userAgent = USER_AGENT, ...custom } = request.gateway?.readHeaders() ?? {};
+  head += `user-agent: ${userAgent}\r\n`;
+  for (const name in custom) head += formatHeader(name, custom[name]!);
   if (token !== undefined) head += formatHeader('authorization', `Bearer ${token}`);
+  else if (authorization !== undefined) head += formatHeader('authorization', authorization);
   else if (userInfo !== undefined)
     head += `authorization: Basic ${Buffer.from(decodeURIComponent(userInfo)).toString('base64')}\r\n`;
   if (body !== undefined || method === 'POST' || method === 'PUT') head += `content-length: ${body?.length ?? 0}\r\n`;

@@ -9,6 +9,7 @@ import { SeqError } from '../base/errors.js';
 import { sequencerErrorOf, describeForeignAnswer, parseObject, type SequencerError } from '../base/http-answer.js';
 import { targetOf, type ClientTls } from '../base/http-call.js';
 import type { ResponseHead } from '../base/http-parser.js';
+import type { Gateway } from '../base/gateway.js';
 import { HttpStream } from '../base/http-stream.js';
 import { PeerBusy } from '../base/peer-port.js';
 import type { CommittedBlock } from '../base/ports.js';
@@ -27,6 +28,7 @@ export interface PeerRange {
   to?: Height;
   token?: string;
   tls?: ClientTls;
+  gateway?: Gateway | undefined;
   /** The reader is a sequencer or a backup. The peer keeps feeds free for those. */
   isReplication?: boolean | undefined;
   signal: AbortSignal;
@@ -198,10 +200,10 @@ function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: Res
 }
 
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {
-  const { url, token, tls, signal, idleMs = 10_000 } = range;
+  const { url, token, tls, gateway, signal, idleMs = 10_000 } = range;
   const path = `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`;
   const headers: Record<string, string> = range.isReplication ? { [REPLICATION_HEADER]: '1' } : {};
-  const stream = new HttpStream({ url, path, token, tls, headers, idleMs, signal });
+  const stream = new HttpStream({ url, path, token, tls, gateway, headers, idleMs, signal });
   try {
     const response = await stream.open();
     const parts: Buffer[] = [];

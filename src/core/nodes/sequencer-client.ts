@@ -1,5 +1,6 @@
 // Asks running sequencers over HTTP for their status, from which a client picks one. It reports the answers and decides
 // nothing else.
+import { TOO_MANY_REQUESTS, type Gateway } from '../base/gateway.js';
 import type { ClientTls, HttpCall } from '../base/http-call.js';
 import type { Agents } from '../base/http-pool.js';
 import { callRoute } from './call-route.js';
@@ -11,6 +12,7 @@ export interface SequencerAccess {
   token?: string;
   tls?: ClientTls;
   agents?: Agents;
+  gateway?: Gateway;
   /** The lane that is asked for where an address is that of a process with many lanes. */
   lane?: string | undefined;
 }
@@ -29,6 +31,8 @@ export type StatusAnswer =
       stranger?: RemoteStatus;
       timedOut?: true;
       untrusted?: true;
+      /** A gateway has answered 429, which says nothing about the sequencer. */
+      throttled?: true;
     };
 
 const ASK_KEY_MS = 10_000;
@@ -45,6 +49,8 @@ export async function askStatus(
 ): Promise<StatusAnswer> {
   const reply = await callRoute('getStatus', { url, ...access, timeoutMs: limitMs, signal });
   if (reply.outcome === 'accepted') return { url, answered: true, status: reply.value };
+  if (reply.outcome === 'foreign' && reply.response.status === TOO_MANY_REQUESTS)
+    return { url, answered: false, why: reply.why, throttled: true };
   if (reply.outcome === 'foreign') return { url, answered: false, why: reply.why };
   if ('untrusted' in reply) return { url, answered: false, why: reply.why, untrusted: true };
   if (reply.outcome !== 'refused') return { url, answered: false, why: reply.why, timedOut: reply.timedOut };

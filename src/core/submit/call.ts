@@ -1,5 +1,6 @@
 // One call of a session: its items, how far they have got, and what is known of their outcome when the call fails.
 // Receipts are handed out in the order of the items, each once.
+import type { AsyncResource } from 'node:async_hooks';
 import { SeqError } from '../base/errors.js';
 import type { Receipt } from '../base/ports.js';
 import type { Fault } from './faults.js';
@@ -72,6 +73,8 @@ export class Call {
   sent = 0;
   retries = 0;
   isOver = false;
+  /** The AsyncLocalStorage context in which the call was made, if its headers may depend on that. */
+  context: AsyncResource | undefined;
   /** Whether a later item is in the chain while an earlier one has no receipt. */
   hasLaterReceipt = false;
   /** The items from `done` to this index may be in the chain, and why that is not known. */

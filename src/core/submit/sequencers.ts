@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { seq, type NextStep } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
 import { continues, familyOf, generationOf } from '../format/generation.js';
+import { Gateway, type HeaderSource } from '../base/gateway.js';
 import type { ClientTls } from '../base/http-call.js';
 import { Agents } from '../base/http-pool.js';
 import { ForwardingAddresses } from '../nodes/forwarding-addresses.js';
@@ -40,6 +41,7 @@ export interface SequencersOptions extends Credentials {
    * outlives their replacement.
    */
   readProofs?(): Credentials;
+  headers?: HeaderSource | undefined;
 }
 
 export interface Target {
@@ -57,6 +59,9 @@ export class Sequencers {
   readonly probes = new Probes();
   readonly uplink = new Uplink();
   readonly turns = new Turns();
+  readonly gateway: Gateway;
+  /** By address. Each can replace one probe after a 429. */
+  readonly #lastStatuses = new Map<string, StatusAnswer>();
   #credentials: Credentials;
   #agents: Agents;
   /** For the probes beside a request: the other connections may all wait for that sequencer. */
@@ -74,6 +79,7 @@ export class Sequencers {
     private readonly statusMs = STATUS_MS,
   ) {
     const { token, tls } = options;
+    this.gateway = new Gateway(options.headers);
     this.#credentials = { token, tls };
     this.#agents = new Agents(tls, MAX_SOCKETS);
     this.#watchAgents = new Agents(tls);
@@ -82,7 +88,7 @@ export class Sequencers {
 
   get access(): SequencerAccess {
     const { token, tls } = this.#credentials;
-    return { token, tls, agents: this.#agents, lane: this.options.wanted?.lane };
+    return { token, tls, agents: this.#agents, gateway: this.gateway, lane: this.options.wanted?.lane };
   }
 
   /** The cluster that the caller has named, or that the first answer has pinned. */
@@ -193,6 +199,10 @@ export class Sequencers {
   hopeless(answers: readonly StatusAnswer[]): Fault | undefined {
     const silent = answers.filter((answer) => !answer.answered);
     if (silent.length === 0 || silent.length < answers.length) return undefined;
+    if (this.gateway.headerError) {
+      const { code, exit, message, why, steps } = this.gateway.headerError;
+      return { code, exit, message, why, next: steps };
+    }
     // That sequencer crosses the recovery in a moment, too.
     const ours = { cluster: this.#wanted.cluster ?? '', lossless: this.#lossless };
     if (
@@ -214,7 +224,13 @@ export class Sequencers {
   }
 
   async #probeBeforeRequest(url: string, signal: AbortSignal): Promise<StatusAnswer> {
+    const last = this.#lastStatuses.get(url);
+    if (last && this.gateway.isRetryDue(hostOf(url))) {
+      this.#lastStatuses.delete(url);
+      return last;
+    }
     const answer = await this.probe(url, signal);
+    if (answer.answered) this.#lastStatuses.set(url, answer);
     const length = answer.answered ? this.turns.toSkip(url) : 0;
     await Promise.all(Array.from({ length }, () => this.probe(answer.url, signal)));
     return answer;

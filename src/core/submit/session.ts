@@ -4,6 +4,7 @@
 // batch of the second kind only behind that batch (docs/HTTP.md), so that calls need not wait for an earlier block.
 // Once: every item has a key, and an item that is not known to be committed is sent again under it.
 // A call fails alone: for an item that is refused, by its signal, or after `giveUpMs` without progress.
+import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { backoffMs, jittered } from '../protocol/backoff.js';
@@ -113,6 +114,7 @@ export class Session {
     const { signal } = caller;
     if (signal?.aborted) return call.onAbort();
     if (signal) watchAbort(signal, call);
+    if (this.sequencers.gateway.hasHeaders) call.context = new AsyncResource('SequencerClient');
     this.#calls.add(call);
     if (!this.#isRunning) void this.#run();
     else this.#overlapLater();
@@ -204,7 +206,9 @@ export class Session {
   /** Undefined when nobody takes items now. Then it has failed the calls that cannot wait, and paused. */
   async #search(): Promise<Link | undefined> {
     const { signal } = this.#waiting;
-    const { target, answers } = await this.sequencers.search(signal);
+    const [oldest] = this.#calls;
+    const search = (): ReturnType<Sequencers['search']> => this.sequencers.search(signal);
+    const { target, answers } = await (oldest?.context?.runInAsyncScope(search) ?? search());
     if (signal.aborted) return undefined;
     if (target) return this.#use(target);
     const problem = whyNobody(answers);
@@ -246,9 +250,9 @@ export class Session {
     const before = this.#flights.at(-1)?.options.id;
     const query = formatQuery(link, batch, id, before);
     const isConditional = before !== undefined;
-    this.#flights.push(
-      new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing }),
-    );
+    const send = (): Flight =>
+      new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing });
+    this.#flights.push(batch.parts[0]!.call.context?.runInAsyncScope(send) ?? send());
     const { call, to } = batch.parts.at(-1)!;
     if (to < call.items.length || batch.parts.length < this.#calls.size) this.#overlapLater();
     return true;

@@ -82,7 +82,7 @@ export class WatchedPost {
       const isSlow = !said.answered && said.timedOut === true;
       const mayBeQueued = isSlow && isExcused() && !(await others);
       if (isOver) return;
-      missed = said.answered || (isSlow && aliveAt() > beganAt) ? 0 : missed + 1;
+      missed = said.answered || said.throttled || (isSlow && aliveAt() > beganAt) ? 0 : missed + 1;
       if (said.answered) this.#judge(said, watch.leader);
       else if (missed >= misses && !mayBeQueued) this.#leave(`${url} stopped responding: ${said.why}`);
       timer.refresh();
@@ -115,6 +115,7 @@ export class WatchedPost {
       token: access.token,
       tls: access.tls,
       agents: access.agents,
+      gateway: access.gateway,
       url,
       path: path + query,
       method,
