@@ -169,6 +169,7 @@ const LONG_TEST_TOOLS = {
   runsvdir: 'runit',
   strace: 'strace',
   jq: 'jq',
+  haproxy: 'haproxy',
   python3: 'python3',
   go: 'golang-go',
   pg_ctlcluster: 'postgresql',

@@ -131,6 +131,7 @@ export const LONG = {
   'test/integration/rotation-table.test.ts': LEASES,
   'test/terminal/transcripts.test.ts': COMMANDS,
   'test/integration/late-start.test.ts': COMMANDS,
+  'test/integration/http-haproxy.test.ts': 'needs HAProxy, and waits for its health checks',
   'test/integration/http-browser.test.ts': 'installs nginx from conda-forge, which needs the network',
   'test/integration/run-nodes.test.ts': LEASES,
   'test/integration/run-refusals.test.ts': COMMANDS,
