@@ -203,6 +203,7 @@ export const LONG = {
   'test/cli/outcomes.test.ts': COMMANDS,
   'test/terminal/small-screens.test.ts': COMMANDS,
   'test/released/kit.test.ts': 'builds an earlier release',
+  'test/released/manual-links.test.ts': 'builds the earlier releases',
   'test/unit/modules.test.ts': 'parses all of src; npm run check runs it too',
 };
 
