@@ -19,6 +19,13 @@ const SECTIONS = {
   fuel: 'The fuel dialect',
 };
 
+/** The terms that the guides rely on. Column headings, repair steps and rarer terms are left to `seq explain`. */
+const GLOSSARY_TERMS = `cluster, node, sequencer, quorum, membership, agreed settings, lane, default lane,
+  lane registry, fleet, context, format level, lab, item, block, chain, stream, head, floor, commit, receipt,
+  idempotency key, unknown outcome, store, feed, lease, term, epoch, fence, stepdown, hold, heartbeat, set aside,
+  repair, recovery, roster, generation, plan, child, producer, snapshot, state digest, DOWN, OUT, EMPTY, REFUSED,
+  FOREIGN, STRANGER, admitted, follower, verdict, margin`.split(/,\s+/);
+
 async function loadCatalogue() {
   const { outputFiles } = await build({
     entryPoints: [join(root, 'src/cli/codes/codes.ts')],
@@ -58,7 +65,7 @@ function codesPage({ GROUPS, oldCodes }) {
     '# Codes',
     '<!-- Generated from src/cli/codes by `npm run build`. Do not edit. -->',
     'This page lists every code that appears in errors, verdicts and logs. `seq explain CODE` prints its full meaning, its possible causes and what to do.\n' +
-      'For terms, node states and column headings, see the [glossary](CONCEPTS.md#glossary).',
+      'It also defines column headings, and the terms of the [glossary](CONCEPTS.md#glossary).',
     ...sections,
     '## Deprecated names',
     `\`seq explain\` also accepts these codes of the first release, and prints their current names: ${[...oldCodes().keys()].join(', ')}.`,
@@ -66,16 +73,13 @@ function codesPage({ GROUPS, oldCodes }) {
 }
 
 function glossary({ GLOSSARY }) {
-  return Object.entries(GLOSSARY)
-    .map(([heading, terms]) =>
-      [
-        `### ${heading}\n`,
-        '| term | meaning |',
-        '|---|---|',
-        ...terms.map(({ name, meaning }) => `| ${name} | ${markdown(meaning)} |`),
-      ].join('\n'),
-    )
-    .join('\n\n');
+  const terms = Object.values(GLOSSARY).flat();
+  const rows = GLOSSARY_TERMS.toSorted((a, b) => a.localeCompare(b, 'en')).map((name) => {
+    const term = terms.find((one) => one.name === name);
+    if (term === undefined) throw new Error(`src/cli/codes defines no term '${name}'`);
+    return `| ${name} | ${markdown(term.meaning)} |`;
+  });
+  return ['| term | meaning |', '|---|---|', ...rows].join('\n');
 }
 
 /** @returns {Promise<[path: string, content: string][]>} The current content of each generated page. */

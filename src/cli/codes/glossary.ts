@@ -1,7 +1,7 @@
 // The concepts of the glossary, for `seq explain TERM` and docs/CONCEPTS.md. words.ts has the words of the tables.
 import { term, type Term } from './code.js';
 
-/** By the heading of their section in docs/CONCEPTS.md. */
+/** By topic. */
 export const CONCEPTS: Record<string, Term[]> = {
   Cluster: [
     term(

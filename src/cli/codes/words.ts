@@ -1,7 +1,7 @@
 // The words of the tables, for `seq explain TERM` and docs/CONCEPTS.md: states, roles, column headings and marks.
 import { term, type Term } from './code.js';
 
-/** By the heading of their section in docs/CONCEPTS.md. */
+/** By topic. */
 export const WORDS: Record<string, Term[]> = {
   'Node states': [
     term(
