@@ -7,7 +7,7 @@ import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-u
 import { DiskBudget, estimateStoredBytes } from '../../src/core/lane/follow/disk-budget.js';
 import { olderBlocks } from '../../src/core/lane/older-blocks.js';
 import { pause } from '../../src/core/nodes/pause.js';
-import { PeerBusy } from '../../src/core/base/peer-port.js';
+import { PeerBusy, PeerLacksLane } from '../../src/core/base/peer-port.js';
 import type { ProbeResult } from '../../src/core/nodes/probe.js';
 import { CHAIN } from '../support/block-copies.js';
 import { ManualClock } from '../support/manual-clock.js';
@@ -26,6 +26,8 @@ interface Source {
   damaged?: number;
   down?: Period;
   busy?: Period;
+  /** The process does not run the lane. */
+  former?: 'stores it' | 'lacks it';
 }
 
 interface Scenario {
@@ -49,8 +51,9 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
   const during = ([from, to]: Period = [0, 0]): boolean => clock.now() >= from * 1000 && clock.now() < to * 1000;
   async function* read(source: Source, from: number, to: number): AsyncGenerator<CommittedBlock> {
     const { first = 1, damaged, down, busy } = source;
-    if (during(busy))
-      throw new PeerBusy({ code: 'PEER_UNREACHABLE', message: '', why: '', changed: 'nothing', next: [] });
+    const refusal = { code: 'PEER_UNREACHABLE' as const, message: '', why: '', changed: 'nothing' as const, next: [] };
+    if (during(busy)) throw new PeerBusy(refusal);
+    if (source.former === 'lacks it') throw new PeerLacksLane(refusal);
     if (from < first) throw new BlockTrimmed(from, first, 'the source');
     for (const block of CHAIN.slice(from - 1, to)) {
       if (during(down) || block.height === damaged) throw new Error('the read failed');
@@ -66,6 +69,7 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
     url: '',
     clock,
     peers: [],
+    schedule: { fleetUrls: () => Object.keys(peers) },
     store: { head: () => blocks.at(-1) ?? { height: 0, hash: CHAIN[0]!.parent } } as BringUpOptions['store'],
     producer: { neededFrom: () => needed } as Producer,
     emit: (event) => void events.push(event),
@@ -94,8 +98,8 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
   );
   const shown: string[] = [];
   while (blocks.at(-1)?.height !== FLOOR && during([0, 200])) {
-    const sequencers = peers.flatMap(({ down }, at) =>
-      during(down) ? [] : { id: `${at}`, url: `${at}`, role: 'follower', height: FLOOR, extra: {} },
+    const sequencers = peers.flatMap(({ down, former }, at) =>
+      former || during(down) ? [] : { id: `${at}`, url: `${at}`, role: 'follower', height: FLOOR, extra: {} },
     );
     const lock = during(scenario.leaderless) ? null : { owner: 'leader/1' };
     const range = { floor: FLOOR, floorHash: CHAIN.at(-1)!.hash, head: FLOOR + 5 };
@@ -118,6 +122,8 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   ['--keep and no child', { bounded: true, needed: Infinity, peers: [{ first: 4 }] }, 4],
   ['a restart during the copy', { stored: 5 }, 1],
   ['only the second peer has block 1', { peers: [{ first: 9 }, {}] }, 1],
+  ['only a former peer has block 1', { peers: [{ first: 9 }, { former: 'stores it' }] }, 1],
+  ['--keep, and only a former peer', { bounded: true, peers: [{ first: 4, former: 'stores it' }] }, 4],
   ['only the backup has block 1', { peers: [{ first: 9 }], backup: {} }, 1],
   ['no source has block 1', { peers: [{ first: 9 }, { first: 4 }] }, 4, 'no-source'],
   ['the complete peer restarts', { peers: [{ down: [3, 25] }, { first: 9 }] }, 1],
@@ -144,6 +150,11 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   expect(blocks).toEqual(CHAIN.slice(first - 1));
   const begun = events.flatMap((event) => (event.type === 'store-begun' ? [[event.height, event.cause]] : []));
   expect(begun).toEqual(first === 1 ? [] : [[first, cause]]);
+});
+
+test('a process that never ran the lane is not waited for', async () => {
+  const { events } = await join({ peers: [{ first: 9 }, { former: 'lacks it' }], readMs: 1 });
+  expect(events).toMatchObject([{ type: 'store-begun', height: 9 }]);
 });
 
 test('a child needs more blocks than fit → an alarm, and the copy continues', async () => {

@@ -16,6 +16,9 @@ export interface PeerPort {
 /** The peer is running, but all its feeds are in use. */
 export class PeerBusy extends SeqError {}
 
+/** The peer does not serve the lane. */
+export class PeerLacksLane extends SeqError {}
+
 /** Finds a block by its hash outside the local store. Returns undefined when no copy has it. */
 export type FetchBlock = (height: Height, hash: Hash) => Promise<CommittedBlock | undefined>;
 

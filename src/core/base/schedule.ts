@@ -59,6 +59,8 @@ export interface Schedule {
   isGone(id: string): boolean;
   /** The lane's address at another process, which may not have sent its first heartbeat for the lane yet. */
   urlOf?(id: string): string | undefined;
+  /** The lane's address at every process of the fleet. One that does not run the lane may still store it. */
+  fleetUrls?(): string[];
 
   /** The id under which the presence record of sequencer `id` is written to these nodes. */
   recordId(id: string, nodes: readonly NodePort[]): string;

@@ -3,7 +3,7 @@
 import { quorumOf } from '../base/config.js';
 import { formatNewer } from '../format/newer.js';
 import { LIST_WAS_LOST } from '../format/process-lane.js';
-import { MAX_NUMBER, type LaneText } from '../protocol/types.js';
+import { MAX_NUMBER, type Height, type LaneText } from '../protocol/types.js';
 
 /**
  * `removed` stays for good: a lane's name is used once, because stores of the old chain would fit a new one. `newer`:
@@ -26,12 +26,21 @@ export interface LaneEntry {
   place?: { on: string; pinned: boolean };
   /** The purge mark of a removed lane, which names the chain that stores must delete (purge-mark.ts). */
   purge?: string;
+  /** Of a removed lane. Absent if that is unknown. Releases before 0.6.0 ignore it, and drop it when they copy it. */
+  finalBlock?: FinalBlock;
+}
+
+/** No committed block is above this one. */
+export interface FinalBlock {
+  height: Height;
+  hashPrefix: string;
 }
 
 /** As lua/note_lanes.lua takes it. Later versions of seq may add words behind these. */
 const ENTRY = new RegExp(
   /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14})/.source +
-    / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?(?: [ -~]*)?$/.source,
+    / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?/.source +
+    /(?: final=(\d{1,15})-([0-9a-f]+))?(?: [ -~]*)?$/.source,
 );
 const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
@@ -40,15 +49,16 @@ export function isLaneName(name: string): boolean {
   return NAME.test(name);
 }
 
-export function entryText({ version, state, writer, atMs, by, place, purge }: LaneEntry): string {
+export function entryText({ version, state, writer, atMs, by, place, purge, finalBlock }: LaneEntry): string {
+  const final = finalBlock ? ` final=${finalBlock.height}-${finalBlock.hashPrefix}` : '';
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
   const author = by.replace(/[^!-~]/g, '_').slice(0, 200) || '-';
-  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${purge ? ` purge=${purge}` : ''}`;
+  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${purge ? ` purge=${purge}` : ''}${final}`;
 }
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = '', how, on, purge] = ENTRY.exec(text) ?? [];
+  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix] = ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
@@ -62,6 +72,7 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     atMs,
     ...(on === undefined ? {} : { place: { on, pinned: how === 'pin' } }),
     ...(purge !== undefined && state === 'removed' && { purge }),
+    ...(hashPrefix !== undefined && state === 'removed' && { finalBlock: { height: Number(height), hashPrefix } }),
   };
 }
 

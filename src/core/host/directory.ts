@@ -1,6 +1,8 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
-import type { SequencerApi } from '../base/ports.js';
+import type { CommittedBlock, SequencerApi } from '../base/ports.js';
+import type { LaneEntry } from '../fleet/entries.js';
 import type { Head } from '../protocol/roster.js';
+import type { Height } from '../protocol/types.js';
 
 export interface HostStatus {
   id: string;
@@ -35,6 +37,20 @@ export interface LaneAdmin {
   remove(lane: string, actor: LaneActor, options: { purge: boolean }): Promise<LaneRemoval>;
 }
 
+/** A lane that the store holds and the process does not run. */
+export interface StoredLane {
+  lane: string;
+  /** With the generation in which this store last ran the lane. */
+  cluster: string;
+  /** Undefined for the default lane. */
+  entry: LaneEntry | undefined;
+  firstHeight: Height;
+  height: Height;
+  maxBlockBytes: number;
+  /** Ends at the store's head. Throws BLOCK_TRIMMED, STORE_DAMAGED, or LANE_REMOVED after a purge. */
+  read(from: Height): Iterable<CommittedBlock>;
+}
+
 export interface LaneDirectory {
   /** Absent in a process without --lanes. */
   readonly admin?: LaneAdmin | undefined;
@@ -50,6 +66,8 @@ export interface LaneDirectory {
   list(): { name: string; api: SequencerApi }[];
   /** The heads of the open lanes that its store has and that do not run here, for the plan of a recovery. */
   stored?(): ReadonlyMap<string, Head>;
+  /** See `StoredLanes.open`. */
+  openStored?(lane: string): Promise<StoredLane | undefined>;
   /** The block size that this lane has agreed on. The lane runs here. */
   maxBlockBytes(lane: string): number;
   /** How many named lanes should run here: of all, or of those that fit. */

@@ -29,6 +29,7 @@ import { RemovalFollower } from './registry/removal-follower.js';
 import { StoredRegistry } from './registry/stored-registry.js';
 import { RegistryTurns } from './registry-turns.js';
 import { watchGrowth } from './store-growth.js';
+import { StoredLanes } from './stored-lanes.js';
 
 const DROPS_PER_CACHE_CLEAR = 128;
 
@@ -286,6 +287,7 @@ export class Host {
     const { id } = this.settings;
     const { cluster, lane } = this.ports.cluster.identity;
     const only = (): HostedLane | undefined => this.only;
+    const storedLanes = new StoredLanes(this.ports, () => source.members());
     return {
       status: () => ({ id, cluster, lane, startedAtMs, loopAgeMs: this.loopAgeMs() }),
       get only() {
@@ -297,6 +299,7 @@ export class Host {
           .running()
           .flatMap((one) => (one.name === DEFAULT_LANE ? [] : { name: one.name, api: one.lane.sequencer })),
       stored: () => idleHeads(this.ports.roster?.folder(), (name) => lanes.get(name) !== undefined),
+      openStored: (name) => storedLanes.open(name),
       maxBlockBytes: (name) => (only() ?? lanes.get(name)!).maxBlockBytes,
       wanted: (fits) => (fits ? lanes.count(fits) : lanes.size),
       failed: () => lanes.failed,

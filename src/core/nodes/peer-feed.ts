@@ -11,7 +11,7 @@ import { targetOf, type ClientTls } from '../base/http-call.js';
 import type { ResponseHead } from '../base/http-parser.js';
 import type { Gateway } from '../base/gateway.js';
 import { HttpStream } from '../base/http-stream.js';
-import { PeerBusy } from '../base/peer-port.js';
+import { PeerBusy, PeerLacksLane } from '../base/peer-port.js';
 import type { CommittedBlock } from '../base/ports.js';
 import { BlockTrimmed } from '../base/trimmed.js';
 import type { Hash, Height } from '../protocol/types.js';
@@ -189,7 +189,7 @@ function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: Res
   refuseTrimmed(url, after.height + 1, error);
   // A process that does not run the lane now says nothing about its blocks.
   if (error.code === 'LANE_NOT_FOUND' || error.code === 'LANE_REMOVED')
-    return peerError(url, 'PEER_UNREACHABLE', error.message, error.why);
+    return peerError(url, 'PEER_UNREACHABLE', error.message, error.why, PeerLacksLane);
   const code: Failure =
     status === 404
       ? 'PEER_LACKS_BLOCKS'

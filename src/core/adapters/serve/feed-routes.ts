@@ -2,10 +2,11 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import { parseCursor, type Cursor } from '../../format/cursor.js';
+import type { LaneDirectory } from '../../host/directory.js';
 import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, malformed, stopping } from '../../routing/envelope.js';
-import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions } from './feed.js';
+import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions, type FeedSource } from './feed.js';
 import type { FeedKind, FeedSlots } from './feed-slots.js';
 import { AS_ARRAY, AS_EVENTS, AS_LINES, itemFeed, type Framing } from './item-feed.js';
 import type { LargeBlocks } from './large-blocks.js';
@@ -15,6 +16,7 @@ import type { ReadIndex } from '../../routing/read-index.js';
 import type { Pace } from './pace.js';
 import { heightOf, rangeFacts } from './read-routes.js';
 import { EVENT_STREAM, JSON_TYPE } from './routes.js';
+import { FINAL_HEIGHT_HEADER, findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
   /** Who answers this request. Throws for a lane that does not run here. */
@@ -25,7 +27,9 @@ export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbe
   largeBlocks: LargeBlocks;
   /** Consumers queue apart from all other readers, whose turn would otherwise come after a thousand of them. */
   consumerPace: Pace;
+  directory: LaneDirectory;
   limitsOf(api: SequencerApi): HttpLimits;
+  limitsFor(maxBlockBytes: number): HttpLimits;
   indexOf(api: SequencerApi): ReadIndex;
   authorize(request: FastifyRequest): void;
   draining(): AbortSignal | undefined;
@@ -37,17 +41,53 @@ interface Range {
   after?: Cursor;
 }
 
+/** A running lane, or one that is only stored. */
+interface FeedLane {
+  source: FeedSource;
+  sequencer?: SequencerApi;
+  limits: HttpLimits;
+  finalHeight?: Height | undefined;
+  /** Throws if the feed cannot start there. */
+  requireStart(range: Range): Promise<void> | void;
+}
+
+async function openLane(request: FastifyRequest, of: 'blocks' | 'items', options: FeedRouteOptions): Promise<FeedLane> {
+  const { directory } = options;
+  const stored = await findStoredLane(request, directory);
+  if (stored) {
+    refuseOtherChain(request, { status: () => ({ ...directory.status(), ...stored }) });
+    return {
+      source: storedSource(stored),
+      limits: options.limitsFor(stored.maxBlockBytes),
+      finalHeight: stored.entry?.finalBlock?.height,
+      requireStart: ({ after }) => requireOnStoredChain(stored, after),
+    };
+  }
+  const api = options.apiOf(request);
+  if (of === 'items') refuseOtherChain(request, api);
+  return {
+    source: api,
+    sequencer: api,
+    limits: options.limitsOf(api),
+    async requireStart({ from, after }) {
+      if (after) await options.indexOf(api).requireCursor(after);
+      // A feed of blocks waits for any height, as it was released.
+      else if (of === 'items') await options.indexOf(api).requireNear(from);
+    },
+  };
+}
+
 export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): void {
-  const { apiOf, prefix } = options;
+  const { prefix } = options;
   const method = ['GET', 'HEAD'];
 
   app.route({
     method,
     url: `${prefix}/blocks`,
     async handler(request, reply) {
-      const api = apiOf(request);
+      const lane = await openLane(request, 'blocks', options);
       const { from, to } = request.query as Record<string, unknown>;
-      await serve(api, reply, BLOCK_FEED, rangeOf(from, to), options);
+      await serve(lane, reply, BLOCK_FEED, rangeOf(from, to), options);
     },
   });
 
@@ -57,13 +97,12 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
     async handler(request, reply) {
       const framing = framingOf(request);
       try {
-        const api = apiOf(request);
-        refuseOtherChain(request, api);
+        const lane = await openLane(request, 'items', options);
         const range = itemRangeOf(request);
         // An array is of no use before its end.
-        if (framing === AS_ARRAY && range.to === Infinity)
-          range.to = Math.max(api.status().height, range.after?.height ?? 0);
-        await serve(api, reply, itemFeed(framing, range.after, range.to), range, options);
+        if (framing === AS_ARRAY && range.to === Infinity && lane.sequencer)
+          range.to = Math.max(lane.sequencer.status().height, range.after?.height ?? 0);
+        await serve(lane, reply, itemFeed(framing, range.after, range.to), range, options);
       } catch (error) {
         // An EventSource gives up for good at an error status, and loses its token when it follows a redirect. It
         // connects again when a feed ends.
@@ -99,7 +138,7 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
       'a block feed starts either at a height or after a cursor',
     );
   // A slip such as ?cursor= would give the reader every item again.
-  const unknown = Object.keys(query as object).find((name) => name !== 'to' && name !== 'chain');
+  const unknown = Object.keys(query as object).find((name) => !['to', 'chain', 'removed'].includes(name));
   if (from === undefined && after === undefined && unknown !== undefined)
     throw malformed(
       `${JSON.stringify(unknown.slice(0, 40))} is not a known parameter`,
@@ -129,19 +168,21 @@ function kindOf({ headers }: FastifyRequest, form: FeedForm, isStored: boolean):
 }
 
 async function serve(
-  api: SequencerApi,
+  { source, sequencer, limits, finalHeight, requireStart }: FeedLane,
   reply: FastifyReply,
   form: FeedForm,
-  { from, to, after }: Range,
+  range: Range,
   options: FeedRouteOptions,
 ): Promise<void> {
   const { request } = reply;
+  const { from } = range;
+  const to = Math.min(range.to, finalHeight ?? Infinity);
+  if (finalHeight !== undefined) void reply.header(FINAL_HEIGHT_HEADER, finalHeight);
   // A feed's place is for somebody who reads. HEAD reads nothing, so it gets the headers alone.
   if (request.method === 'HEAD') return reply.headers(feedHeaders(form)).send();
   const { feeds, closing } = options;
   if (closing.aborted) throw stopping();
-  const { lane, height, firstHeight: firstStored = 1 } = api.status();
-  const limits = options.limitsOf(api);
+  const { lane, height, firstHeight: firstStored = 1 } = source.status();
   const kind = kindOf(request, form, to <= height);
   const isConsumer = kind === 'consumer';
   const freeSlot = feeds.take(kind, lane, limits);
@@ -150,12 +191,11 @@ async function serve(
   try {
     // Each reader of the backup holds a file of it in memory.
     if (isConsumer && from < firstStored) freeBackupSlot = feeds.take('range', lane, limits);
-    if (after) await options.indexOf(api).requireCursor(after);
-    // A feed of blocks waits for any height, as it was released.
-    else if (form !== BLOCK_FEED) await options.indexOf(api).requireNear(from);
+    await requireStart(range);
     const authorize = (): void => options.authorize(request);
-    await new Feed(api, reply, form, {
+    await new Feed(source, reply, form, {
       ...options,
+      sequencer,
       from,
       to,
       authorize,
@@ -169,7 +209,7 @@ async function serve(
     }).run();
   } catch (error) {
     const failure = failureFrom(error);
-    if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(api) };
+    if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(source) };
     throw new HttpError(failure);
   } finally {
     feeds.open -= 1;

@@ -71,7 +71,13 @@ export const BLOCK_FEED: FeedForm = {
   moved: movedLine,
 };
 
+export interface FeedSource extends Pick<SequencerApi, 'follow'> {
+  status(): Pick<SequencerStatus, 'lane' | 'height' | 'firstHeight'>;
+}
+
 export interface FeedOptions {
+  /** The source, if it is a running lane. */
+  sequencer: SequencerApi | undefined;
   from: Height;
   /** Ends after this height. Infinity: the feed is live. */
   to: Height;
@@ -118,7 +124,7 @@ export class Feed {
   #cutOffAt: Height | undefined;
 
   constructor(
-    private readonly api: SequencerApi,
+    private readonly api: FeedSource,
     private readonly reply: FastifyReply,
     private readonly form: FeedForm,
     private readonly options: FeedOptions,
@@ -129,14 +135,15 @@ export class Feed {
 
   /** Resolves at the end of the feed, of the reader or of the server. Rejects only before its first byte. */
   async run(): Promise<void> {
-    const { closing, draining, heartbeatMs } = this.options;
+    const { sequencer, closing, draining, heartbeatMs } = this.options;
     const stop = (): void => this.#over.abort();
     this.#response.once('close', stop);
     closing.addEventListener('abort', stop, { once: true });
     if (closing.aborted || this.reply.request.raw.socket.destroyed) stop();
     const unwatch =
       draining &&
-      onMoved(this.api, draining, (status) => {
+      sequencer &&
+      onMoved(sequencer, draining, (status) => {
         this.#moved = status;
         stop();
       });
@@ -254,23 +261,26 @@ export class Feed {
 
   #beat(): void {
     const { heartbeat } = this.form;
-    const { memory } = this.options;
+    const { memory, sequencer } = this.options;
     // A reader that took nothing for a whole interval must not keep memory that other consumers wait for.
     const isStalled = this.#blockedBeats !== undefined && ++this.#blockedBeats > 1;
     if (isStalled && this.#lease && memory?.blocks.hasWaiters(memory.lane)) return this.#drop();
     try {
       this.options.authorize();
       if (heartbeat === undefined || this.#isWriting || this.#response.writableNeedDrain) return;
-      const status = this.api.status();
-      const why = this.#next > status.height ? whyCutOff(status) : undefined;
-      if (why !== undefined && this.#cutOffAt === status.height)
-        throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
-      this.#cutOffAt = why === undefined ? undefined : status.height;
+      if (sequencer) this.#rejectIfCutOff(sequencer.status());
       this.#start();
       this.#response.write(heartbeat);
     } catch (error) {
       this.#fail(error);
     }
+  }
+
+  #rejectIfCutOff(status: SequencerStatus): void {
+    const why = this.#next > status.height ? whyCutOff(status) : undefined;
+    if (why !== undefined && this.#cutOffAt === status.height)
+      throw unavailable('STATE_NOT_READY', `${status.id} is behind`, why);
+    this.#cutOffAt = why === undefined ? undefined : status.height;
   }
 
   #fail(error: unknown): void {

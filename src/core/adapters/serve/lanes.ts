@@ -39,7 +39,10 @@ export function laneOf(directory: LaneDirectory) {
         code: 'LANE_REMOVED',
         message: `lane ${lane} is closed or removed`,
         why: 'seq lane rm closed the lane, so no sequencer runs it',
-        next: [stepLine(seq('lane ls')).text],
+        next: [
+          stepLine(seq('lane ls')).text,
+          `unless it was purged, GET /v1/lanes/${lane}/items?removed=true reads its items at a process that ran it`,
+        ],
         retryable: false,
       });
     // A fleet only holds the default lane: it can be read, and takes no items.

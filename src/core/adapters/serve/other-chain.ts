@@ -1,10 +1,13 @@
 // A caller that keeps an address does not see when a sequencer of another cluster or generation is started there. So it
 // may name its chain in `?chain=CLUSTER/LANE`.
 import type { FastifyRequest } from 'fastify';
-import type { SequencerApi } from '../../base/ports.js';
+import type { SequencerStatus } from '../../base/ports.js';
 import { HttpError } from '../../routing/envelope.js';
 
-export function refuseOtherChain(request: FastifyRequest, api: SequencerApi): void {
+export function refuseOtherChain(
+  request: FastifyRequest,
+  api: { status(): Pick<SequencerStatus, 'id' | 'cluster' | 'lane'> },
+): void {
   const wanted = (request.query as { chain?: unknown }).chain;
   if (wanted === undefined) return;
   const { id, cluster, lane } = api.status();

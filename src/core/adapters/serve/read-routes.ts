@@ -1,7 +1,7 @@
 // The HTTP routes for reading: one block, the confirmed head, and the status.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CommittedBlock, SequencerApi } from '../../base/ports.js';
-import { blockLine } from './feed.js';
+import { blockLine, type FeedSource } from './feed.js';
 import { failureFrom, HttpError, malformed, unavailable } from '../../routing/envelope.js';
 import { maxItemBytes, MAX_KEY_BYTES, type HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
@@ -89,7 +89,7 @@ function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf }: ReadRout
 }
 
 /** What a 404 says of the store: its head, and the height below its first block. */
-export function rangeFacts(api: SequencerApi): { head: number; floor: number } {
+export function rangeFacts(api: FeedSource): { head: number; floor: number } {
   const { height, firstHeight = 1 } = api.status();
   return { head: height, floor: firstHeight - 1 };
 }

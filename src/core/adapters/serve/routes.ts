@@ -53,6 +53,11 @@ const CHAIN = text('The expected CLUSTER/LANE. A sequencer of a different chain 
 const TO = height(
   'The last height to return. Without it, the response stays open and delivers new blocks as they are committed.',
 );
+const REMOVED: Schema = {
+  type: 'boolean',
+  description: 'If the lane was removed and not purged, read it from the store, up to its final height.',
+};
+const FEED_HEADERS = { 'seq-final-height': whole('The last height of a removed lane, if it is known.') };
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
   '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child process's result of each item." },
@@ -121,12 +126,14 @@ export const ROUTES: readonly Route[] = [
       '?from': height('The first height to return. The default is 1, unless `after` is given.'),
       '?after': text('The cursor of the last item that the consumer has received.'),
       '?to': TO,
+      '?removed': REMOVED,
       '?chain': CHAIN,
       'Last-Event-ID': text('The cursor of the last item received. It overrides `from` and `after`.'),
     },
     answers: {
       200: {
         description: 'One item per line. An empty line is a heartbeat. An error, if any, is the last line.',
+        headers: FEED_HEADERS,
         content: {
           ...lines('Item'),
           [JSON_TYPE]: {
@@ -192,9 +199,13 @@ export const ROUTES: readonly Route[] = [
     needs: 'read',
     kind: 'feed',
     summary: 'Read blocks in order',
-    parameters: { '?from!': height('The first height.'), '?to': TO },
+    parameters: { '?from!': height('The first height.'), '?to': TO, '?removed': REMOVED },
     answers: {
-      200: { description: 'One block per line. An error, if any, is the last line.', content: lines('Block') },
+      200: {
+        description: 'One block per line. An error, if any, is the last line.',
+        headers: FEED_HEADERS,
+        content: lines('Block'),
+      },
     },
     errors: [307, 421],
   },

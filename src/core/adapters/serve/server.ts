@@ -169,10 +169,11 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   };
   const maxConsumers = consumerLimit(bounds.connections, only === undefined);
   const requestConnections = Math.min(bounds.connections, REQUEST_CONNECTIONS);
-  const limitsOf = (api: SequencerApi): HttpLimits => ({
-    ...httpLimits(directory.maxBlockBytes(api.status().lane), maxConsumers),
+  const limitsFor = (maxBlockBytes: number): HttpLimits => ({
+    ...httpLimits(maxBlockBytes, maxConsumers),
     ...options.limits,
   });
+  const limitsOf = (api: SequencerApi): HttpLimits => limitsFor(directory.maxBlockBytes(api.status().lane));
   const metrics: ProcessMetrics = only ? new Metrics(only, shown) : new FleetMetrics(directory, shown);
   metrics.setFeedLimit(options.limits?.maxFeeds ?? maxConsumers);
   const closing = new AbortController();
@@ -223,6 +224,8 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     feedRoutes(app, {
       ...shared,
       ...consumers,
+      directory,
+      limitsFor,
       feeds,
       indexOf,
       pace,

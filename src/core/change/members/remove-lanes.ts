@@ -11,7 +11,14 @@ import { ANY_CHAIN, MARK_VERSION_STEP, PURGE_LEVEL } from '../../fleet/purge-mar
 import { awaitPurge } from './await-purge.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { sleep } from '../../nodes/pause.js';
-import { nextVersion, refuseNewerEntries, type LaneEntry, type LaneState, type Lanes } from '../../fleet/entries.js';
+import {
+  nextVersion,
+  refuseNewerEntries,
+  type FinalBlock,
+  type LaneEntry,
+  type LaneState,
+  type Lanes,
+} from '../../fleet/entries.js';
 import { keepRegistry } from '../../fleet/keep-registry.js';
 import type { AwaitedChange } from '../operate/operator-change.js';
 import { namesText } from '../../base/names-text.js';
@@ -77,14 +84,15 @@ export async function removeLanes(options: RemoveLanesOptions): Promise<RemoveLa
   await inTurns(plan.lanes, AT_ONCE, async (lane) => {
     lane.height = Math.max(lane.height, heightOf(await findLane(options, lane.name)));
   });
-  const left = await inTurns(names, AT_ONCE, (name) =>
+  const retired = await inTurns(names, AT_ONCE, (name) =>
     retireLane(options, name, { wasRemoved: lanes.get(name)!.state === 'removed' }),
   );
   const marks = new Map(purge ? probes.map((found) => [found.lane, chainOf(found, options.cluster)]) : []);
-  const changed = await setState(options, 'removed', marks);
+  const finalBlocks = new Map(names.map((name, at) => [name, retired[at]!.finalBlock]));
+  const changed = await setState(options, 'removed', marks, finalBlocks);
   const outcome = purge ? 'purged' : 'removed';
   const change = { what: 'lane rm', before: `${names.length} lanes`, after: namesText(names), outcome };
-  const warnings = [...new Set(left.flat()), ...(await auditChange(options, change))];
+  const warnings = [...new Set(retired.flatMap((one) => one.warnings)), ...(await auditChange(options, change))];
   const done = { plan, removed: [...names], changed, warnings };
   if (!purge) return done;
   options.step('waiting for the stores to delete the lanes');
@@ -127,6 +135,7 @@ async function setState(
   options: RemoveLanesOptions,
   state: 'closed' | 'removed',
   marks: ReadonlyMap<string, string> = new Map(),
+  finalBlocks: ReadonlyMap<string, FinalBlock | undefined> = new Map(),
 ): Promise<boolean> {
   const { names, random, operator, clock, command } = options;
   const { registry } = await keepRegistry(options, new Map(), { part: 'named', names }, { isUrgent: true });
@@ -139,7 +148,9 @@ async function setState(
     if (state === 'closed') return [entry];
     // This entry outranks the mark of a concurrent purge, and must not erase it.
     const purge = marks.get(name) ?? registry.highest.get(name)?.purge;
-    return [purge ? { ...entry, purge, version: entry.version + MARK_VERSION_STEP } : entry];
+    if (purge) return [{ ...entry, purge, version: entry.version + MARK_VERSION_STEP }];
+    const finalBlock = finalBlocks.get(name) ?? registry.highest.get(name)?.finalBlock;
+    return [{ ...entry, ...(finalBlock && { finalBlock }) }];
   });
   if (entries.length > 0) await changeLanes(options, registry, entries, [command]);
   return entries.length > 0;

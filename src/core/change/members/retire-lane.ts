@@ -4,16 +4,25 @@
 import type { GivenStep } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
+import type { FinalBlock } from '../../fleet/entries.js';
 import { clusterNamed, clusterIdOf, isRetired, REMOVED } from '../../format/generation.js';
 import { memberOf } from '../../protocol/configuration.js';
 import { describeReply } from '../../protocol/describe.js';
 import type { NodeCall } from '../../protocol/types.js';
-import { findLane, type AskedNode, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
+import { findLane, memberViews, type AskedNode, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 
 type Options = LaneAccess & { cluster: string; command: GivenStep };
 
-/** Returns what is left, as warnings. Throws PARTIAL unless q members gave the lane up: it could be led again. */
-export async function retireLane(options: Options, lane: string, { wasRemoved = false } = {}): Promise<string[]> {
+export interface RetiredLane {
+  /** What is left on the nodes. */
+  warnings: string[];
+  finalBlock: FinalBlock | undefined;
+}
+
+const HASH_PREFIX_CHARACTERS = 16;
+
+/** Throws PARTIAL unless q members gave the lane up: it could be led again. */
+export async function retireLane(options: Options, lane: string, { wasRemoved = false } = {}): Promise<RetiredLane> {
   const found = await findLane(options, lane);
   const { members } = found;
   const whyNot = await Promise.all(members.map((member) => retire(options, found, member)));
@@ -30,6 +39,7 @@ export async function retireLane(options: Options, lane: string, { wasRemoved = 
       retryable: true,
     });
   }
+  const finalBlock = finalBlockOf(found, await findLane(options, lane));
   const left = await Promise.all(
     members.map(async (member, at) => {
       const why = whyNot[at] ?? (await callOn(options, lane, member, { script: 'forget_lane' }));
@@ -39,7 +49,26 @@ export async function retireLane(options: Options, lane: string, { wasRemoved = 
   const unseen =
     `no node had any data of lane ${lane}; if the lane uses other Redis servers, it was not removed ` +
     'from those servers';
-  return [...left.flat(), ...(found.cluster === '' && !wasRemoved ? [unseen] : [])];
+  return { warnings: [...left.flat(), ...(found.cluster === '' && !wasRemoved ? [unseen] : [])], finalBlock };
+}
+
+/**
+ * Every committed block is on a member of any quorum, and a retired member accepts no further block. So the highest head
+ * of a retired quorum is final, if those members were admitted before and a concurrent removal has not emptied them.
+ */
+export function finalBlockOf(before: FoundLane, after: FoundLane): FinalBlock | undefined {
+  const admitted = memberViews(before).filter(
+    (view) => view.admission === 'admitted' && view.cluster === before.cluster,
+  );
+  const frozen = memberViews(after).filter(
+    (view) =>
+      isRetired(view) &&
+      view.headHash !== '' &&
+      admitted.some(({ node, incarnation }) => node === view.node && incarnation === view.incarnation),
+  );
+  const [highest] = frozen.sort((a, b) => b.head - a.head || b.headEpoch - a.headEpoch);
+  if (highest === undefined || frozen.length < quorumOf(before.members.length)) return undefined;
+  return { height: highest.head, hashPrefix: highest.headHash.slice(0, HASH_PREFIX_CHARACTERS) };
 }
 
 /** Why this member may still vote in the lane. Undefined when it cannot. */

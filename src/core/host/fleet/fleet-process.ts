@@ -128,6 +128,7 @@ export class FleetProcess {
 
   /** For the sequencer of this lane. */
   share(lane: string): Schedule {
+    const laneAt = (url: string): string => `${url.replace(/\/+$/, '')}/lanes/${lane}`;
     return {
       beat: this.beats.next(),
       restBeat: this.restBeats.next(),
@@ -135,8 +136,9 @@ export class FleetProcess {
       turnMs: (views) => this.waitMs(this.known.turns(lane, views)),
       urlOf: (id) => {
         const url = lane !== DEFAULT_LANE && this.known.member(id)?.runs(lane) ? this.urlOf(id) : undefined;
-        return url && `${url.replace(/\/+$/, '')}/lanes/${lane}`;
+        return url && laneAt(url);
       },
+      fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urls.map(laneAt)),
       ...this.shared,
     };
   }

@@ -37,6 +37,10 @@ export class KnownProcesses {
     return this.members.find((one) => one.id === id);
   }
 
+  get urls(): string[] {
+    return this.members.flatMap(({ record }) => record.url || []);
+  }
+
   isGone(id: string): boolean {
     return this.gone.has(id);
   }

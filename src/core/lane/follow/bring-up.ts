@@ -5,6 +5,7 @@ import type { PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { EmitEvent, HistorySkipCause } from '../../base/events.js';
 import type { ChainStore, Clock, CommittedBlock, Producer } from '../../base/ports.js';
+import type { Schedule } from '../../base/schedule.js';
 import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
 import { feedOf } from '../../format/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
@@ -24,6 +25,7 @@ const NO_SPACE = 'the blocks that this store needs may not fit on its disk; free
 export interface BringUpOptions {
   id: string;
   clock: Clock;
+  schedule?: Pick<Schedule, 'fleetUrls'>;
   diskBudget?: DiskBudget | undefined;
   store: ChainStore;
   producer: Producer;
@@ -48,6 +50,7 @@ export interface Taker {
 interface Sources {
   target: NodeView;
   others: string[];
+  formerPeers: string[];
 }
 
 /** The lowest block that a producer needs. */
@@ -130,7 +133,7 @@ export class BringUp {
     }
   }
 
-  private fetch({ target, others }: Sources, mayBeginAnew: boolean): Promise<void> {
+  private fetch({ target, others, formerPeers }: Sources, mayBeginAnew: boolean): Promise<void> {
     const { clock, store, emit, backup, peerPort, catchUp = catchUpFromPeers } = this.options;
     // A recovery from a trimmed store puts the floor below every store. Then a node's head proves the blocks.
     const to =
@@ -142,6 +145,7 @@ export class BringUp {
       head: () => store.head(),
       to,
       peers: others,
+      formerPeers,
       backup,
       anew: mayBeginAnew ? this.anew() : undefined,
       peerPort,
@@ -161,13 +165,15 @@ export class BringUp {
 
   /** The node with the lowest floor, and the peers that have reached it. Undefined: no node is ahead of the store. */
   private sourcesIn(seen: ProbeResult): Sources | undefined {
-    const { store, url, peers } = this.options;
+    const { store, url, peers, schedule } = this.options;
     const views = admittedViews(seen).filter((view) => view.head > store.head().height);
     const target = views.sort((a, b) => a.floor - b.floor)[0];
     if (!target) return undefined;
     const shown = views.flatMap((view) => view.sequencers.filter((one) => one.height >= target.floor).map(feedOf));
     const known = new Set([...peers, ...shown, ...(this.history?.peers ?? [])]);
-    return { target, others: [...known].filter((one) => one !== '' && one !== url) };
+    const running = new Set([url, ...known, ...views.flatMap((view) => view.sequencers.map(feedOf))]);
+    const formerPeers = schedule?.fleetUrls?.().filter((one) => !running.has(one)) ?? [];
+    return { target, formerPeers, others: [...known].filter((one) => one !== '' && one !== url) };
   }
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */

@@ -3,7 +3,7 @@
 // stay. A store that may begin anew begins no higher than a source's de-duplication window, so that it remembers the
 // same keys.
 import { advice } from '../../base/steps.js';
-import type { PeerPort } from '../../base/peer-port.js';
+import { PeerLacksLane, type PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { HistorySkipCause } from '../../base/events.js';
 import type { CommittedBlock } from '../../base/ports.js';
@@ -28,6 +28,8 @@ export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
   to: { height: Height; hash: Hash };
   /** Base URLs, best first. */
   peers: readonly string[];
+  /** Processes that do not run the lane, and may have run it earlier. They are asked last. */
+  formerPeers?: readonly string[];
   backup?: BackedBlocks | undefined;
   /** Absent: the store must continue from its head. */
   anew?: BeginAnew | undefined;
@@ -57,7 +59,7 @@ export function startsFromSnapshot(needed: Height): boolean {
 
 interface CatchUpCopy extends BlockCopy {
   /** Its lowest block, and the lowest one of its de-duplication window. */
-  begins(): Promise<{ stored: Height; needed: Height }>;
+  begins?(): Promise<{ stored: Height; needed: Height }>;
 }
 
 /** The blocks that lead to the nodes' hash do not continue the store, so no other source can help. */
@@ -83,7 +85,7 @@ class CatchUp {
   private fallbackStart: Height | undefined;
 
   constructor(private readonly options: CatchUpOptions) {
-    this.copies = copiesOf(options);
+    this.copies = [...copiesOf(options), ...formerCopiesOf(options)];
     this.source = new BlockSource(this.copies, options);
     this.history = options.anew?.history;
   }
@@ -179,6 +181,7 @@ class CatchUp {
     const height = head().height + 1;
     const faults: CopyFault[] = [];
     for (const copy of this.copies) {
+      if (copy.begins === undefined) continue;
       try {
         return Math.min((await copy.begins())[takes], anew?.needed ?? 1, to.height);
       } catch (error) {
@@ -186,6 +189,7 @@ class CatchUp {
         faults.push({ copy, height, kind: 'failed', error: error as Error });
       }
     }
+    if (faults.length === 0) return 1;
     throw notSupplied(this.options, new BlockUnavailable(height, faults));
   }
 }
@@ -204,6 +208,20 @@ function copiesOf({ peers, backup, peerPort, signal }: CatchUpOptions): CatchUpC
     return { stored: keysFrom, needed: keysFrom };
   };
   return [...copies, { ...backupCopy(backup), begins }];
+}
+
+function formerCopiesOf({ formerPeers = [], peerPort, signal }: CatchUpOptions): CatchUpCopy[] {
+  return formerPeers.map((url) => ({
+    name: url,
+    async *read(from, to) {
+      try {
+        yield* peerPort.blocks(url, from, to, signal);
+      } catch (error) {
+        // Most processes never ran the lane, so this is no failure to wait for.
+        if (!(error instanceof PeerLacksLane)) throw error;
+      }
+    },
+  }));
 }
 
 function notSupplied({ head, to, peers }: CatchUpOptions, { faults, trimmed }: BlockUnavailable): SeqError {

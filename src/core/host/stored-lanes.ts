@@ -1,0 +1,74 @@
+// Reads the lanes that a host's store holds and that the host does not run (docs/HTTP.md, "Removed lanes"). The
+// registry is read from a quorum for each reader, because the store may not have learned of a purge yet.
+import { DEFAULT_LANE } from '../base/default-lane.js';
+import { SeqError } from '../base/errors.js';
+import type { CommittedBlock, NodePort } from '../base/ports.js';
+import type { FolderAtHand, StoreAtHand } from '../change/recovery/read-store.js';
+import { isLaneName } from '../fleet/entries.js';
+import { readRegistry, type Registry } from '../fleet/registry.js';
+import { clusterIdOf } from '../format/generation.js';
+import { findLane, openFound } from '../nodes/find-lane.js';
+import { parseConfiguration } from '../protocol/configuration.js';
+import type { Height } from '../protocol/types.js';
+import type { StoredLane } from './directory.js';
+import type { HostPorts } from './ports.js';
+
+type Ports = Pick<HostPorts, 'clock' | 'cluster' | 'removals' | 'roster'>;
+
+export class StoredLanes {
+  /** Opening the folder reads every lane, and `chainOf` always sees the current state. */
+  private folder: FolderAtHand | undefined;
+
+  constructor(
+    private readonly ports: Ports,
+    private readonly members: () => readonly NodePort[],
+  ) {}
+
+  /** Undefined if the store has no such chain, or the lane may be purged. Throws if the registry cannot be read. */
+  async open(lane: string): Promise<StoredLane | undefined> {
+    if (this.chainOf(lane) === undefined) return undefined;
+    const registry = lane === DEFAULT_LANE ? undefined : await this.lookUp(lane);
+    const newest = registry?.highest.get(lane);
+    const chain = this.chainOf(lane);
+    if (chain === undefined || newest?.purge !== undefined || newest?.state === 'newer') return undefined;
+    return {
+      lane,
+      cluster: chain.cluster,
+      entry: registry?.lanes.get(lane),
+      firstHeight: chain.first?.() ?? 1,
+      height: chain.head().height,
+      maxBlockBytes: (parseConfiguration(chain.config ?? '')?.settings ?? this.ports.cluster.agreed).maxBlockBytes,
+      read: (from) => this.read(lane, chain, from),
+    };
+  }
+
+  private chainOf(lane: string): StoreAtHand | undefined {
+    if (lane !== DEFAULT_LANE && !isLaneName(lane)) return undefined;
+    const chain = (this.folder ??= this.ports.roster?.folder())?.chainOf(lane);
+    return chain && clusterIdOf(chain.cluster) === clusterIdOf(this.ports.cluster.identity.cluster) ? chain : undefined;
+  }
+
+  /** The registry is on the members of the default lane, which a host with `--lane` has not opened. */
+  private async lookUp(lane: string): Promise<Registry> {
+    const { cluster, clock } = this.ports;
+    const read = (nodes: readonly NodePort[]): Promise<Registry> =>
+      readRegistry({ nodes, limitMs: cluster.limitMs, clock }, { part: 'named', names: [lane] });
+    if (cluster.identity.lane === DEFAULT_LANE) return read(this.members());
+    const nodes = await openFound(cluster, await findLane({ ...cluster, clock }, DEFAULT_LANE));
+    return read(nodes).finally(() => Promise.all(nodes.map((node) => node.close())));
+  }
+
+  private *read(lane: string, chain: StoreAtHand, from: Height): Generator<CommittedBlock> {
+    this.rejectIfPurged(lane);
+    for (const block of chain.range(from)) {
+      yield block;
+      this.rejectIfPurged(lane);
+    }
+  }
+
+  private rejectIfPurged(lane: string): void {
+    if (this.ports.removals?.tombstones.get(lane)?.purge === undefined) return;
+    const why = 'seq lane rm --purge deletes the blocks of a lane';
+    throw new SeqError({ code: 'LANE_REMOVED', message: `lane ${lane} was purged`, why, changed: 'nothing', next: [] });
+  }
+}
