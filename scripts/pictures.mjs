@@ -219,13 +219,6 @@ const picture = async (name, options) => {
 };
 const healthy = () => seq('wait', '--for', 'healthy', '--timeout', '1m');
 
-/** A second lane on the same nodes, for the tabs of `watch`. */
-function startLane(lane) {
-  const args = ['run', '--context', 'lab', '--lane', lane, '--id', 'seq-c', '--store', join(home, lane), '--bootstrap'];
-  children.push(spawn(process.execPath, [program, ...args], { env: environment, cwd: home, stdio: 'ignore' }));
-  seq('wait', '--lane', lane, '--for', 'leader', '--timeout', '1m');
-}
-
 /** Submits a load that rises and falls, so that the sparklines have a shape. Returns the function that ends it. */
 function startLoad() {
   const child = spawn(process.execPath, [program, 'submit', '-'], {
@@ -282,19 +275,6 @@ async function takeLab() {
   await picture('watch-silent', { ...watch, shows: /r3 +DOWN[\s\S]*r3 is unreachable[\s\S]*next: seq lab unpause r3/ });
   clearTimeout(pauseLater);
   seq('lab', 'unpause', 'r3');
-  healthy();
-  await picture('watch-history', {
-    ...watch,
-    press: ['h'],
-    shows: [rated, /commit latency {2}now [\s\S]*lag[\s\S]*ago/],
-  });
-
-  // This comes last: a lane that nobody leads any more would decide the verdict of the other pictures.
-  startLane('orders');
-  const stopLargeLoad = startLoad();
-  const lanes = { columns: 140, rows: 40, line: 'seq watch --lane ,orders' };
-  await picture('watch-large', { ...lanes, shows: /orders {2}OK[\s\S]*receipt .*[▁-█]{8}[\s\S]*next: nothing to do/ });
-  stopLargeLoad();
   for (const child of children.splice(0)) child.kill('SIGTERM');
   seq('lab', 'down');
 }

@@ -31,7 +31,7 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['integration/disk-runbooks', runbook(diskPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)))],
   ['integration/purge-runbook', script('docs/PURGE.md', 'Erase the remaining bytes')],
   ['long/fleet-pages', runbook([fleetPage])],
-  ['cli/production-checklist', script('docs/PRODUCTION.md')],
+  ['cli/production-checklist', script('docs/OPERATING.md', 'Test the cluster')],
   ['terminal/transcripts', transcript('README.md')],
   ['terminal/transcripts', transcript('docs/TUTORIAL.md')],
   ['long/tutorial', script('docs/TUTORIAL.md')],
@@ -46,7 +46,7 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
       'Move a sequencer to another host',
     ),
   ],
-  ['long/deploying', script('docs/ROTATION.md', 'The password of the nodes')],
+  ['long/deploying', script('docs/SECURITY.md', 'The password of the nodes')],
 ];
 
 /** The commands that are only checked for valid names and flags. */

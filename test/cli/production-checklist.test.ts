@@ -1,14 +1,12 @@
-// The commands under "Test the cluster" in docs/PRODUCTION.md, run in their order against a healthy lab.
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+// The commands under "Test the cluster" in docs/OPERATING.md, run in their order against a healthy lab.
 import { afterAll, expect, test } from 'vitest';
-import { newHome, root, runSeq } from '../support/spawn-seq.js';
+import { blockWith } from '../support/guide-blocks.js';
+import { newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
 afterAll(() => runSeq(home, ['lab', 'down']), 120_000);
 
-const page = readFileSync(join(root, 'docs/PRODUCTION.md'), 'utf8');
-const commands = [...page.matchAll(/^seq (.+?)(?: +#.*)?$/gm)].map(([, words]) => words!);
+const commands = blockWith('docs/OPERATING.md', 'seq stepdown').commands.map(({ text }) => text.replace(/^seq /, ''));
 
 test('production checklist: every command succeeds, and the leader changes', async () => {
   const seq = async (words: string) => {

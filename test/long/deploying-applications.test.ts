@@ -1,4 +1,4 @@
-// docs/APPLICATIONS.md and APPLICATION-UPGRADES.md on real clusters: their programs are deployed as they say.
+// docs/APPLICATIONS.md on real clusters: its programs are deployed as it says.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -9,9 +9,7 @@ import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { STANDSTILL_MS } from '../support/patience.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
 
-const page = ['APPLICATIONS.md', 'APPLICATION-UPGRADES.md']
-  .map((file) => readFileSync(join(root, 'docs', file), 'utf8'))
-  .join('\n');
+const page = readFileSync(join(root, 'docs/APPLICATIONS.md'), 'utf8');
 const [STORE, FIRST, SECOND, FORMAT] = [...page.matchAll(/```js\n(.*?)```/gs)].map(([, code]) => code!) as string[];
 const PYTHON_STORE = /```python\n(from seqapp.*?)```/s.exec(page)![1]!;
 const [LOAD, SAVE] = FORMAT!.split('\n') as string[];

@@ -1,4 +1,4 @@
-// docs/DEBIAN.md and ROTATION.md, as an operator runs them: the lines are read from the pages and run on hosts of
+// docs/DEBIAN.md and SECURITY.md, as an operator runs them: the lines are read from the pages and run on hosts of
 // their own, with TLS. What came out is asked from outside.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ interface Block {
 
 /** The blocks of a section, in order, each with the host that it is for. */
 function blocksOf(title: string): Block[] {
-  const page = ['DEBIAN.md', 'ROTATION.md'].flatMap((file) =>
+  const page = ['DEBIAN.md', 'SECURITY.md'].flatMap((file) =>
     readFileSync(join(root, 'docs', file), 'utf8').split(/^##+ /m),
   );
   const section = page.find((one) => one.startsWith(`${title}\n`))!;
@@ -40,7 +40,7 @@ const home = newHome();
 const local = { ...environment(home), ...PATIENT };
 const bare = 'From a bare Debian host to a member of a TLS cluster';
 
-describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and ROTATION.md', () => {
+describe.skipIf(!mayDeploy)('the runbooks of DEBIAN.md and SECURITY.md', () => {
   let hosts: DebianHosts;
   const files = join(home, 'seq-files');
   const secret = (name: string) => readFileSync(join(files, name), 'utf8').trim();

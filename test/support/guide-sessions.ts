@@ -31,7 +31,7 @@ export function commandsOf({ page, block, skip }: BlockStep): Command[] {
 /** The files that the guides ask their reader to have. */
 export const FILES = {
   'store.mjs': blockWith('docs/APPLICATIONS.md', "from 'seqctl/app'").body,
-  'sum.mjs': `import { serve } from 'seqctl/app';\n${blockWith('docs/APPLICATION-UPGRADES.md', "version: '1'").body}`,
+  'sum.mjs': `import { serve } from 'seqctl/app';\n${blockWith('docs/APPLICATIONS.md', 'apply: (state').body}`,
   'report.sh': '#!/bin/sh\necho "report under fence $SEQUENCER_FENCE"\n',
   'lanes.txt': 'tile-1\ntile-2\n',
   token: 'a-token-that-only-this-test-uses\n',
@@ -98,7 +98,7 @@ export const SESSIONS: Session[] = [
       'seq lab up --lanes 4 --sequencers 2 && seq context use lab',
       wait('healthy', "--lanes 'tile-*'"),
       { page: 'docs/LANES.md', block: '$ seq status' },
-      { page: 'docs/LANES-REFERENCE.md', block: 'seq lane ls' },
+      { page: 'docs/LANES.md', block: 'seq lane ls' },
       'seq stream export --lane tile-0001 --file saved.bundle',
       {
         page: 'docs/WATCH.md',
@@ -106,7 +106,7 @@ export const SESSIONS: Session[] = [
         replace: { 'orders,payments': 'tile-0001,tile-0002', FILE: 'saved.bundle' },
       },
       {
-        page: 'docs/LANES-REFERENCE.md',
+        page: 'docs/LANES.md',
         block: 'seq node replace',
         replace: { '10.0.0.9:6379': '$R1', '10.0.0.4:6379': '$R2' },
       },
@@ -163,7 +163,7 @@ export const SESSIONS: Session[] = [
       heightOfLastItem('--lane book'),
       `${STOP_JOBS} && seq backup create backup --store b`,
       {
-        page: 'docs/APPLICATION-UPGRADES.md',
+        page: 'docs/APPLICATIONS.md',
         block: 'seq replay',
         replace: {
           ...BACKUP,

@@ -61,7 +61,7 @@ export const fleetPage = allPages.find(({ title }) => title === 'Add and remove 
 export const diskPages = [
   ...allPages.filter(({ text }) => text.includes('seq backup ') || text.includes('FORKED\n')),
   pageOf(ofRecovery.get('A quorum is gone for good')!),
-  ...['DRILLS.md', 'PURGE.md'].flatMap(sectionsOf).map(pageOf),
+  ...['RESTORE.md', 'PURGE.md'].flatMap(sectionsOf).map(pageOf),
 ];
 
 const home = newHome();

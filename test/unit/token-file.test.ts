@@ -132,7 +132,7 @@ test("token file: the manual's steps, on files without a final newline → both 
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const files = { token: 'token-of-old', 'token.old': 'token-of-old', 'token.new': 'token-of-new' };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  const section = readFileSync(new URL('../../docs/ROTATION.md', import.meta.url), 'utf8').split('## The token')[1]!;
+  const section = readFileSync(new URL('../../docs/SECURITY.md', import.meta.url), 'utf8').split('## The token')[1]!;
   const after = [...section.matchAll(/```sh\n([^`]*)```/g)].map(([, script]) => {
     spawnSync('sh', ['-ec', script!.replaceAll('/etc/seq/', '')], { cwd: folder });
     return new TokenFile(join(folder, 'token')).current().map(({ token }) => token.slice(-3));
