@@ -87,21 +87,16 @@ async function until(what, holds) {
 }
 
 /**
- * Types a line into a new terminal, presses the keys, and reads the screen once `shows` is true. The typed line stays
+ * Types a line into a new terminal, and reads the screen once `shows` is true. The typed line stays
  * in the picture unless the program uses the whole screen.
  */
-async function take({ columns, rows, line, press = [], shows }) {
+async function take({ columns, rows, line, shows }) {
   openTerminal(columns, rows);
   try {
     await until('a prompt', (text) => text.trimEnd().endsWith('$'));
     tmux('send-keys', '-t', 'w', '-l', line);
     keys('Enter');
-    const [first, ...later] = Array.isArray(shows) ? shows : [shows];
-    await until(line, (text) => first.test(text));
-    for (const [index, key] of press.entries()) {
-      keys(key);
-      await until(`${line}, key ${key}`, (text) => (later[index] ?? first).test(text));
-    }
+    await until(line, (text) => shows.test(text));
     // The prompt that follows an answer is not part of the picture.
     const lines = screen('-e');
     while (lines.length > 1 && /^\s*\$?\s*$/.test(plain(lines.at(-1)))) lines.pop();
