@@ -1,5 +1,6 @@
 // A time limit that doubles when it was missed, so that a slow line locks nobody out. It is back at its least value as
 // soon as the line is quick again.
+import { endpointOf } from './http-request.js';
 
 const MOST_STRETCH = 4;
 
@@ -28,7 +29,8 @@ export class GrowingLimit {
 export function limitsByOrigin(leastMs: number): (url: string) => GrowingLimit {
   const limits = new Map<string, GrowingLimit>();
   return (url) => {
-    const origin = URL.canParse(url) ? new URL(url).origin : url;
+    const endpoint = endpointOf(url);
+    const origin = typeof endpoint === 'string' ? url : endpoint.origin;
     if (!limits.has(origin)) limits.set(origin, new GrowingLimit(leastMs));
     return limits.get(origin)!;
   };
