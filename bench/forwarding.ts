@@ -13,17 +13,18 @@ import { exactCpuMs } from './support/process.js';
 import { SEQ } from './support/program.js';
 
 const CALLERS = 8;
-const ROUND_MS = 1000;
-const WARM_UP_ROUNDS = 2;
+/** Rounds are counted in requests, so that the JIT compiler has warmed up on a slow machine too. */
+const ROUND_REQUESTS = { keyed: 1500, keyless: 250 };
+const WARM_UP_ROUNDS = 3;
 
 async function compare(on: Measuring, { urls, pids }: Build, agents: Agents, kind: 'keyed' | 'keyless'): Promise<void> {
   const cpuMs = (): number => pids.reduce((sum, pid) => sum + exactCpuMs(pid), 0);
   const measureRequestMs = async (url: string): Promise<number> => {
     const beforeMs = cpuMs();
-    const endAt = performance.now() + ROUND_MS;
     let requests = 0;
     const call = async (): Promise<void> => {
-      for (; performance.now() < endAt; requests++) {
+      while (requests < ROUND_REQUESTS[kind]) {
+        requests += 1;
         const headers = kind === 'keyed' ? { 'idempotency-key': nextKey() } : undefined;
         const answer = await sendToRoute('submit', { url, agents, headers, body: DATA, timeoutMs: 30_000 });
         if (answer.outcome !== 'answered') throw new Error(answer.why);

@@ -99,7 +99,7 @@ async function openLoop(on: Measuring, times: number, { urls, leaderPid }: Build
 }
 
 async function submitThroughFailover(on: Measuring, { urls, home, pids, command }: Build): Promise<void> {
-  const count = Number(process.env['BENCH_ITEMS'] ?? on.pick(50_000, 3000));
+  const count = Number(process.env['BENCH_ITEMS'] ?? on.pick(50_000, 12_000));
   const lines = Array.from({ length: count }, (_, at) => `item ${at}`);
   writeFileSync(join(home, 'items'), `${lines.join('\n')}\n`);
   const startedAt = performance.now();
