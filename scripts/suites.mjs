@@ -58,6 +58,7 @@ export const LONG = {
   'test/integration/repair-once.test.ts': SEARCH,
   'test/integration/newer-formats.test.ts': COMMANDS,
   'test/released/journal.test.ts': COMMANDS,
+  'test/released/metadata.test.ts': COMMANDS,
   'test/released/mixed.test.ts': LEASES,
   'test/released/surface.test.ts': COMMANDS,
   'test/cli/alerts.test.ts': COMMANDS,
