@@ -285,7 +285,11 @@ function nothingToDecide(scene: Scene): Impossible | null {
   if (emptyChain !== undefined || (cluster !== '' && !empty)) return null;
   // A sequencer that runs with blocks, or cannot be asked, may hold the chain.
   if (seen.some(({ view }) => view.sequencers.some(({ height }) => height > 0))) return null;
-  return impossible('NOT_INITIALISED', 'every node that responded is empty, and no store that was read holds a chain');
+  const unread = stores.flatMap(({ id, chain, why }) => (chain === null ? [`; ${id}: ${why}`] : [])).join('');
+  return impossible(
+    'NOT_INITIALISED',
+    `every node that responded is empty, and no store that was read holds a chain${unread}`,
+  );
 }
 
 function fromGenesis({ emptyChain }: Scene): Start | null {
