@@ -3,25 +3,10 @@
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { masked } from '../../core/base/redact.js';
+import { tryParseDuration, tryParseTime } from '../../core/base/time-text.js';
 import { SIZE_UNITS } from '../../core/base/units.js';
 
 export { formatDuration, formatSize } from '../../core/base/units.js';
-
-const DAY_MS = 86_400_000;
-/** The units of Prometheus, where a year has 365 days. */
-const DURATION_UNITS: Record<string, number> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: DAY_MS,
-  w: 7 * DAY_MS,
-  y: 365 * DAY_MS,
-};
-
-/** RFC 3339, and the forms that PostgreSQL, GNU date, git, journalctl and Go print. */
-const TIME =
-  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d+)?)?) ?(?:Z|UTC|GMT|([+-]\d\d):?(\d\d)?(?: [A-Z]{3,5})?)$/;
 
 /** A value that cannot be parsed: 64 on the command line, 78 in a file. `meant`: what it may stand for. */
 export function badValue(
@@ -46,12 +31,10 @@ export function badValue(
   });
 }
 
-/** `2026-03-01T12:00:00Z` → ms since 1970. Without a zone the same text would mean another moment on each host. */
+/** `2026-03-01T12:00:00Z` → ms since 1970. */
 export function parseTime(text: string, what: string): number {
-  const [, day, clock = '', hours = '+00', minutes = '00'] = TIME.exec(text.toUpperCase()) ?? [];
-  const ms = Date.parse(`${day}T${clock.replace(',', '.')}${hours}:${minutes}`);
-  // Date.parse takes the 30th of February for a day in March.
-  if (day !== undefined && !Number.isNaN(ms) && new Date(day).toISOString().startsWith(day)) return ms;
+  const ms = tryParseTime(text);
+  if (ms !== undefined) return ms;
   throw badValue(what, text, 'a time with a zone, like 2026-03-01T12:00:00Z or 2026-03-01T13:00:00+01:00');
 }
 
@@ -59,19 +42,9 @@ export function parseTime(text: string, what: string): number {
 export function parseDuration(text: string, what = 'duration'): number {
   const wanted = 'a duration like 500ms, 2s or 1h30m (a bare number has no unit)';
   if (text === '0') return 0;
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h|d|w|y)/gy)];
-  const read = parts.map((part) => part[0]).join('');
-  const meant = /^\d+(\.\d+)?$/.test(text) ? [`${text}s`] : [];
-  if (parts.length === 0 || read !== text) throw badValue(what, text, wanted, EXIT.usage, meant);
-  const units = parts.map((part) => part[2] as string);
-  const descending = units.every(
-    (unit, at) => at === 0 || (DURATION_UNITS[unit] ?? 0) < (DURATION_UNITS[units[at - 1] as string] ?? 0),
-  );
-  const ms = Math.round(
-    parts.reduce((sum, part) => sum + Number(part[1]) * (DURATION_UNITS[part[2] as string] ?? 0), 0),
-  );
-  if (!descending || !Number.isSafeInteger(ms)) throw badValue(what, text, wanted);
-  return ms;
+  const ms = tryParseDuration(text);
+  if (ms !== undefined) return ms;
+  throw badValue(what, text, wanted, EXIT.usage, /^\d+(\.\d+)?$/.test(text) ? [`${text}s`] : []);
 }
 
 /**

@@ -1,17 +1,19 @@
 import { Flags } from '@oclif/core';
 import { advice } from '../../core/base/steps.js';
 import type { SeqError } from '../../core/base/errors.js';
+import type { CommittedBlock } from '../../core/base/ports.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { BUNDLE_FLAG, heightFlag, positiveFlag } from '../../cli/support/flags.js';
 import type { Result } from '../../cli/present/result.js';
+import { parseTimeWindow } from '../../cli/support/time-window.js';
 import { parseCount } from '../../cli/support/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { nodesAfterRecovery } from '../../core/read/tail-recovered.js';
 import { TailWriter } from '../../cli/stream/tail-writer.js';
 import { parseCursor } from '../../core/format/cursor.js';
-import { tailBlocks, tailFromCursor, type TailOptions } from '../../core/read/tail.js';
+import { tailBlocks, tailFromCursor, tailSince, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
 export default class StreamTail extends SeqCommand {
@@ -27,6 +29,9 @@ export default class StreamTail extends SeqCommand {
       'item.',
     'In JSON each item has a `cursor`. --after continues after that item, and exits with 76 ' +
       "(CURSOR_LOST) if a cluster recovery has discarded that item's block.",
+    '--since and --until select blocks by their timestamps, and include both ends. A --since before the available ' +
+      'history exits with 66 (BLOCK_TRIMMED), and names the earliest time. With --follow, an --until in the future ' +
+      'ends the command at the first later block.',
     'There is no --timeout unless you give one, because the output may be piped into a pager. Each single read still ' +
       'has a time limit.',
   ].join('\n');
@@ -34,12 +39,18 @@ export default class StreamTail extends SeqCommand {
     '<%= config.bin %> stream tail -c lab --follow',
     '<%= config.bin %> stream tail --items --from 1 -o plain',
     '<%= config.bin %> stream tail --raw --from 1 --to 100 > items.txt',
+    '<%= config.bin %> stream tail --items --since 2h --until 1h',
   ];
   static override deadline = false;
   static override flags = {
     ...BUNDLE_FLAG,
     from: Flags.string({ helpValue: 'HEIGHT|floor|head', default: 'floor', description: 'where to start' }),
     after: Flags.string({ helpValue: 'CURSOR', description: 'start after the item with this cursor' }),
+    since: Flags.string({
+      helpValue: 'AGE|TIME',
+      description: 'start at this age or time, such as 8h or 2026-03-01T12:00:00Z',
+    }),
+    until: Flags.string({ helpValue: 'AGE|TIME', description: 'end after this age or time' }),
     to: heightFlag({ description: 'end after this height' }),
     limit: positiveFlag({ description: 'end after N lines' }),
     follow: Flags.boolean({ char: 'f', description: 'keep running, and print new blocks as they are committed' }),
@@ -72,8 +83,14 @@ export default class StreamTail extends SeqCommand {
       throw usageError(`--after ${cursor}`, [
         advice('pass the `cursor` field of an item, as printed by --items -o ndjson'),
       ]);
-    if (cursor && !metadata.flags['from']?.setFromDefault)
-      throw usageError('--after cannot be combined with --from', [advice('pass either --after or --from')]);
+    const [start, otherStart] = (['since', 'after', 'from'] as const).filter(
+      (name) => flags[name] !== undefined && !metadata.flags[name]?.setFromDefault,
+    );
+    if (otherStart)
+      throw usageError(`--${start} cannot be combined with --${otherStart}`, [
+        advice(`pass either --${start} or --${otherStart}`),
+      ]);
+    const windowAt = parseTimeWindow(flags);
     const items = flags.items || cursor !== undefined;
     const from = cursor
       ? cursor.height
@@ -98,6 +115,9 @@ export default class StreamTail extends SeqCommand {
           if (error.code === 'NO_CLUSTER' && isLocal && !flags.follow) return null;
           throw error;
         });
+    const nowMs = cluster?.clock.wall() ?? Date.now();
+    const { since, until = Infinity } = windowAt?.(nowMs) ?? {};
+    const sinceMs = start === 'since' ? since : undefined;
     const lane = cluster?.identity.lane ?? (await this.setting('lane')).value;
     const local = { lane, store, backup, signal: this.signal, onClose: this.onClose.bind(this) };
     const writer = new TailWriter({
@@ -111,10 +131,13 @@ export default class StreamTail extends SeqCommand {
     });
     this.step('reading committed blocks');
     const onFailover = (message: string): void => this.note(`warning: ${message}`);
-    const tail = (options: TailOptions) => (cursor ? tailFromCursor(cursor, options) : tailBlocks(options));
+    const tail = (options: TailOptions) => {
+      if (sinceMs !== undefined) return tailSince(sinceMs, options);
+      return cursor ? tailFromCursor(cursor, options) : tailBlocks(options);
+    };
     const blocks =
       cluster === null
-        ? readOffline({ ...local, from, to: flags.to, cursor, onFailover })
+        ? readOffline({ ...local, from, to: flags.to, cursor, sinceMs, onFailover })
         : tail({
             nodes: cluster.nodes,
             limitMs: cluster.nodeTimeoutMs,
@@ -122,7 +145,8 @@ export default class StreamTail extends SeqCommand {
             signal: this.signal,
             from,
             to: flags.to,
-            follow: flags.follow,
+            // An idle lane may never get the later block that would end the command.
+            follow: flags.follow && until > nowMs,
             open: cluster.openMember,
             recovered: nodesAfterRecovery(cluster, () => this.cluster()),
             onWait: (reason) => this.note(`waiting: ${reason}`),
@@ -137,7 +161,13 @@ export default class StreamTail extends SeqCommand {
                 view,
               }),
           });
+    let isAtFloor = start === undefined;
     for await (const block of blocks) {
+      if (block.timestamp > until) {
+        if (isAtFloor && block.height > 1) this.warning(untilBelowFloor(block));
+        break;
+      }
+      isAtFloor = false;
       await writer.take(block, block.height === cursor?.height ? cursor.index + 1 : 0);
       if (flags.follow && !asDocument) await writer.flush();
       if (writer.full) break;
@@ -147,4 +177,11 @@ export default class StreamTail extends SeqCommand {
     if (!asDocument) return null;
     return { data: items ? { items: writer.collected } : { blocks: writer.collected } };
   }
+}
+
+function untilBelowFloor({ height, timestamp }: CommittedBlock): string {
+  return (
+    `--until is before the default start, which is block ${height} at ${new Date(timestamp).toISOString()}; ` +
+    'add --since or --from to read older blocks'
+  );
 }

@@ -11,7 +11,7 @@ export class BlockTrimmed extends SeqError {
     readonly height: Height,
     readonly firstHeight: Height,
     where: string,
-    explanation?: { why: string; next?: NextStep[] },
+    explanation?: { message?: string; why: string; next?: NextStep[] },
   ) {
     super({
       code: 'BLOCK_TRIMMED',

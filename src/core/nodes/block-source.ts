@@ -131,6 +131,13 @@ export class BlockSource {
     for await (const { block } of this.readLinked({ from, to, hashAt }, [])) yield block;
   }
 
+  /** An intact block, which may belong to a different chain. Throws BlockUnavailable. */
+  async readUnanchored(height: Height): Promise<CommittedBlock> {
+    for await (const { block } of this.readLinked({ from: height, to: height, hashAt: () => undefined }, []))
+      return block;
+    throw new BlockUnavailable(height, []);
+  }
+
   /** The first intact block at this height that the caller accepts. The caller compares it with a trusted hash. */
   async find(
     height: Height,

@@ -2,6 +2,8 @@
 import { SeqError } from '../base/errors.js';
 import type { CommittedBlock } from '../base/public-types.js';
 import { advice } from '../base/steps.js';
+import { findTimeStart, isSince } from '../base/time-search.js';
+import { BlockTrimmed } from '../base/trimmed.js';
 import type { Cursor } from '../format/cursor.js';
 import type { Height } from '../protocol/types.js';
 import { BlockSource, BlockUnavailable, type BlockSourceOptions } from '../nodes/block-source.js';
@@ -13,6 +15,8 @@ export interface OfflineRange extends Pick<BlockSourceOptions, 'onFailover'> {
   from: Height | 'floor' | 'head';
   to: Height | undefined;
   cursor?: Cursor | undefined;
+  /** Replaces `from` by the first block with at least this timestamp. */
+  sinceMs?: number | undefined;
   signal?: AbortSignal;
 }
 
@@ -22,12 +26,16 @@ export async function* readLocal(
   options: OfflineRange,
   unlinked: (why: string) => SeqError,
 ): AsyncGenerator<CommittedBlock> {
-  const { from, to = Infinity, cursor } = options;
+  const { from, to = Infinity, cursor, sinceMs } = options;
   const archives = [...local].sort((a, b) => b.head() - a.head());
   const newest = archives[0]!;
   const other = archives[1];
   const head = newest.head();
   const floor = other && other.head() >= newest.first() - 1 ? Math.min(other.first(), newest.first()) : newest.first();
+  if (sinceMs !== undefined) {
+    const read: ReadRange = (range) => readLocal(local, { ...options, ...range, sinceMs: undefined }, unlinked);
+    return yield* readSince(read, { floor, head, preferredFrom: newest.first() }, sinceMs);
+  }
   const first = Math.max(1, from === 'floor' ? floor : from === 'head' ? head : from);
   if (cursor && cursor.height > head) throw notInArchive(newest, cursor);
   let parent: string | undefined;
@@ -44,6 +52,23 @@ export async function* readLocal(
     parent = block.hash;
     yield block;
   }
+}
+
+type ReadRange = (range: { from: Height; to?: Height }) => AsyncIterable<CommittedBlock>;
+
+async function* readSince(
+  read: ReadRange,
+  { floor, head, preferredFrom }: { floor: Height; head: Height; preferredFrom: Height },
+  sinceMs: number,
+): AsyncGenerator<CommittedBlock> {
+  const timestampAt = async (height: Height): Promise<number> => {
+    if (height >= floor) for await (const block of read({ from: height, to: height })) return block.timestamp;
+    throw new BlockTrimmed(height, floor, 'the store or backup', {
+      why: 'the older blocks were never copied into the given store or backup, or were deleted from it later',
+    });
+  };
+  const start = await findTimeStart({ head, preferredFrom, timestampAt }, sinceMs);
+  for await (const block of read({ from: start.height })) if (isSince(start, block)) yield block;
 }
 
 /** Without nodes, the archive with the highest head defines the chain. The other one supplies what that one lacks. */

@@ -6,6 +6,7 @@ import { pause } from '../nodes/pause.js';
 import { isErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
+import { findTimeStart, isSince, type TimestampSource } from '../base/time-search.js';
 import { cursorLost, type Cursor } from '../format/cursor.js';
 import type { Hash, Height } from '../protocol/types.js';
 import { inspectWithProbes } from '../inspect/view/inspect.js';
@@ -13,11 +14,17 @@ import type { ClusterView } from '../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../nodes/node-probe.js';
 import { membershipOf } from '../nodes/membership.js';
 import type { TailContext } from './tail-context.js';
-import type { AnchoredRange, BlockSourceOptions, BlockUnavailable } from '../nodes/block-source.js';
+import {
+  BlockSource,
+  type AnchoredRange,
+  type BlockSourceOptions,
+  type BlockUnavailable,
+} from '../nodes/block-source.js';
 import { belowFloor, readArchives, type Archive } from './tail-archive.js';
 import { followHead, type Followed } from './tail-follow.js';
 import { TailNodes } from './tail-nodes.js';
 import { readRetained, type RetainedNode } from './tail-retained.js';
+import { readArchiveTimestamp, readNodeTimestamp } from './tail-timestamps.js';
 
 export interface TailOptions
   extends Omit<TailContext, 'configured' | 'configuration'>, Pick<BlockSourceOptions, 'onFailover'> {
@@ -53,6 +60,13 @@ export async function* tailBlocks(options: TailOptions): AsyncGenerator<Committe
   yield* blocksOf(await begin(options));
 }
 
+/** As `tailBlocks`, from the first block whose timestamp is at least `sinceMs`. Throws TimeTrimmed. */
+export async function* tailSince(sinceMs: number, options: Omit<TailOptions, 'from'>): AsyncGenerator<CommittedBlock> {
+  const reading = await begin({ ...options, from: 'floor' });
+  const start = await findTimeStart(timestampsOf(reading), sinceMs);
+  for await (const block of blocksOf(startingAt(start.height, reading))) if (isSince(start, block)) yield block;
+}
+
 /** The nodes of one generation, and a probe in which a quorum of them has answered. */
 interface Reading {
   options: TailOptions;
@@ -75,6 +89,46 @@ async function* blocksFromCursor(cursor: Cursor, reading: Reading): AsyncGenerat
     if (block.height === cursor.height && block.hash !== cursor.hash) throw cursorLost(cursor, block);
     yield block;
   }
+}
+
+function timestampsOf(reading: Reading): TimestampSource {
+  const { options, members } = reading;
+  let { probe } = reading;
+  let archives: BlockSource | undefined;
+  const firstOnNodes = (): Height => lowestJoined(probe.nodes, probe.committed.height);
+  return {
+    head: probe.committed.height,
+    preferredFrom: firstOnNodes(),
+    async timestampAt(height) {
+      for (let attempt = 0; attempt < 2 && height >= firstOnNodes(); attempt += 1) {
+        const found = await readNodeTimestamp(
+          contextOf(reading, probe),
+          holdersOf(height, probe),
+          probe.committed,
+          height,
+        );
+        if (found !== undefined) return found;
+        options.signal?.throwIfAborted();
+        // The block may have been trimmed since the last probe.
+        probe = await probeOrThrow(options, members);
+      }
+      archives ??= new BlockSource((await options.archives?.(probe.view)) ?? [], options);
+      const found = await readArchiveTimestamp(archives, firstOnNodes(), height);
+      if (found === undefined) throw unreadable(height, probe.view);
+      return found;
+    },
+  };
+}
+
+function contextOf({ options, members }: Reading, { view }: ProbeResult): TailContext {
+  return { ...options, nodes: members.nodes, configuration: members.configuration, configured: view.configured };
+}
+
+/** The nodes that are furthest ahead come first. */
+function holdersOf(height: Height, { nodes }: ProbeResult): RetainedNode[] {
+  return nodes
+    .filter(({ view }) => view.floor < height && view.head >= height)
+    .sort((a, b) => b.view.head - a.view.head);
 }
 
 function startingAt(from: Height, reading: Reading): Reading {
@@ -106,19 +160,11 @@ async function* blocksOf(reading: Reading): AsyncGenerator<CommittedBlock> {
 
   while (next <= end && !signal?.aborted) {
     const { nodes, committed } = probe;
-    const context = {
-      ...options,
-      nodes: members.nodes,
-      configuration: members.configuration,
-      configured: probe.view.configured,
-    };
+    const context = contextOf(reading, probe);
     const to = Math.min(end, committed.height);
     const toHead =
       committed.hash === null ? [] : [{ from: next, to: committed.height, anchor: committed.hash, last: to }];
-    // Nodes that hold the next block come first, the ones furthest ahead before the others.
-    const holders = nodes
-      .filter((n) => n.view.floor < next && n.view.head >= next)
-      .sort((a, b) => b.view.head - a.view.head);
+    const holders = holdersOf(next, probe);
     // Trimmed: no node holds the block, or its holders lag so far that the other nodes can no longer prove it.
     const trimmed = nodes.filter((n) => n.view.floor >= next).sort((a, b) => a.view.floor - b.view.floor)[0];
     if (next <= to && trimmed !== undefined && (holders.length === 0 || fruitless > 1)) {
