@@ -1,12 +1,13 @@
 // Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { AsyncResource } from 'node:async_hooks';
-import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
+import { isAnyArrayBuffer, isDate, isUint8Array } from 'node:util/types';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
 import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
 import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
+import { tryParseSince } from '../core/base/time-text.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Outgoing } from '../core/submit/call.js';
 import { usage } from './errors.js';
@@ -33,6 +34,8 @@ export interface Range {
   seen: Height;
   /** Names the first block, when the caller gave one. */
   cursor?: Cursor;
+  /** Skips the blocks with a lower timestamp. */
+  sinceMs: number | undefined;
   /** Infinity for a live feed. */
   to: Height;
   idleMs: number;
@@ -248,7 +251,24 @@ function rangeOf(options: unknown, afterExample: string) {
   if (typeof idleMs !== 'number' || !(idleMs > 0)) throw usage('idleMs is not a number above 0', 'idleMs: 30_000');
   const given = fields['after'] ?? undefined;
   const after = given === undefined ? undefined : fieldsOf(given, afterExample);
-  return { after, from, to: to ?? Infinity, idleMs: Math.min(idleMs, LONGEST_TIMER_MS), signal: signalOf(options) };
+  const sinceMs = sinceOf(fields['since']);
+  if (sinceMs !== undefined && from !== undefined)
+    throw usage('since cannot be combined with from', 'pass either `since` or `from`');
+  return {
+    after,
+    from,
+    sinceMs: after ? undefined : sinceMs,
+    to: to ?? Infinity,
+    idleMs: Math.min(idleMs, LONGEST_TIMER_MS),
+    signal: signalOf(options),
+  };
+}
+
+function sinceOf(since: unknown): number | undefined {
+  if (since === undefined || since === null) return undefined;
+  const ms = typeof since === 'string' ? tryParseSince(since, Date.now()) : isDate(since) ? since.getTime() : since;
+  if (typeof ms === 'number' && Number.isFinite(ms)) return ms;
+  throw usage('since must be a Date, ms since the Unix epoch, a time with a zone, or an age', "{ since: '8h' }");
 }
 
 function urlsOf(urls: unknown): string[] {

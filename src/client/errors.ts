@@ -65,7 +65,7 @@ export function withClientAdvice(error: unknown): unknown {
     retryable,
     cause: error.cause,
   });
-  return error instanceof BlockTrimmed ? Object.assign(reworded, { firstHeight: error.firstHeight }) : reworded;
+  return error instanceof BlockTrimmed ? Object.assign(reworded, error.facts) : reworded;
 }
 
 /** A reason that names the client's option in place of a command's flag. */

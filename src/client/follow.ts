@@ -2,6 +2,7 @@
 // hangs, the client opens another one after the last block, and its first block must link to that block. So a sequencer
 // of another chain is detected at its first block, and none of its blocks reaches the caller.
 import { advice } from '../core/base/steps.js';
+import { findTimeStart, isSince, type TimeStart } from '../core/base/time-search.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { cursorLost, MOST_AHEAD } from '../core/format/cursor.js';
 import { genesisHash } from '../core/format/block.js';
@@ -19,6 +20,7 @@ import type { Range } from './arguments.js';
 import { withClientAdvice } from './errors.js';
 import type { Heads } from './head.js';
 import { Patience, noSequencer } from './retry.js';
+import { remoteTimestamps } from './since.js';
 
 /** A feed that fails within this time was refused, not idle. */
 const OPEN_MS = 1000;
@@ -55,6 +57,7 @@ async function* readFeeds(
   /** Addresses whose sequencer does not have the next block any more, and what it said. */
   const lacking = new Map<string, SeqError>();
   let at = range.after;
+  let start: TimeStart | undefined;
   let trouble = '';
   /** The address that failed last: any other one is tried before it. */
   let failed = '';
@@ -96,8 +99,14 @@ async function* readFeeds(
       };
       const { token, tls, gateway } = sequencers.access;
       const to = range.to === Infinity ? undefined : range.to;
-      const feed = fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, gateway, onRefusal, onOpen });
       try {
+        if (range.sinceMs !== undefined && start === undefined) {
+          const call = { url, ...sequencers.access, timeoutMs: idleMs, signal };
+          start = await findTimeStart(remoteTimestamps(status, call, onRefusal), range.sinceMs);
+          if (start.height > 1) at = { height: start.height - 1, hash: null };
+          patience.progress();
+        }
+        const feed = fetchFromPeer({ url, after: at, to, idleMs, signal, token, tls, gateway, onRefusal, onOpen });
         for await (const block of feed) {
           if (block.height === range.cursor?.height && block.hash !== range.cursor.hash) {
             // A sequencer that a recovery has left behind proves nothing. One whose generation has a quorum does.
@@ -105,7 +114,7 @@ async function* readFeeds(
             throw cursorLost(range.cursor, block);
           }
           at = { height: block.height, hash: block.hash };
-          yield block;
+          if (start === undefined || isSince(start, block)) yield block;
           if (signal.aborted) return;
           // The time that the caller has spent on the block does not count as time without progress.
           patience.progress();

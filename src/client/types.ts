@@ -107,6 +107,11 @@ export interface FollowOptions extends CallOptions {
    * or 1.
    */
   from?: Height;
+  /**
+   * Instead of `from`: starts at the first block with at least this timestamp. A number is ms since the Unix epoch, and
+   * a string is a time with a zone, or an age such as `8h`. `after` overrides it.
+   */
+  since?: Date | number | string;
   /** The last block that the caller has. The next block must link to it. */
   after?: { height: Height; hash: Hash };
   /** The last height that is wanted. Without it, blocks come as they are committed, and the loop has no end. */
@@ -118,6 +123,8 @@ export interface FollowOptions extends CallOptions {
 export interface FollowItemsOptions extends CallOptions {
   /** The first height that is wanted, from 1. Default 1. */
   from?: Height;
+  /** As in `FollowOptions`. */
+  since?: Date | number | string;
   /**
    * The `cursor` of the last item that the caller has processed. Reading starts with the next item. It replaces `from`.
    * A bare position is taken too, but cannot tell that a recovery has given its place to another item.

@@ -35,6 +35,10 @@ export class TimeTrimmed extends BlockTrimmed {
       next: [advice('read from that time or later, or from a sequencer, store or backup that has the older blocks')],
     });
   }
+
+  override get facts(): Record<string, number> {
+    return { ...super.facts, firstTimestamp: this.firstTimestamp };
+  }
 }
 
 /** Reads about log2(blocks) timestamps on each side of `preferredFrom`. Throws TimeTrimmed. */

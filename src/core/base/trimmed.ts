@@ -25,6 +25,11 @@ export class BlockTrimmed extends SeqError {
       ...explanation,
     });
   }
+
+  /** The fields that programs get with this error, over HTTP and from the client. */
+  get facts(): Record<string, number> {
+    return { firstHeight: this.firstHeight };
+  }
 }
 
 /** The reader has named a backup already, so the advice for a trimmed store would lead back here. */

@@ -55,7 +55,7 @@ export const CLIENT_ROUTES = {
   },
   query: { method: 'POST', path: '/v1/query', maxReplyBytes: 5 * MIB, decode: rawBody },
   sync: { method: 'GET', path: '/v1/sync', maxReplyBytes: 64 * KIB, decode: rawBody },
-  getBlock: { method: 'GET', path: '/v1/blocks/:id', maxReplyBytes: 32 * MIB, decode: decodeParent },
+  getBlock: { method: 'GET', path: '/v1/blocks/:id', maxReplyBytes: 32 * MIB, decode: decodeBlock },
   getHead: { method: 'GET', path: '/v1/head', maxReplyBytes: 64 * KIB, decode: decodeHead },
   getStatus: { method: 'GET', path: '/v1/status', maxReplyBytes: 256 * KIB, decode: decodeStatus },
   listTerms: { method: 'GET', path: '/v1/terms', maxReplyBytes: MIB, decode: decodeTerms },
@@ -79,10 +79,10 @@ function rawBody(_json: Json, body: Buffer): Buffer {
   return body;
 }
 
-function decodeParent(json: Json): { parent: string } | undefined {
+function decodeBlock(json: Json): { parent: string; timestamp?: number } | undefined {
   const { data } = json;
-  const { parent } = typeof data === 'object' && data !== null ? (data as Json) : json;
-  return typeof parent === 'string' ? { parent } : undefined;
+  const { parent, timestamp } = typeof data === 'object' && data !== null ? (data as Json) : json;
+  return typeof parent === 'string' ? { parent, ...(isInteger(timestamp) && { timestamp }) } : undefined;
 }
 
 function decodeHead({ height, hash, epoch }: Json): { height: number; hash: string; epoch: number } | undefined {

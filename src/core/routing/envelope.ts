@@ -161,7 +161,7 @@ export function failureFrom(error: unknown): HttpFailure {
       why: error.why,
       next: error.next,
       retryable: error.retryable,
-      ...(error instanceof BlockTrimmed && { facts: { firstHeight: error.firstHeight } }),
+      ...(error instanceof BlockTrimmed && { facts: error.facts }),
     };
   }
   const { statusCode, message } = (error ?? {}) as { statusCode?: unknown; message?: unknown };

@@ -1,0 +1,36 @@
+// The client searches for `since` itself, with a route that every release serves, so no sequencer can ignore the time.
+import { SeqError } from '../core/base/errors.js';
+import type { SequencerError } from '../core/base/http-answer.js';
+import type { TimestampSource } from '../core/base/time-search.js';
+import { callRoute, type RouteCall } from '../core/nodes/call-route.js';
+import { refuseTrimmed } from '../core/nodes/peer-feed.js';
+import { hostOf } from '../core/nodes/probes.js';
+import type { RemoteStatus } from '../core/nodes/sequencer-routes.js';
+
+/** Reads fail as a feed does, with BLOCK_TRIMMED or PEER_UNREACHABLE. */
+export function remoteTimestamps(
+  status: RemoteStatus,
+  call: RouteCall,
+  onRefusal: (error: SequencerError) => void,
+): TimestampSource {
+  return {
+    head: status.height,
+    preferredFrom: status.firstHeight ?? 1,
+    async timestampAt(height) {
+      const reply = await callRoute('getBlock', { ...call, id: height, sliding: true });
+      if (reply.outcome === 'accepted' && reply.value.timestamp !== undefined) return reply.value.timestamp;
+      if (reply.outcome === 'refused') {
+        onRefusal(reply.error);
+        refuseTrimmed(call.url, height, reply.error);
+      }
+      throw new SeqError({
+        code: 'PEER_UNREACHABLE',
+        message: `${hostOf(call.url)} did not return block ${height} during the search for the start time`,
+        why: reply.outcome === 'accepted' ? 'the response has no timestamp' : reply.why,
+        changed: 'nothing',
+        next: [],
+        retryable: true,
+      });
+    },
+  };
+}
