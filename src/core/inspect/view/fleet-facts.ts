@@ -1,4 +1,4 @@
-// What the fleet knows of a lane whose own records do not explain why it stands still. It is read only then.
+// What the fleet knows of a lane whose own records do not explain its state. It is read only then.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { entriesOf, hasEnded, judgeLanes, type Lanes } from '../../fleet/entries.js';
@@ -23,10 +23,12 @@ type FleetFacts = Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' |
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
   const facts = await processFacts(view, asking);
+  // A fleet reports only in the default lane. A survey of listed lanes reads those reports once for all of them.
+  const isOneLaneOfFleet = asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
   const needsOtherLanes =
     asking.lane === DEFAULT_LANE
       ? view.serviceFindings?.some(({ code }) => code === 'STORE_FOREIGN') && !view.committed?.height
-      : view.reasonCode === 'NOT_INITIALISED' || view.reasonCode === 'NO_LEADER';
+      : isOneLaneOfFleet || view.reasonCode === 'NOT_INITIALISED' || view.reasonCode === 'NO_LEADER';
   if (!needsOtherLanes) return facts;
   const nodes = asking.nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state !== 'DOWN'));
   const start = await readStartFacts({ ...asking, nodes });
