@@ -21,6 +21,7 @@ import {
   stepsForFormerMembers,
   stepsToApply,
   withoutDefaultLane,
+  withoutSequencerStarts,
 } from '../../core/change/recovery/next-steps.js';
 import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { findUnusedCluster } from '../../cli/compose/unused-cluster.js';
@@ -125,8 +126,10 @@ export default class ClusterRecover extends ChangeCommand {
     if (unused) plan.warnings.unshift(unused.cluster.warning);
     const dryRun = Boolean(flags['dry-run']);
     const acceptLoss = Boolean(flags['accept-possible-loss']);
-    const toApply = (): NextStep[] =>
-      stepsToApply(plan, command, idleStoresHere(request.roster?.others ?? [], request.readHere!));
+    const toApply = (): NextStep[] => {
+      const steps = stepsToApply(plan, command, idleStoresHere(request.roster?.others ?? [], request.readHere!));
+      return unused ? withoutSequencerStarts(steps) : steps;
+    };
     if (!dryRun)
       await confirmRecovery(plan, { ...this.asking(flags), yes: false, acceptLoss }).catch((error: unknown) => {
         // The steps that can lower the risk belong before the confirmation.

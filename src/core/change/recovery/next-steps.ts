@@ -80,6 +80,15 @@ export function stepsToApply(plan: Planned, command: GivenStep, idleHere: readon
   ]);
 }
 
+/** While the nodes hold another cluster, a sequencer exits at its start, so its store can only be passed. */
+export function withoutSequencerStarts(steps: readonly NextStep[]): NextStep[] {
+  const pass = manual(
+    { type: 'pass-stores' },
+    'add each store that was not read with --store DIR; if it is on another host, stop its sequencer and copy it here',
+  );
+  return distinct(steps.map((step) => (step.kind === 'advice' && step.action?.type === 'read-stores' ? pass : step)));
+}
+
 /** After a recovery. Former members that restarted from dumps keep their sequencers waiting, and refuse new ones. */
 export function stepsForFormerMembers(sought: readonly NodeAt[], members: readonly NodeAt[]): NextStep[] {
   const former = sought.filter(({ id }) => !members.some((member) => member.id === id));
