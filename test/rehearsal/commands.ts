@@ -1,6 +1,6 @@
 // The commands by which the owner of a cluster changes it, and what the owner notes of each.
 import type { Site } from './site.js';
-import { pick, type Event } from './story.js';
+import { pick, type Deployment, type Event } from './story.js';
 
 export interface Change {
   words: string[];
@@ -10,6 +10,15 @@ export interface Change {
   isFinishedByRepeating?: boolean;
   /** The sequencer that is started afterwards. */
   starts?: { lane: string };
+}
+
+/** The script that creates the cluster and its lanes. */
+export function provisioningOf({ initFlags, autoRecover, lanes, ownLanes }: Deployment): string[][] {
+  return [
+    ['cluster', 'init', ...initFlags, ...(autoRecover ? ['--auto-recover'] : [])],
+    ...(lanes.length > 0 ? [['lane', 'add', ...lanes]] : []),
+    ...ownLanes.map((lane) => ['cluster', 'init', '--lane', lane, ...initFlags]),
+  ];
 }
 
 /** Undefined: the deployment has nothing that this change is about. */

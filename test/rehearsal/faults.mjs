@@ -55,6 +55,11 @@ export const FAULTS = {
   'partial-forgets-nothing': [['change/recovery/recovery.ts', ' || storesToForget(roster).length > 0', '']],
   'copies-await-originals': [['change/recovery/roster-evidence.ts', ', ...originals]', ']']],
   'drill-forgets-in-production': [['change/edit-roster.ts', ', home: recovered }', ' }']],
+  'init-ignores-reports': [['change/operate/bootstrap-refusals.ts', 'await refuseReportedChain(seen, options)', '']],
+  'first-term-ignores-reports': [['nodes/mistaken-init.ts', '? [] : mistake.reports', '? [] : []']],
+  'unused-cluster-stays': [['change/recovery/unused-cluster.ts', "mistake?.usage === 'unused' ?", 'false ?']],
+  'paused-store-unreported': [['host/start/init-guard.ts', 'await reporter.reportIfReplaced(cluster)', '']],
+  'report-stops-used-cluster': [['nodes/mistaken-init.ts', "if (own.some(showsUse)) return 'used';", '']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],
     ['change/recovery/probe.ts', "found === 'NOT_INITIALISED' && existed", 'false'],

@@ -2,9 +2,10 @@
 import { LATE_MS } from '../../src/core/inspect/view/power-cut.js';
 import { answerOf, wordsOf, type Answer } from './answer.js';
 import { Changes } from './changes.js';
-import { changeOf } from './commands.js';
+import { changeOf, provisioningOf } from './commands.js';
 import { Drill } from './drill.js';
 import { Ledger, nameOf } from './ledger.js';
+import { initByMistake } from './mistaken-init.js';
 import { moveCluster } from './move.js';
 import { Operator, statusOf } from './operator.js';
 import { EndsEarly, Failure, lineOf, StatedLimit, type Service, type Site } from './site.js';
@@ -48,18 +49,13 @@ export class Play {
 
   private async setUp(): Promise<void> {
     const { site, changes } = this;
-    const { nodes, persistence, maxmemory, autoRecover, lanes, ownLanes, initFlags, sequencers } = site.deployment;
+    const { nodes, persistence, maxmemory, autoRecover, lanes, ownLanes, sequencers } = site.deployment;
     for (let at = 1; at <= nodes; at++) site.listed.set(`r${at}`, await site.startServer(`r${at}`));
     site.note(`# ${nodes} nodes; persistence: ${persistence}${maxmemory ? `; room for ${maxmemory} bytes` : ''}`);
     if (site.deployment.isSpread) site.note('# each sequencer has a host of its own');
     site.window = site.deployment.namesWindow ? '24h' : undefined;
     changes.autoRecover = autoRecover;
-    const commands = [
-      ['cluster', 'init', ...initFlags, ...(autoRecover ? ['--auto-recover'] : [])],
-      ...(lanes.length > 0 ? [['lane', 'add', ...lanes]] : []),
-      ...ownLanes.map((lane) => ['cluster', 'init', '--lane', lane, ...initFlags]),
-    ];
-    for (const words of commands) {
+    for (const words of provisioningOf(site.deployment)) {
       const { exit, says } = await site.type(words);
       if (exit !== 0) throw new Failure(0, 'the deployment cannot be set up', says);
     }
@@ -109,6 +105,10 @@ export class Play {
         return this.moveStores();
       case 'move cluster':
         return this.move(event);
+      case 'mistaken init':
+        if ((await this.stalledLane(1000)) !== undefined) return;
+        await initByMistake(site, ledger, event);
+        return this.operate(event.manner);
       case 'wrong nodes':
         return this.wrongNodes(event);
       case 'change':

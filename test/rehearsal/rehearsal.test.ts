@@ -26,6 +26,11 @@ test.each([
   ['copies-await-originals', 'move', 5],
   ['drill-forgets-in-production', 'interrupted-drill', 8],
   ['fork-not-reported', 'move-originals-first', 1],
+  ['init-ignores-reports', 'init-after-report', 9],
+  ['first-term-ignores-reports', 'init', 1],
+  ['unused-cluster-stays', 'init', 2],
+  ['paused-store-unreported', 'init-paused', 1],
+  ['report-stops-used-cluster', 'init-fresh-disk-first', 9],
 ])(
   'the fault %s → the story %s fails condition %i',
   async (fault, name, condition) => {

@@ -27,7 +27,7 @@ export interface Running {
   ended: Promise<Ended>;
   /** The URLs of the servers that it has sent a request to. Only a stage in memory knows them. */
   contacted?: ReadonlySet<string>;
-  signal(name: 'SIGKILL' | 'SIGTERM'): void;
+  signal(name: 'SIGKILL' | 'SIGTERM' | 'SIGSTOP' | 'SIGCONT'): void;
 }
 
 /** `cp -r`, a restored backup, or a snapshot of the volume, which keeps the inode. */

@@ -102,6 +102,20 @@ export interface MoveCluster {
   apartMs: number;
 }
 
+/** A power cut empties the nodes, and the provisioning script runs again. Only for nodes without persistence. */
+export interface MistakenInit {
+  is: 'mistaken init';
+  /** Otherwise the sequencers lose power too. */
+  arePaused: boolean;
+  /** The old sequencers that return before the script runs. The others return after it. */
+  early: 'none' | 'one' | 'all';
+  /** A sequencer with a new disk starts after the script, before or after the remaining old ones. */
+  freshDisk: 'none' | 'first' | 'last';
+  /** Selects the one early sequencer, and the lanes of the new one. */
+  at: number;
+  manner: Manner;
+}
+
 const CHANGES = [
   'set window',
   'switch recovery',
@@ -125,6 +139,7 @@ const REFUSALS = ['port', 'id', 'store', 'settings', 'lane'] as const;
 export type Event =
   | PowerCut
   | WrongNodes
+  | MistakenInit
   | MoveCluster
   | { is: 'items'; at: number; count: number }
   | { is: 'wait'; ms: number }
@@ -151,7 +166,7 @@ export const pick = <T>(from: readonly T[], at: number): T | undefined => from[a
 /** Sizes are those of `--retain-bytes 4MiB` and blocks of 900 kB, divided by 256. */
 const SMALL = { retainBytes: 16_384, maxBlockBytes: 4096, itemBytes: 3500, spareBytes: 256 * 1024 };
 
-type DrawnKind = Exclude<Event['is'], 'move stores' | 'move cluster' | 'wrong nodes'>;
+type DrawnKind = Exclude<Event['is'], 'move stores' | 'move cluster' | 'mistaken init' | 'wrong nodes'>;
 
 /** How often each kind is drawn. A story draws from some of the kinds only, so that those meet more often. */
 const WEIGHTS: Record<DrawnKind, number> = {
@@ -204,8 +219,27 @@ export function drawStory(seed: number, isShort = false): Story {
   if (deployment.persistence === 'dumps' && habits.chance(0.6)) events.unshift({ is: 'dump', all: true, at: 0 });
   if (!isShort && habits.chance(0.1)) events.unshift({ is: 'lock' });
   if (!isShort)
-    events.push(...drawHardware(seed, deployment), ...drawMove(seed, deployment), ...drawWrongNodes(seed, deployment));
+    events.push(
+      ...drawHardware(seed, deployment),
+      ...drawMove(seed, deployment),
+      ...drawWrongNodes(seed, deployment),
+      ...drawMistakenInit(seed, deployment),
+    );
   return { seed, deployment, events };
+}
+
+function drawMistakenInit(seed: number, { persistence }: Deployment): Event[] {
+  if (seed % 3 !== 1 || persistence !== 'none') return [];
+  const random = new Prng(seed, 'mistaken init');
+  const event: MistakenInit = {
+    is: 'mistaken init',
+    arePaused: random.chance(0.3),
+    early: random.pick(['none', 'none', 'none', 'one', 'all'] as const),
+    freshDisk: random.pick(['none', 'first', 'last', 'last'] as const),
+    at: random.int(0, 59),
+    manner: drawManner(random),
+  };
+  return [{ is: 'operator', manner: THOROUGH }, event];
 }
 
 function drawMove(seed: number, deployment: Deployment): Event[] {

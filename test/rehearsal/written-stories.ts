@@ -5,6 +5,7 @@ import {
   type Duty,
   type Event,
   type Manner,
+  type MistakenInit,
   type MoveCluster,
   type PowerCut,
   type Story,
@@ -56,6 +57,14 @@ const MOVE: MoveCluster = {
   originals: 'kept',
   isCopiedEarly: false,
   apartMs: 0,
+};
+const INIT: MistakenInit = {
+  is: 'mistaken init',
+  arePaused: false,
+  early: 'none',
+  freshDisk: 'last',
+  at: 0,
+  manner: THOROUGH,
 };
 const BACK: Event = { is: 'back', at: 0 };
 
@@ -113,4 +122,15 @@ export const WRITTEN_STORIES: Record<string, Story> = {
   'move-originals-first': story({}, MOVE, { ...CUT, apartMs: 8000 }),
   'drill-from-copies': story({}, DRILL, CUT),
   'interrupted-drill': story({}, { ...DRILL, isInterrupted: true, isUnchecked: true }, CUT),
+  init: story({}, INIT),
+  'init-paused': story({}, { ...INIT, arePaused: true }),
+  'init-fresh-disk-first': story({}, { ...INIT, freshDisk: 'first' }),
+  'init-fresh-fleet-first': story(A_FLEET, { ...INIT, freshDisk: 'first' }),
+  'init-fleet': story(A_FLEET, INIT),
+  'init-paused-fleet': story({ ...A_FLEET, autoRecover: false }, { ...INIT, arePaused: true }),
+  'init-own-lane': story({ ownLanes: ['own'], sequencers: [{ lane: 'own' }, DEFAULT] }, INIT),
+  'init-after-report': story(
+    { autoRecover: false, lanes: ['x'], sequencers: [{ lane: 'x' }, DEFAULT] },
+    { ...INIT, early: 'one' },
+  ),
 };

@@ -81,7 +81,12 @@ export class MemoryStage implements Stage {
         this.lives.delete(life);
       }),
       contacted: life.contacted,
-      signal: (name) => (name === 'SIGKILL' ? life.end() : stop.abort(new Interrupted(name, 143))),
+      signal: (name) => {
+        if (name === 'SIGKILL') life.end();
+        else if (name === 'SIGSTOP') life.pause();
+        else if (name === 'SIGCONT') life.resume();
+        else stop.abort(new Interrupted(name, 143));
+      },
     };
   }
 

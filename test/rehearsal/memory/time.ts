@@ -15,6 +15,8 @@ export class Life implements Clock {
   /** The URLs of the servers that it has sent a request to. */
   readonly contacted = new Set<string>();
   private readonly endings = new Set<() => void>();
+  /** While it is paused: the timers that have become due. */
+  private overdue: (() => void)[] | undefined;
 
   constructor(private readonly time: SimClock) {}
 
@@ -27,7 +29,26 @@ export class Life implements Clock {
   }
 
   after(ms: number, run: () => void): () => void {
-    return this.time.after(ms, () => this.isOver || run());
+    let isCancelled = false;
+    const fire = (): void => {
+      if (this.isOver || isCancelled) return;
+      if (this.overdue) this.overdue.push(fire);
+      else run();
+    };
+    const cancel = this.time.after(ms, fire);
+    return () => {
+      isCancelled = true;
+      cancel();
+    };
+  }
+
+  pause(): void {
+    this.overdue ??= [];
+  }
+
+  resume(): void {
+    for (const fire of this.overdue ?? []) this.time.after(0, fire);
+    this.overdue = undefined;
   }
 
   /** Returns a function that takes the listener back. */
