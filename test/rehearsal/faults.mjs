@@ -45,7 +45,7 @@ export const FAULTS = {
   ],
   'empty-store-joins': [['host/recovery/roster-keeper.ts', 'return this.home.isWhole;', 'return true;']],
   'drill-starts': [['host/start/store-origin.ts', 'if (!stored?.lineages.length) return true;', 'return true;']],
-  'drill-leaves-trace': [['host/start/held-chain.ts', 'if (held.isFromElsewhere) return;', '']],
+  'drill-leaves-trace': [['host/start/preflight.ts', 'held?.isFromElsewhere === false', 'held']],
   'drill-heartbeat-merged': [['nodes/roster-posts.ts', "originOf(post) === 'local'", 'true']],
   'later-generation-trusted': [['nodes/lineage.ts', 'store.timeUs > voting.timeUs', 'false']],
   'other-addresses-trusted': [['nodes/lineage.ts', 'store.origin.generation <= 1 ||', 'true ||']],
