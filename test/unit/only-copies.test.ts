@@ -5,7 +5,7 @@ import { onlyCopyWarnings, type LaneCopies } from '../../src/core/change/steer/o
 type Store = LaneCopies['running'][number];
 
 const older = (id: string): Store => ({ id, height: 90, margin: 'inside' });
-const from = (id: string, firstHeight: number): Store => ({ ...older(id), firstHeight });
+const from = (id: string, heightFrom: number): Store => ({ ...older(id), heightFrom });
 const copying = (id: string, height: number): Store => ({ ...from(id, 1), height, margin: 'outside' });
 
 test.each<[string, Store[], floor: number | undefined, RegExp?]>([

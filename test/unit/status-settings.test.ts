@@ -25,7 +25,7 @@ test('JSON and -o wide show the chosen values, and no default for a setting that
   const result = await statusAfter(({ state: { record } }) => {
     record!.config = configurationText({ ...newest(record!.config ?? '')!, settings: settingsFrom(CHOSEN) });
   });
-  expect(result.data).toMatchObject({ settings: { ...CHOSEN, dedupMs: null, producer: null, autoRecover: false } });
+  expect(result.data).toMatchObject({ settings: { ...CHOSEN, dedupMs: null, producerType: null, autoRecover: false } });
   const showing = (['table', 'wide', 'plain', 'csv'] as const).filter((format) =>
     renderText(result, { format, width: 200, colour: false, quiet: false, fields: [], drawTable }).includes(
       'dedup-window not chosen yet, dedup-items 765432, max-block-bytes 3MiB',

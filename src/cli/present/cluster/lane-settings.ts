@@ -17,7 +17,7 @@ export function settingsText(settings: Settings): string {
       const value = settings[setting.name];
       return `${setting.flag} ${value === null ? NOT_CHOSEN : formatSettingValue(setting, value)}`;
     }),
-    `producer ${settings.producer === null ? NOT_CHOSEN : producerText(settings.producer)}`,
+    `producer ${settings.producerType === null ? NOT_CHOSEN : producerText(settings.producerType)}`,
     `auto-recover ${settings.autoRecover ? 'on' : 'off'}`,
   ].join(', ');
 }

@@ -22,7 +22,7 @@ export interface LaneCopies {
   lane: string;
   /** The nodes have every block above this height. Undefined without a quorum. */
   floor: Height | undefined;
-  running: Pick<SequencerRow, 'id' | 'firstHeight' | 'height' | 'margin'>[];
+  running: Pick<SequencerRow, 'id' | 'heightFrom' | 'height' | 'margin'>[];
 }
 
 /** Reads the default lane and these lanes. */
@@ -65,17 +65,17 @@ function findOnlyCopy(
   // The height in a record lags, but a store that follows the nodes has reached their floor.
   const lastOf = ({ margin, height }: LaneCopies['running'][number]): Height =>
     margin === 'outside' || height === 0 ? Math.min(height, floor) : floor;
-  const ranges = others.map((one) => ({ first: one.firstHeight ?? Infinity, last: lastOf(one) }));
-  let from = own?.firstHeight ?? 1;
+  const ranges = others.map((one) => ({ first: one.heightFrom ?? Infinity, last: lastOf(one) }));
+  let from = own?.heightFrom ?? 1;
   let to = own ? lastOf(own) : floor;
   for (const { first, last } of ranges.sort((a, b) => a.first - b.first))
     if (first <= from) from = Math.max(from, last + 1);
   for (const { first, last } of ranges.reverse()) if (last >= to) to = Math.min(to, first - 1);
   if (from > to) return undefined;
-  const unreported = others.filter(({ firstHeight }) => firstHeight === undefined).map(({ id }) => id);
+  const unreported = others.filter(({ heightFrom }) => heightFrom === undefined).map(({ id }) => id);
   const doubt = unreported.length > 0 ? ` (the older release on ${namesText(unreported)} reports no range)` : '';
   return {
     text: `blocks ${from} to ${to} of ${where}${doubt}`,
-    isCertain: own?.firstHeight !== undefined && unreported.length === 0,
+    isCertain: own?.heightFrom !== undefined && unreported.length === 0,
   };
 }

@@ -4,14 +4,14 @@ import { isOpen } from '../../protocol/open-settings.js';
 
 /** A null value has not been chosen yet. The first leader chooses it. */
 export interface ReportedSettings extends Record<NumericName, number | null> {
-  producer: string | null;
+  producerType: string | null;
   autoRecover: boolean;
 }
 
 export function reportSettings(settings: AgreedSettings): ReportedSettings {
   return {
     ...mapNumericSettings('name', ({ name }) => (isOpen(settings, name) ? null : settings[name])),
-    producer: settings.producer || null,
+    producerType: settings.producer || null,
     autoRecover: settings.autoRecover === true,
   };
 }

@@ -47,7 +47,7 @@ export interface SequencerRow {
   /** Its progress, while it fetches blocks from a peer or its backup. */
   catchUp?: string;
   /** The lowest block of its store. Absent for an older release. */
-  firstHeight?: Height;
+  heightFrom?: Height;
   /** Present while its child's state is not that of a majority. */
   dispute?: Dispute;
   /** Present when it runs a child. */
@@ -202,8 +202,8 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
 function storeFacts(presence: Presence): Partial<SequencerRow> {
   const stranded = factOf(presence, 'stranded');
   const catchUp = factOf(presence, 'catchUp');
-  const firstHeight = factOf(presence, 'firstHeight');
-  return { ...(stranded && { stranded }), ...(catchUp && { catchUp }), ...(firstHeight && { firstHeight }) };
+  const heightFrom = factOf(presence, 'firstHeight');
+  return { ...(stranded && { stranded }), ...(catchUp && { catchUp }), ...(heightFrom && { heightFrom }) };
 }
 
 function incidentFacts(presence: Presence): Partial<SequencerRow> {

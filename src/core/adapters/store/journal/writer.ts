@@ -2,7 +2,7 @@
 // changes no metadata, and a disk that fills up later takes nothing from it. Other threads do the writing: a disk that
 // hangs must not stop the main loop.
 import { randomBytes } from 'node:crypto';
-import * as fs from 'node:fs';
+import fs from 'node:fs';
 import { promisify } from 'node:util';
 import { syncDirectory, written } from '../chain-file.js';
 import { lanesPath, type Environment } from '../environment.js';

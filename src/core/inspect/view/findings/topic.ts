@@ -85,7 +85,7 @@ export interface Observation {
   toldAbsent?: readonly AbsentSequencer[];
 }
 
-export interface RuleContext {
+interface RuleContext {
   facts: Facts;
   options: SummarizeOptions;
   /** The first finding about the cluster as a whole, such as NO_QUORUM or NO_LEADER. */
