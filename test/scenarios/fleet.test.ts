@@ -278,7 +278,8 @@ it.each([
   void a.lanes.get(lane)!.handOver(['b'], 'test', false);
   for (let turn = 0; turn < 100 && fleet.leaderOf(lane) === 'a'; turn++) await Promise.resolve();
   const read = reader.each([fleet.entries.get(lane)!], ({ view }) => view.reasonCode);
-  await fleet.clock.advance(300);
+  // The grace period of a handover, and the second reading.
+  await fleet.clock.advance(1300);
   expect(await read).toEqual([expected]);
 });
 
