@@ -4,7 +4,8 @@ import { SequencerClient } from '../../src/client/client.js';
 import type { FollowItemsOptions } from '../../src/client/types.js';
 import { cursorText } from '../../src/core/format/cursor.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
-import { pushItems, serveLanes } from '../support/http-callers.js';
+import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
+import { directoryOf } from '../support/http-server.js';
 import { until } from '../support/patience.js';
 
 /** Six blocks of one item each. Block H has the timestamp 999 + H. */
@@ -72,4 +73,72 @@ describe('the client', () => {
     for (const text of 'gh') pushItems(api, text);
     expect(await heights).toEqual([8]);
   });
+});
+
+const heightsIn = (text: string): number[] => linesOf(text).map(({ height }) => height);
+
+describe.each(['blocks', 'items'])('GET /v1/%s', (route) => {
+  const open = async (api: FakeSequencer, query: string) =>
+    openFeed(`${(await serveLanes(api)).url}/v1/${route}?${query}`);
+
+  test.each(STARTS)('since %s → %j', async (since, heights) => {
+    const feed = await open(chain(), `since=${encodeURIComponent(since)}&to=6`);
+    expect([feed.status, heightsIn(await feed.ended)]).toEqual([200, heights]);
+  });
+
+  test.each(['', 'yesterday', '2026-02-30T12:00Z', '1&since=2', '1&from=1', `1&after=${AFTER_5}`])(
+    'since=%s → 400',
+    async (since) => {
+      expect((await open(chain(), `since=${since}`)).status).toBe(400);
+    },
+  );
+
+  test('a time before the history → 404 with the earliest time', async () => {
+    const feed = await open(chain(2), 'since=1001');
+    expect([feed.status, JSON.parse(await feed.ended).error]).toMatchObject([
+      404,
+      { code: 'BLOCK_TRIMMED', firstHeight: 3, firstTimestamp: 1002 },
+    ]);
+  });
+
+  test('a time above the head skips the blocks until then', async () => {
+    const api = chain();
+    const feed = await open(api, 'since=1007&to=8');
+    for (const text of 'gh') pushItems(api, text);
+    expect(heightsIn(await feed.ended)).toEqual([8]);
+  });
+
+  test('a lane that moves before the time → the next request has the time', async () => {
+    const api = chain(0, laneNamed('t-1'));
+    const drain = new AbortController();
+    const { url } = await serveLanes([api], { lanes: { ...directoryOf([api]), draining: drain.signal } });
+    const feed = await openFeed(`${url}/lanes/t-1/v1/${route}?since=2000`);
+    api.become({ lane: 't-1', role: 'follower', leader: { id: 'seq-b', epoch: 8, url } });
+    drain.abort();
+    expect(linesOf(await feed.ended)).toMatchObject([
+      { error: { code: 'LANE_MOVED', next: [expect.stringContaining(`/v1/${route}?since=2000`)] } },
+    ]);
+  });
+
+  test('reads at most 100 of a million blocks', async () => {
+    const api = chain();
+    api.state = { height: 1_000_000 };
+    const reads = vi
+      .spyOn(api, 'block')
+      .mockImplementation((height) => ({ ...api.blocks[0]!, height, timestamp: height }));
+    expect(heightsIn(await (await open(api, 'since=333333&to=333333')).ended)).toEqual([333_333]);
+    expect(reads.mock.calls.length).toBeLessThanOrEqual(100);
+  });
+});
+
+test.each([
+  ['1004', {}, [5, 6]],
+  ['2000', {}, []],
+  ['2000', { 'last-event-id': AFTER_5 }, [6]],
+])('an array of items since %s with %j → %j', async (since, headers, heights) => {
+  const { url } = await serveLanes(chain());
+  const response = await fetch(`${url}/v1/items?since=${since}`, {
+    headers: { accept: 'application/json', ...headers },
+  });
+  expect(await response.json()).toMatchObject(heights.map((height) => ({ height })));
 });

@@ -7,6 +7,7 @@ import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, malformed, stopping } from '../../routing/envelope.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions, type FeedSource } from './feed.js';
+import { findFeedStart, parseSince, skipBefore } from './feed-since.js';
 import type { FeedKind, FeedSlots } from './feed-slots.js';
 import { AS_ARRAY, AS_EVENTS, AS_LINES, itemFeed, type Framing } from './item-feed.js';
 import type { LargeBlocks } from './large-blocks.js';
@@ -39,6 +40,8 @@ interface Range {
   from: Height;
   to: Height;
   after?: Cursor;
+  /** Replaces `from`. */
+  sinceMs?: number | undefined;
 }
 
 /** A running lane, or one that is only stored. */
@@ -86,8 +89,7 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
     url: `${prefix}/blocks`,
     async handler(request, reply) {
       const lane = await openLane(request, 'blocks', options);
-      const { from, to } = request.query as Record<string, unknown>;
-      await serve(lane, reply, BLOCK_FEED, rangeOf(from, to), options);
+      await serve(lane, reply, BLOCK_FEED, rangeOf(request.query), options);
     },
   });
 
@@ -122,23 +124,26 @@ function framingOf({ headers: { accept = '' } }: FastifyRequest): Framing {
   return types.every((type) => type === JSON_TYPE) ? AS_ARRAY : AS_LINES;
 }
 
-/** Throws what is wrong with the heights that a feed is asked for. */
-function rangeOf(first: unknown, last: unknown): Range {
-  const from = heightOf(first, 'from');
+/** Throws what is wrong with the range that a feed is asked for. */
+function rangeOf(query: unknown, defaultFrom?: string): Range {
+  const parameters = query as Record<string, unknown>;
+  const { from: first = defaultFrom, to: last } = parameters;
+  const sinceMs = parseSince(parameters);
+  const from = sinceMs === undefined ? heightOf(first, 'from') : 1;
   const to = last === undefined ? Infinity : heightOf(last, 'to');
   if (to < from) throw malformed('"to" is less than "from"', 'a block feed returns blocks in ascending order');
-  return { from, to };
+  return { from, to, sinceMs };
 }
 
 function itemRangeOf({ query, headers }: FastifyRequest): Range {
-  const { from, after, to } = query as Record<string, unknown>;
+  const { from, after } = query as Record<string, unknown>;
   if (from !== undefined && after !== undefined)
     throw malformed(
       'the parameters "from" and "after" are both given',
       'a block feed starts either at a height or after a cursor',
     );
   // A slip such as ?cursor= would give the reader every item again.
-  const unknown = Object.keys(query as object).find((name) => !['to', 'chain', 'removed'].includes(name));
+  const unknown = Object.keys(query as object).find((name) => !['since', 'to', 'chain', 'removed'].includes(name));
   if (from === undefined && after === undefined && unknown !== undefined)
     throw malformed(
       `${JSON.stringify(unknown.slice(0, 40))} is not a known parameter`,
@@ -146,7 +151,7 @@ function itemRangeOf({ query, headers }: FastifyRequest): Range {
         'feed at block 1',
       ['GET /v1/items?after=CURSOR', 'GET /v1/items?from=HEIGHT'],
     );
-  const range = rangeOf(from ?? '1', to);
+  const range = rangeOf(query, '1');
   // An EventSource connects again with its first URL.
   const resumed = headers['last-event-id'];
   const given = resumed || after;
@@ -175,7 +180,7 @@ async function serve(
   options: FeedRouteOptions,
 ): Promise<void> {
   const { request } = reply;
-  const { from } = range;
+  const { sinceMs } = range;
   const to = Math.min(range.to, finalHeight ?? Infinity);
   if (finalHeight !== undefined) void reply.header(FINAL_HEIGHT_HEADER, finalHeight);
   // A feed's place is for somebody who reads. HEAD reads nothing, so it gets the headers alone.
@@ -186,14 +191,19 @@ async function serve(
   const kind = kindOf(request, form, to <= height);
   const isConsumer = kind === 'consumer';
   const freeSlot = feeds.take(kind, lane, limits);
-  let freeBackupSlot = (): void => undefined;
+  let freeBackupSlot: (() => void) | undefined;
+  // Each reader of the backup holds a file of it in memory.
+  const beforeRead = (at: Height): void => {
+    if (isConsumer && at < firstStored) freeBackupSlot ??= feeds.take('range', lane, limits);
+  };
   feeds.open += 1;
   try {
-    // Each reader of the backup holds a file of it in memory.
-    if (isConsumer && from < firstStored) freeBackupSlot = feeds.take('range', lane, limits);
+    if (sinceMs === undefined) beforeRead(range.from);
     await requireStart(range);
+    const from =
+      sinceMs === undefined ? range.from : await findFeedStart(source, sinceMs, { signal: closing, beforeRead });
     const authorize = (): void => options.authorize(request);
-    await new Feed(source, reply, form, {
+    await new Feed(source, reply, sinceMs === undefined ? form : skipBefore(sinceMs, form, range.to), {
       ...options,
       sequencer,
       from,
@@ -201,7 +211,7 @@ async function serve(
       authorize,
       draining: options.draining(),
       firstStored,
-      onStoreReached: freeBackupSlot,
+      onStoreReached: () => freeBackupSlot?.(),
       ...(isConsumer && {
         pace: options.consumerPace,
         memory: { blocks: options.largeBlocks, lane, maxBytes: limits.maxFeedBlockBytes },
@@ -214,6 +224,6 @@ async function serve(
   } finally {
     feeds.open -= 1;
     freeSlot();
-    freeBackupSlot();
+    freeBackupSlot?.();
   }
 }

@@ -53,6 +53,9 @@ const CHAIN = text('The expected CLUSTER/LANE. A sequencer of a different chain 
 const TO = height(
   'The last height to return. Without it, the response stays open and delivers new blocks as they are committed.',
 );
+const SINCE = text(
+  'Start at the first block with at least this timestamp: a time with a zone, an age such as 8h, or ms since 1970.',
+);
 const REMOVED: Schema = {
   type: 'boolean',
   description: 'If the lane was removed and not purged, read it from the store, up to its final height.',
@@ -123,12 +126,13 @@ export const ROUTES: readonly Route[] = [
     kind: 'feed',
     summary: 'Read items with their cursors, each once and in order',
     parameters: {
-      '?from': height('The first height to return. The default is 1, unless `after` is given.'),
+      '?from': height('The first height to return. The default is 1, unless `after` or `since` is given.'),
       '?after': text('The cursor of the last item that the consumer has received.'),
       '?to': TO,
+      '?since': SINCE,
       '?removed': REMOVED,
       '?chain': CHAIN,
-      'Last-Event-ID': text('The cursor of the last item received. It overrides `from` and `after`.'),
+      'Last-Event-ID': text('The cursor of the last item received. It overrides `from`, `after` and `since`.'),
     },
     answers: {
       200: {
@@ -199,7 +203,12 @@ export const ROUTES: readonly Route[] = [
     needs: 'read',
     kind: 'feed',
     summary: 'Read blocks in order',
-    parameters: { '?from!': height('The first height.'), '?to': TO, '?removed': REMOVED },
+    parameters: {
+      '?from': height('The first height. It is required unless `since` is given.'),
+      '?to': TO,
+      '?since': SINCE,
+      '?removed': REMOVED,
+    },
     answers: {
       200: {
         description: 'One block per line. An error, if any, is the last line.',

@@ -47,6 +47,7 @@ export const SCHEMAS: Record<string, Schema> = {
       'head?': long('The highest block of this sequencer.'),
       'floor?': long('The height just below the oldest block that this sequencer still has.'),
       'firstHeight?': long('BLOCK_TRIMMED: the first block that is kept.'),
+      'firstTimestamp?': long('BLOCK_TRIMMED for `since`: the timestamp of that block.'),
       'leader?': text('LANE_MOVED: the new leader of the lane.'),
       'url?': text('LANE_MOVED: the new address of the lane, or an empty string.'),
     }),
