@@ -86,12 +86,13 @@ describe.each(['blocks', 'items'])('GET /v1/%s', (route) => {
     expect([feed.status, heightsIn(await feed.ended)]).toEqual([200, heights]);
   });
 
-  test.each(['', 'yesterday', '2026-02-30T12:00Z', '1&since=2', '1&from=1', `1&after=${AFTER_5}`])(
-    'since=%s → 400',
-    async (since) => {
-      expect((await open(chain(), `since=${since}`)).status).toBe(400);
-    },
-  );
+  test.each(['', 'yesterday', '2026-02-30T12:00Z', '1&since=2'])('since=%s → 400', async (since) => {
+    expect((await open(chain(), `since=${since}`)).status).toBe(400);
+  });
+
+  test.each(['1h', 'invalid'])('from overrides since=%s', async (since) => {
+    expect(heightsIn(await (await open(chain(), `since=${since}&from=5&to=6`)).ended)).toEqual([5, 6]);
+  });
 
   test('a time before the history → 404 with the earliest time', async () => {
     const feed = await open(chain(2), 'since=1001');
@@ -134,6 +135,7 @@ describe.each(['blocks', 'items'])('GET /v1/%s', (route) => {
 test.each([
   ['1004', {}, [5, 6]],
   ['2000', {}, []],
+  [`2000&after=${AFTER_5}`, {}, [6]],
   ['2000', { 'last-event-id': AFTER_5 }, [6]],
 ])('an array of items since %s with %j → %j', async (since, headers, heights) => {
   const { url } = await serveLanes(chain());

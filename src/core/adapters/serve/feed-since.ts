@@ -6,11 +6,10 @@ import { malformed, stopping } from '../../routing/envelope.js';
 import { BLOCK_FEED, type FeedForm, type FeedSource } from './feed.js';
 import { movedFailure } from './moved.js';
 
-/** Returns ms since 1970, or undefined without the parameter. Throws 400. */
+/** Returns ms since 1970, or undefined if the feed does not start at a time. Throws 400. */
 export function parseSince({ since, from, after }: Record<string, unknown>): number | undefined {
-  if (since === undefined) return undefined;
-  if (from !== undefined || after !== undefined)
-    throw malformed('"since" cannot be combined with "from" or "after"', 'a feed has only one start');
+  // Earlier releases ignore `since` beside these, and such requests must keep working.
+  if (since === undefined || from !== undefined || after !== undefined) return undefined;
   const sinceMs = typeof since === 'string' ? tryParseSince(since, Date.now()) : undefined;
   if (sinceMs !== undefined) return sinceMs;
   throw malformed(
