@@ -6,8 +6,10 @@ import { usage } from './errors.js';
 const EXAMPLE = "headers: { 'x-api-key': KEY }, or a synchronous function that returns such an object";
 const VALID_NAME = /^[\w!#$%&'*+.^`|~-]+$/;
 /** These would change how a request is framed, what it means, or the format of its response. */
-const RESERVED_NAME =
-  /^(host|connection|upgrade|expect|transfer-encoding|content-(length|type|encoding)|accept(-encoding)?|idempotency-key|seq-.*)$/;
+const RESERVED_NAME = new RegExp(
+  '^(host|connection|upgrade|expect|transfer-encoding|content-(length|type|encoding)|accept(-encoding)?|' +
+    'idempotency-key|seq-.*)$',
+);
 
 /** Throws USAGE, and so does the returned function. */
 export function headerSourceOf(option: unknown): HeaderSource | undefined {

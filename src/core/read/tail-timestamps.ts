@@ -31,7 +31,9 @@ export async function readArchiveTimestamp(
     if (!(error instanceof BlockUnavailable)) throw error;
     if (height >= firstOnNodes) return undefined;
     throw new BlockTrimmed(height, Math.min(firstOnNodes, error.trimmed?.firstHeight ?? Infinity), 'any source', {
-      why: `the nodes keep block ${firstOnNodes} and above, and no other source returned block ${height} (${error.message})`,
+      why:
+        `the nodes keep block ${firstOnNodes} and above, ` +
+        `and no other source returned block ${height} (${error.message})`,
     });
   }
 }

@@ -20,7 +20,9 @@ export function requireCertificate({ raw }: FastifyRequest): void {
     status: 403,
     code: 'CERTIFICATE_NEEDED',
     message: "a client certificate signed by this server's CA is required",
-    why: `the client presented no valid certificate: ${authorized ? 'its TLS session has none' : String(authorizationError)}`,
+    why:
+      'the client presented no valid certificate: ' +
+      (authorized ? 'its TLS session has none' : String(authorizationError)),
     next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
     retryable: false,
   });

@@ -53,7 +53,7 @@ export async function retireLane(options: Options, lane: string, { wasRemoved = 
 }
 
 /**
- * Every committed block is on a member of any quorum, and a retired member accepts no further block. So the highest head
+ * Every committed block is on a member of any quorum, and a retired member accepts no new block. So the highest head
  * of a retired quorum is final, if those members were admitted before and a concurrent removal has not emptied them.
  */
 export function finalBlockOf(before: FoundLane, after: FoundLane): FinalBlock | undefined {

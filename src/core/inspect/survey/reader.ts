@@ -68,7 +68,7 @@ export class LaneReader {
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private roster: Promise<Posts> | undefined;
-  /** A fault has outlasted its grace period in this reading. It may affect all lanes, which cannot all be waited for. */
+  /** A fault has outlasted its grace period in this reading. It may affect too many lanes to wait for each. */
   private hasLastingFault = false;
   private cluster: string;
   private unlisted = { names: [] as string[], separate: [] as string[], nextAt: -Infinity };
