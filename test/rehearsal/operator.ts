@@ -37,6 +37,9 @@ const valueOf = (words: readonly string[], flag: string): string | undefined =>
 
 const wordsIn = (command: SeqStep | GivenStep): string[] => wordsOf(stepLine(command).text).slice(1);
 
+/** The printed line also has the lane of the command that printed it. */
+const recoveryIn = ({ text }: Step): string[] => wordsOf(/seq (cluster recover.*)/.exec(text)![1]!);
+
 export const statusOf = (lane: string): string[] => ['status', ...(lane === '' ? [] : ['--lane', lane])];
 
 export class Operator {
@@ -231,8 +234,10 @@ export class Operator {
   /** `repairs`: hosts that are down are repaired or replaced for it. */
   private advice(step: Step, repairs: boolean): Act | undefined {
     const action = actionOf(step);
-    if (action !== undefined) return this.manualAction(action, repairs);
     const command = commandOf(step);
+    if (action?.type === 'pass-stores' && command?.command === 'cluster recover')
+      return this.passing(recoveryIn(step), repairs) ?? (() => this.type(recoveryIn(step)));
+    if (action !== undefined) return this.manualAction(action, repairs);
     if (command === undefined) return undefined;
     const { services, deployment } = this.site;
     const words = wordsIn(command);
@@ -257,7 +262,7 @@ export class Operator {
     }
     if (command.command !== 'cluster recover') return undefined;
     if (words.includes('DIR')) {
-      const own = command.kind === 'seq' ? wordsOf(/seq (cluster recover.*)/.exec(step.text)![1]!) : words;
+      const own = command.kind === 'seq' ? recoveryIn(step) : words;
       // With a roster, a plan that asks for any further store has seen those that run.
       const isFurther = this.changes.autoRecover === true && step.step.kind !== 'advice';
       return this.passing(own.toSpliced(own.indexOf('DIR') - 1, 2), repairs, isFurther);

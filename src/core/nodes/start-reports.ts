@@ -55,7 +55,10 @@ export function recoverySteps(reports: readonly SeenReport[]): NextStep[] {
     ? `recover the chain on ${first.host}, and add --store for the store of every other sequencer`
     : `the store of ${first.id} last ran on other addresses, so check its node list; only if these nodes are those ` +
       `servers, or replace them for good, recover the chain on ${first.host}`;
-  return [...unreadable, advice(condition, recover)];
+  return [
+    ...unreadable,
+    { ...advice(condition, recover), ...(ranHere && { action: { type: 'pass-stores' } as const }) },
+  ];
 }
 
 export function giveUpChainStep(reports: readonly SeenReport[]): NextStep {
