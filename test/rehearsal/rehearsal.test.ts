@@ -119,6 +119,7 @@ const MENDED = [
   ['a restored store starts twice on dumps of production', 302],
   ["a drill without a roster is refused on production's empty nodes", 786],
   ['a store is copied before it has joined the roster', 4934],
+  ['a moved store is lost, and the recovery continues the abandoned chain of its original', 752],
 ] as const;
 
 /** One process runs a batch, which must end before the test runner takes the suite for hung. */
