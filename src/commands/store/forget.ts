@@ -58,7 +58,7 @@ export default class StoreForget extends ChangeCommand {
     if (refusal !== undefined && !dryRun) throw refusal;
     const name = namesText(gone.map(seatText));
     const warnings =
-      gone.length > 0 ? [...forkWarnings(gone, seen), ...(await this.lossWarnings(name, cluster, at))] : [];
+      gone.length > 0 ? [...(await this.lossWarnings(name, cluster, at)), ...forkWarnings(gone, seen)] : [];
     if (!dryRun && gone.length > 0) {
       const what = `forget ${gone.map(seatText).join(', ')}`;
       const effect = ['automatic recovery will no longer wait for this store', ...warnings].map((line) => `  ${line}`);

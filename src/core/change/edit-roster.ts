@@ -8,7 +8,7 @@ import { surveyRegistry, requireQuorum, type RegistryNodes } from '../fleet/regi
 import { clusterIdOf, generationOf } from '../format/generation.js';
 import { operatorPost, parseMembership } from '../format/roster-text.js';
 import { pause } from '../nodes/pause.js';
-import { absentStores, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
+import { absentStores, LIVE_MS, RosterPosts, seatText, type Posts } from '../nodes/roster-posts.js';
 import { configurationText } from '../protocol/configuration.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
@@ -214,7 +214,11 @@ export function requireAbsent(seen: Posts, names: readonly string[]): (Seat & { 
         `the list of stores for automatic recovery (the roster) cannot be read: ${seen.trouble}`,
       ] as const)
     : runs
-      ? (['STORE_LOCKED', EXIT.precondition, `the sequencer of ${wrong} is running; stop it first`] as const)
+      ? ([
+          'STORE_LOCKED',
+          EXIT.precondition,
+          `the sequencer of ${wrong} is running or has just stopped; stop it, and wait ${LIVE_MS / 1000} s`,
+        ] as const)
       : (['STORE_NOT_FOUND', EXIT.notFound, `automatic recovery knows no store or sequencer named ${wrong}`] as const);
   const why =
     'a store can be forgotten only if it is registered for automatic recovery and its sequencer is ' + 'stopped';

@@ -36,7 +36,8 @@ export async function findFeedStart(
 
 /** Older blocks still arrive after the search if the time is in the future, or if this sequencer lags. */
 export function skipBefore(sinceMs: number, form: FeedForm, to: Height): FeedForm {
-  const path = `/${form === BLOCK_FEED ? 'blocks' : 'items'}?since=${Math.max(0, sinceMs)}${to === Infinity ? '' : `&to=${to}`}`;
+  const end = to === Infinity ? '' : `&to=${to}`;
+  const path = `/${form === BLOCK_FEED ? 'blocks' : 'items'}?since=${Math.max(0, sinceMs)}${end}`;
   let isReached = false;
   return {
     ...form,

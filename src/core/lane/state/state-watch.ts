@@ -337,7 +337,7 @@ export class StateWatch {
     } catch (error) {
       if ((error as { code?: string }).code === 'FORMAT_NEWER') throw error;
       const reason =
-        'the saved result of an earlier state comparison is lost, so the states are compared again: ' +
+        'the result of any earlier state comparison cannot be read, so the states are compared again: ' +
         `${(error as Error).message}`;
       emit({ type: 'alarm', code: 'STATE_DIVERGED', reason });
       this.keep(null);
