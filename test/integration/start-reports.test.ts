@@ -79,10 +79,9 @@ test.each([
     expect([submitted.status, await submitted.json()]).toMatchObject([503, { error: { code: 'NO_LEADER' } }]);
     for (const args of [['status'], ...views]) {
       const text = await printed(nodes, ...args);
-      expect(text, args.join(' ')).toContain('old-a');
+      expect(text, args.join(' ')).toMatch(/^(?=.*old-a)(?=.*\bb\b.* cannot start)/s);
       expect(text, args.join(' ')).not.toMatch(/seq cluster init|empty store|new --store/);
     }
-    await fresh.stop();
 
     const recover = [
       'cluster',
@@ -98,6 +97,7 @@ test.each([
     expect(await client(nodes.r1).exists(before)).toBe(before.length);
     await done(nodes, ...recover, '--accept-possible-loss', '--confirm', data!.digest);
     expect(await (await run(nodes, lanes, old.store, [], {}, 'old-a')).submit('t1', 'k')).toBe(height);
+    await fresh.url();
     await eventually(async () =>
       expect(JSON.stringify((await view(nodes.r1)).startReports ?? [])).not.toContain('ranHere'),
     );
@@ -149,4 +149,26 @@ test('a sequencer with a chain is refused for a missing file → init refuses un
   await client(nodes.r1).flushall();
   await done(nodes, 'cluster', 'init');
   expect(await (await run(nodes, [])).submit('', 'k')).toBeGreaterThan(0);
+});
+
+test('a sequencer is killed while it waits for an automatic recovery → its report stays until the recovery', async () => {
+  const nodes = { r1: await redis() };
+  await provision(nodes, FLEET);
+  const a = await run(nodes, ALL);
+  const height = await a.submit('t1', 'k');
+  const b = await run(nodes, ALL);
+  await b.line(/store is registered for automatic recovery/);
+  await Promise.all([a.kill(), b.kill()]);
+  await client(nodes.r1).flushall();
+  const waiting = await run(nodes, ALL, a.store, [], {}, a.id);
+  await until('the report', async () => (await view(nodes.r1)).startReports);
+  await waiting.kill();
+  // Its heartbeats would refuse the init for a few more seconds.
+  await client(nodes.r1).del(
+    (await client(nodes.r1).keys('*')).filter((key) => key !== 'seq:start:reports').concat('none'),
+  );
+  expect((await seq(nodes, 'cluster', 'init')).error).toMatchObject({ code: 'CHAIN_EXISTS' });
+  const [back] = await Promise.all([a, b].map(({ id, store }) => run(nodes, ALL, store, [], {}, id)));
+  expect(await back!.submit('t1', 'k')).toBe(height);
+  await eventually(async () => expect((await view(nodes.r1)).startReports).toBeUndefined());
 });

@@ -58,7 +58,7 @@ export const FAULTS = {
   'init-ignores-reports': [['change/operate/bootstrap-refusals.ts', 'await refuseReportedChain(seen, options)', '']],
   'first-term-ignores-reports': [['nodes/mistaken-init.ts', '? [] : mistake.reports', '? [] : []']],
   'unused-cluster-stays': [['change/recovery/unused-cluster.ts', "mistake?.usage === 'unused' ?", 'false ?']],
-  'paused-store-unreported': [['host/start/init-guard.ts', 'await reporter.reportIfReplaced(cluster)', '']],
+  'paused-store-unreported': [['host/start/init-guard.ts', '|| mayBeReplaced ||', '||']],
   'report-stops-used-cluster': [['nodes/mistaken-init.ts', "if (own.some(showsUse)) return 'used';", '']],
   'fleet-never-added': [
     ['inspect/view/findings/roster.ts', '!isOn(seen.roster) || seen.roster.stores.size === 0', 'true'],

@@ -4,13 +4,18 @@ import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
 import { clusterIdOf } from '../../core/format/generation.js';
 import type { ClusterSettings } from './settings.js';
+import { formerChains, reportsIn } from '../../core/format/start-report.js';
+import { describeStores } from '../../core/nodes/start-reports.js';
+import type { NodeView } from '../../core/protocol/types.js';
 
 /** Throws WRONG_CLUSTER. `found` is '' while the nodes are empty or do not respond. */
-export function requirePinnedCluster({ pinned }: ClusterSettings, found: string): void {
+export function requirePinnedCluster({ pinned }: ClusterSettings, found: string, views: readonly NodeView[]): void {
   if (pinned === undefined || found === '' || clusterIdOf(found) === clusterIdOf(pinned)) return;
+  const reports = formerChains(reportsIn(views), found);
+  const stores = reports.length === 0 ? '' : `; ${describeStores(reports)}`;
   throw new SeqError({
     code: 'WRONG_CLUSTER',
-    message: `SEQ_CLUSTER_ID is ${JSON.stringify(pinned)}, but cluster ${found} was found`,
+    message: `SEQ_CLUSTER_ID is ${JSON.stringify(pinned)}, but cluster ${found} was found${stores}`,
     why: 'the nodes or the store belong to another cluster, or the nodes were initialised again',
     changed: 'nothing',
     next: [

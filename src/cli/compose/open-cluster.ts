@@ -102,7 +102,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     const addresses = members.map(({ address }) => address);
     const asked = chosen(nodes, settings.on);
     const { identity, views, heard } = discovery;
-    requirePinnedCluster(settings, identity.cluster);
+    requirePinnedCluster(settings, identity.cluster, acceptedViews({ nodes, views }));
     refuseNewerNodes(acceptedViews({ nodes, views }), nodes.length);
     if (budget.isSlow) await budget.connect(nodes);
     return {

@@ -34,7 +34,6 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { InitGuard } from '../../core/host/start/init-guard.js';
 import type { StartObstacle } from '../../core/host/start/ports.js';
 import type { StartReporter } from '../../core/host/start/start-reporter.js';
-import { acceptedViews, askingOf } from '../../core/nodes/found-cluster.js';
 import { createReporter, WaitingListener } from './run-report.js';
 
 /**
@@ -115,8 +114,7 @@ async function runOnce(
     if (!found) return;
     const { cluster, agreed } = found;
     closers.push(() => cluster.close());
-    reporter.adopt(acceptedViews(cluster), cluster.identity.lane);
-    const guard = new InitGuard(askingOf(cluster), cluster.identity.cluster, reporter);
+    const guard = new InitGuard(cluster, reporter);
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
     const { keepNodeList } = store;

@@ -7,12 +7,14 @@ import { isStillWaiting, type SeenReport, type StartReport } from '../format/sta
 
 const MAX_DESCRIBED = 3;
 
-/** What each sequencer waits for, or was refused for. */
+/** What each sequencer waits for, or was refused for. The first clause names them all, for a narrow screen. */
 export function describeReports(reports: readonly SeenReport[]): string {
-  return describeFirst(reports, (report) => {
-    const state = isStillWaiting(report) ? 'is waiting to start' : 'could not start';
-    return `${sequencerName(report)} ${state} (${report.code}: ${report.message})`;
+  const names = [...new Set(reports.map(sequencerName))].join(', ');
+  const details = describeFirst(reports, (report) => {
+    const state = isStillWaiting(report) ? 'is waiting' : 'has stopped';
+    return `${report.id} ${state} (${report.code}: ${report.message})`;
   });
+  return `${names} cannot start; ${details}`;
 }
 
 /** What the store of each sequencer holds. */

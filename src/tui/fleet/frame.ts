@@ -96,10 +96,10 @@ function headline(reading: Reading | null): Span {
   if (reading === null) return { text: 'connecting to the nodes', tone: 'dim' };
   const { whole, lanes } = reading.survey;
   const [worst] = whole.troubles;
-  const [blocked] = reading.survey.startNotices ?? [];
+  const [blocked, other] = reading.survey.startNotices ?? [];
   // A sequencer that cannot start is the likely cause of these verdicts, and no lane's row names it.
   if (blocked && (worst === undefined || ['NO_LEADER', 'NO_STANDBY', 'NOT_INITIALISED'].includes(worst.reasonCode)))
-    return { text: blocked.reason, tone: 'warn' };
+    return { text: other ? `${other.reason.split('; ', 1)[0]}; ${blocked.reason}` : blocked.reason, tone: 'warn' };
   if (worst?.verdict === whole.verdict)
     return { text: `${whichLanes(worst)}: ${worst.reason}`, tone: worst.verdict === 'CRIT' ? 'crit' : 'plain' };
   if (whole.verdict !== 'OK') return { text: whole.reason };

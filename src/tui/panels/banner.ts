@@ -88,6 +88,8 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
   const [first = ''] = verdict === 'OK' || widthOf(text) <= room ? [text] : wrap(text, Math.max(10, room));
   const continued = wrap(clean(text).slice(first.length).trim(), width - 2).filter((part) => part !== '');
   const others = (data.view?.findings ?? []).slice(1).map((one) => one.reason);
+  const notices = data.view?.notices ?? [];
+  const noticeRow = (one: { reason: string }): Span[] => [{ text: ' notice: ', tone: 'warn' }, { text: one.reason }];
   const rows = [
     ...continued.map((part): Span[] => [{ text: ` ${part}`, tone: reasonTone }]),
     ...others.flatMap((one) =>
@@ -96,8 +98,10 @@ export function banner(state: WatchState, theme: Theme, width: number, maxRows: 
         { text: part },
       ]),
     ),
-    ...(data.view?.notices ?? []).map((one): Span[] => [{ text: ' notice: ', tone: 'warn' }, { text: one.reason }]),
+    ...notices.filter(({ code }) => code !== 'START_BLOCKED').map(noticeRow),
   ];
+  // No panel shows a sequencer that cannot start, so its row must not be cut off.
+  rows.splice(maxRows - 2, 0, ...notices.filter(({ code }) => code === 'START_BLOCKED').map(noticeRow));
   const more: Span[] = [{ text: '  f: more ', tone: 'accent' }];
   const below = rows.slice(0, maxRows - 1).map((spans, at) => {
     const isCut = at === maxRows - 2 && rows.length >= maxRows;

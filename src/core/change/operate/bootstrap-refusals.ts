@@ -185,7 +185,7 @@ function chainExists(ids: readonly string[], who: string): SeqError {
     changed: 'nothing',
     next: [
       seq('cluster recover', { 'dry-run': true }),
-      advice(`or, if you no longer want the existing chain, stop ${ids.join(', ')} and try again`),
+      advice(`or, if you no longer want the existing chain, stop ${ids.join(', ')}, empty the nodes and try again`),
     ],
   });
 }
@@ -271,7 +271,8 @@ function nameIsUsed(cluster: string): SeqError {
     next: [
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
       advice(
-        "to create a new cluster, first remove the cluster id from the context: seq context set NAME --cluster ''",
+        "to create a new cluster, first remove the cluster id from the context: seq context set NAME --cluster ''" +
+          ', or unset SEQ_CLUSTER_ID',
       ),
     ],
   });

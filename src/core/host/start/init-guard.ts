@@ -7,6 +7,7 @@ import { describeStores } from '../../nodes/start-reports.js';
 import { generationOf } from '../../format/generation.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { StartReporter } from './start-reporter.js';
+import { acceptedViews, askingOf, type OpenCluster } from '../../nodes/found-cluster.js';
 
 const POLL_MS = 500;
 
@@ -24,26 +25,38 @@ export class InitGuard {
   /** The latest result of `whyNoFirstTerm`. */
   whyBarred = '';
 
+  private readonly at: LaneNodes;
+  private readonly cluster: string;
+  private readonly wereNodesEmpty: boolean;
+
   constructor(
-    private readonly at: LaneNodes,
-    private readonly cluster: string,
+    opened: OpenCluster,
     private readonly reporter: StartReporter,
-  ) {}
+  ) {
+    const views = acceptedViews(opened);
+    this.at = askingOf(opened);
+    this.cluster = opened.identity.cluster;
+    this.wereNodesEmpty = views.every(({ cluster }) => cluster === '');
+    reporter.adopt(views, opened.identity.lane);
+  }
 
   /** `statusOf` describes the lane of `at`, if that runs. A healthy lane with a block costs no request. */
   async watch(statusOf: () => SequencerStatus | undefined, signal: AbortSignal): Promise<void> {
     const { at, cluster, reporter } = this;
     let hasCommitted = generationOf(cluster) > 1;
-    await reporter.withdraw();
-    for (;;) {
+    // A heartbeat ends with its process, so only a report protects the chain if this one is stopped while it waits.
+    let awaitsRecovery = this.wereNodesEmpty;
+    let mayBeReplaced = false;
+    while (!signal.aborted) {
+      if (awaitsRecovery || mayBeReplaced || reporter.hasReports) await reporter.refresh(cluster, awaitsRecovery);
+      else await reporter.disconnect();
+      awaitsRecovery &&= reporter.hasReports;
       await pause(at.clock, POLL_MS, signal);
       if (signal.aborted) return;
       const status = statusOf();
       hasCommitted ||= (status?.height ?? 0) > 0;
       this.whyBarred = hasCommitted ? '' : await whyNoFirstTerm(at, cluster, await readViews(at));
-      const states = status?.role === 'stopping' ? [] : (status?.nodes.map(({ state }) => state) ?? []);
-      if (2 * states.filter((state) => state === 'admitted').length > states.length) await reporter.withdraw();
-      else if (states.length === 0 || states.includes('foreign')) await reporter.reportIfReplaced(cluster);
+      mayBeReplaced = !status || status.role === 'stopping' || status.nodes.some(({ state }) => state === 'foreign');
     }
   }
 }

@@ -36,12 +36,17 @@ import { rememberedCluster } from './remembered.js';
 import { checkStoreOrigin } from './store-origin.js';
 import { announceWait } from './wait.js';
 import { whyNoFirstTerm } from './init-guard.js';
-import { reportsIn } from '../../format/start-report.js';
+import { clusterIn } from '../../nodes/mistaken-init.js';
+import { formerChains, reportsIn } from '../../format/start-report.js';
 import { describeStores, recoverySteps, rememberSequencer } from '../../nodes/start-reports.js';
 
 const RETRY_MS = 1000;
 /** Hosts that boot together start about this far apart. */
 const BOOT_MS = 2000;
+const AWAITS_FORMER_CHAIN = {
+  code: 'NO_QUORUM',
+  message: 'waiting until the earlier chain is recovered on the empty nodes',
+} as const;
 
 /**
  * Opens the nodes and waits while fewer than a quorum answer. Returns the cluster and the settings from its
@@ -53,6 +58,7 @@ export async function waitForCluster<Cluster extends OpenCluster>(
   signal: AbortSignal,
 ): Promise<{ cluster: Cluster; agreed: AgreedSettings } | null> {
   const { clock } = ports;
+  let wasHeldBack = false;
   for (;;) {
     if (signal.aborted) return null;
     const cluster = await ports.openCluster();
@@ -63,15 +69,21 @@ export async function waitForCluster<Cluster extends OpenCluster>(
       })),
     );
     try {
-      const found = await usable(cluster, replies, settings, ports, signal);
       const shown = replies.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
+      // The recovery that this sequencer has been waiting for empties the nodes before it refills them.
+      const isBeingRecovered: boolean =
+        wasHeldBack && clusterIn(shown) === '' && formerChains(reportsIn(shown), '').length > 0;
+      if (isBeingRecovered) announceWait(ports, AWAITS_FORMER_CHAIN, 'emptied', { event: 'start' });
+      const found = !isBeingRecovered && (await usable(cluster, replies, settings, ports, signal));
       const remembered = typeof found === 'object' ? found : undefined;
       const mayStart = found !== false && (await checkStoreOrigin(cluster, { shown, remembered }, settings, ports));
       if (mayStart && remembered) {
         await cluster.close();
         const members = await openRemembered(remembered, ports);
         if (members) return { cluster: members, agreed: agreedForNow(settings.agreed, [remembered]) };
-      } else if (mayStart && (await mayStartFirstTerm(cluster, shown, settings, ports))) {
+      } else if (mayStart && !(await mayStartFirstTerm(cluster, shown, settings, ports))) {
+        wasHeldBack = true;
+      } else if (mayStart) {
         const views = shown.filter((view) => familyOf(view.cluster) === familyOf(cluster.identity.cluster));
         const agreed = hasLostQuorum(cluster, replies)
           ? agreedForNow(settings.agreed, views)

@@ -7,7 +7,7 @@ import type { Clock, NodePort } from '../../base/ports.js';
 import { clusterIdOf, clusterNamed } from '../../format/generation.js';
 import { encodeReport, reportName, reportsIn, reportTtlMs, type StartReport } from '../../format/start-report.js';
 import { askAll } from '../../nodes/ask-all.js';
-import { laneOf, readViews, withLanePorts, type LaneNodes } from '../../nodes/mistaken-init.js';
+import { clusterIn, laneOf, readViews, withLanePorts, type LaneNodes } from '../../nodes/mistaken-init.js';
 import { quorumOf } from '../../protocol/quorum.js';
 import type { NodeCall, NodeView } from '../../protocol/types.js';
 import type { StoreSummary } from './held-chain.js';
@@ -49,33 +49,35 @@ export class StartReporter {
     return this.enqueue(async (at) => this.write(at, await readViews(at), 'exited', obstacle));
   }
 
-  /** For a sequencer that runs in `cluster`. Nodes that were initialised again reject its heartbeats. */
-  reportIfReplaced(cluster: string): Promise<void> {
+  /** Whether reports of this sequencer may still be on the nodes. */
+  get hasReports(): boolean {
+    return this.names.size > 0;
+  }
+
+  /**
+   * For a sequencer that runs in `cluster`. Withdraws its reports if the nodes hold that cluster. Reports if they hold
+   * another one, which rejects its heartbeats, or if they are still empty and it `awaitsRecovery`.
+   */
+  refresh(cluster: string, awaitsRecovery: boolean): Promise<void> {
     return this.enqueue(async (at) => {
       const views = await readViews(at);
-      const foreign = views.filter((view) => view.cluster !== '' && idOn(view) !== clusterIdOf(cluster));
-      if (foreign.length < quorumOf(at.nodes.length)) return;
-      const message = `the nodes now hold cluster ${foreign[0]!.cluster}, but this sequencer runs in ${cluster}`;
-      await this.write(at, views, 'waiting', { code: 'WRONG_CLUSTER', message });
+      const shown = clusterIn(views);
+      if (shown === '') {
+        const message = `the nodes are empty, and it waits for the recovery of cluster ${cluster}`;
+        if (awaitsRecovery) await this.write(at, views, 'waiting', { code: 'NO_QUORUM', message });
+      } else if (clusterIdOf(shown) === clusterIdOf(cluster)) {
+        await this.withdraw(at);
+      } else if (views.filter((view) => view.cluster === shown).length >= quorumOf(at.nodes.length)) {
+        const message = `the nodes now hold cluster ${shown}, but this sequencer runs in ${cluster}`;
+        await this.write(at, views, 'waiting', { code: 'WRONG_CLUSTER', message });
+      }
     });
   }
 
-  /** Notes the reports of earlier processes with this id, so that `withdraw` covers them. */
+  /** Notes the reports of earlier processes with this id, so that they are withdrawn too. */
   adopt(views: readonly NodeView[], lane: string): void {
     for (const report of reportsIn(views))
       if (report.id === this.settings.id && report.lane === lane) this.names.add(reportName(report));
-  }
-
-  /** Deletes this sequencer's reports. If a node does not respond, the next call tries again. */
-  async withdraw(): Promise<void> {
-    await this.queue;
-    if (this.names.size > 0)
-      await this.enqueue(async (at) => {
-        const isAnswered = await this.send(at, { name: '', text: '', ttlMs: 0, drop: [...this.names] });
-        this.withdrawalsLeft -= 1;
-        if (isAnswered || this.withdrawalsLeft <= 0) this.names.clear();
-      });
-    if (this.names.size === 0) await this.disconnect();
   }
 
   close(): Promise<void> {
@@ -83,10 +85,19 @@ export class StartReporter {
     return this.disconnect();
   }
 
-  private async disconnect(): Promise<void> {
+  /** The next report connects again. */
+  async disconnect(): Promise<void> {
     const { nodes = [] } = this;
     this.nodes = undefined;
     await Promise.all(nodes.map((node) => node.close()));
+  }
+
+  /** If a node does not respond, the next call tries again. */
+  private async withdraw(at: LaneNodes): Promise<void> {
+    if (!this.hasReports) return;
+    const isAnswered = await this.send(at, { name: '', text: '', ttlMs: 0, drop: [...this.names] });
+    this.withdrawalsLeft -= 1;
+    if (isAnswered || this.withdrawalsLeft <= 0) this.names.clear();
   }
 
   private async write(

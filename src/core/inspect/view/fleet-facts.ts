@@ -28,7 +28,7 @@ export async function fleetFacts(view: ClusterView, asking: Asking): Promise<Fle
   const needsOtherLanes =
     asking.lane === DEFAULT_LANE
       ? view.serviceFindings?.some(({ code }) => code === 'STORE_FOREIGN') && !view.committed?.height
-      : isOneLaneOfFleet || view.reasonCode === 'NOT_INITIALISED' || view.reasonCode === 'NO_LEADER';
+      : isOneLaneOfFleet || ['NOT_INITIALISED', 'NO_LEADER', 'NO_QUORUM'].includes(view.reasonCode);
   if (!needsOtherLanes) return facts;
   const nodes = asking.nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state !== 'DOWN'));
   const start = await readStartFacts({ ...asking, nodes });

@@ -2,7 +2,7 @@
 // shows that the cluster on the nodes is not the one that issued the earlier receipts. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { advice, isBlank, isSeq, seq, type NextStep } from '../../../base/steps.js';
-import { formerChains, holdsForeignChain, isStillWaiting, mayHoldChain } from '../../../format/start-report.js';
+import { formerChains, holdsForeignChain, mayHoldChain } from '../../../format/start-report.js';
 import type { ChainReport, SeenReport, StartFacts } from '../../../format/start-report.js';
 import { describeReports, describeStores, giveUpChainStep, recoverySteps } from '../../../nodes/start-reports.js';
 import { list, type Facts } from './facts.js';
@@ -39,7 +39,7 @@ export const START_REPORTS: Topic<typeof FINDINGS> = { findings: FINDINGS };
 /** Leaves out the reports that a recovery has outdated, and old ones that protect nothing. */
 function currentReports({ reports, cluster }: Pick<StartFacts, 'reports' | 'cluster'>): SeenReport[] {
   return reports.filter((report) => {
-    if (cluster === '' || isStillWaiting(report)) return true;
+    if (cluster === '') return true;
     if (report.chain !== undefined && !holdsForeignChain(report, cluster)) return false;
     return report.chain?.ranHere === true || report.ageMs < RECENT_MS;
   });
