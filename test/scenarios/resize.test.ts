@@ -12,6 +12,7 @@ import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virt
 import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { tailBlocks } from '../../src/core/read/tail.js';
+import { ManualClock } from '../support/manual-clock.js';
 
 const identity = memoryIdentity(IDENTITY);
 
@@ -674,10 +675,13 @@ describe('resize', () => {
     const options = {
       nodes: frozen,
       limitMs: 50,
-      clock: cluster.clock,
+      clock: new ManualClock(),
       expectedCluster: IDENTITY.cluster,
     };
-    const matrix = await openMatrix(options, { limit: 3, keepData: false });
+    const opening = openMatrix(options, { limit: 3, keepData: false });
+    // The reader gives the pending block a grace period. Only its own clock runs, so the block stays pending.
+    await options.clock.advance(2000);
+    const matrix = await opening;
     const rows = [];
     for await (const piece of matrix.pieces) rows.push(...piece);
     expect(rows.find(({ height }) => height === pending)).toMatchObject({ class: 'pending', copies: 2 });
