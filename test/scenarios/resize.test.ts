@@ -6,13 +6,13 @@ import { changeMembers, type ChangeDone, type WantedChange } from '../../src/cor
 import { SeqError } from '../../src/core/base/errors.js';
 import { replaceNode } from '../../src/core/change/operate/replace-node.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { openMatrix } from '../../src/core/inspect/stream/matrix.js';
+import { readChunks } from '../../src/core/inspect/stream/chunks.js';
+import { rowsOf } from '../../src/core/inspect/stream/matrix.js';
 import { emptyNodeState, memoryIdentity, MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
 import type { CommittedBlock, NodePort } from '../../src/core/base/ports.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { tailBlocks } from '../../src/core/read/tail.js';
-import { ManualClock } from '../support/manual-clock.js';
 
 const identity = memoryIdentity(IDENTITY);
 
@@ -652,38 +652,16 @@ describe('resize', () => {
     const cluster = await running(['seq-a']);
     cluster.empty('r4');
     const [r1, r2, r3] = opened(cluster) as [MemoryNode, MemoryNode, MemoryNode];
-    // r3 answers before the change and not afterwards. r1 and r2 are read when they hold the pending block.
+    // The nodes are probed before the change. They are read when r1 and r2 hold the pending block.
     const before = await Promise.all([r1, r2, r3].map((node) => node.call({ script: 'inspect' }, 50)));
     await cluster.add('r4', 'r1 r2 r3 r4');
     const pending = await twoOfFour(cluster);
-    const frozen = [r1, r2, r3].map((node, at) =>
-      Object.assign(Object.create(node) as MemoryNode, {
-        call: () =>
-          at < 2
-            ? node.call({ script: 'inspect' }, 50).then((reply) => {
-                const then = before[at]!;
-                if (reply.outcome !== 'accepted' || then.outcome !== 'accepted') return reply;
-                // The heads are the present ones. The configuration is the one that the node showed before.
-                return {
-                  ...reply,
-                  value: { ...reply.value, config: then.value.config, headEpoch: then.value.headEpoch },
-                };
-              })
-            : Promise.resolve(before[at]!),
-      }),
-    );
-    const options = {
-      nodes: frozen,
-      limitMs: 50,
-      clock: new ManualClock(),
-      expectedCluster: IDENTITY.cluster,
-    };
-    const opening = openMatrix(options, { limit: 3, keepData: false });
-    // The reader gives the pending block a grace period. Only its own clock runs, so the block stays pending.
-    await options.clock.advance(2000);
-    const matrix = await opening;
+    const nodes = [r1, r2, r3];
+    const probes = nodes.map(({ id, url }, at) => ({ id, url, reply: before[at]!, rttMs: 1 }));
+    const options = { nodes, probes, limitMs: 50, clock: cluster.clock, expectedCluster: IDENTITY.cluster };
     const rows = [];
-    for await (const piece of matrix.pieces) rows.push(...piece);
+    for await (const chunk of readChunks({ ...options, from: pending - 2, to: pending }))
+      rows.push(...rowsOf(chunk, nodes, 3));
     expect(rows.find(({ height }) => height === pending)).toMatchObject({ class: 'pending', copies: 2 });
     expect(rows.find(({ height }) => height === pending - 1)).toMatchObject({ class: 'committed' });
   });
