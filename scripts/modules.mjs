@@ -64,7 +64,7 @@ export const DEPENDENCIES = {
     core/inspect/view core/read core/submit lab`,
   'cli/stream': 'cli/present cli/support',
   'cli/submit': 'cli/present cli/support core/nodes core/submit',
-  'cli/cluster': 'cli/config cli/support',
+  'cli/cluster': 'cli/config cli/support core/nodes',
   'cli/run': `
     cli/cluster cli/config cli/support core/adapters/log core/adapters/serve core/backup core/fleet core/host
     core/nodes lab`,
