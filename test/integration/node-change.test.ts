@@ -79,11 +79,18 @@ describe('damaged entries on a real server', () => {
       await lab.waitForHeight(leader, 6);
       const { incarnation } = await probe(lab, 'r3', cluster);
       const follower = lab.sequencers.map((one) => one.name).find((name) => name !== leader)!;
-      await lab.pause(follower);
-      const { height } = (await lab.status(leader)) as { height: string };
-      await lab.waitForHeight(leader, Number(height) + 3);
-      await spoil(lab, 'r3', 1);
-      lab.unpause(follower);
+      const headOf = async (): Promise<number> => (await probe(lab, 'r3', cluster)).head;
+      const hasReadDamage = (): boolean => lab.log(follower, 1000).some((line) => line.includes('DAMAGED_ENTRY'));
+      // A follower does not read an entry on r3 if the two other nodes have proved that block first.
+      for (let round = 0; round < 5 && !hasReadDamage(); round++) {
+        await lab.pause(follower);
+        await lab.waitForHeight(leader, (await headOf()) + 4);
+        await spoil(lab, 'r3', 1);
+        const spoiledBelow = await headOf();
+        lab.unpause(follower);
+        await lab.waitForHeight(follower, spoiledBelow + 10);
+      }
+      expect(hasReadDamage()).toBe(true);
       await untilAdmitted(lab, 'r3', cluster, incarnation, 20_000);
       await untilIdentical(lab);
     });
