@@ -12,7 +12,7 @@ local cluster, node_id, level = ARGV[1], ARGV[2], ARGV[3]
 -- include common/notice.lua
 -- include common/refusals.lua
 
-if level ~= '2' and level ~= '3' and level ~= '4' then return bad('level') end
+if not string.match(level or '', '^[2-5]$') then return bad('level') end
 
 local record = redis.pcall('HMGET', admission_key, 'cluster', 'node', 'incarnation')
 if record.err then return failed(record, admission_key) end

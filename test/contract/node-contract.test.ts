@@ -561,7 +561,7 @@ describe.each(KINDS)('contract on %s', (kind) => {
     });
   });
 
-  test.each([2, 3])(
+  test.each([2, 3, 4, 5])(
     'raise_format: the term goes on, and level %d outlives a claim and a re-admission',
     async (level) => {
       const raise: NodeCall = { script: 'raise_format', level };

@@ -36,10 +36,10 @@ async function cluster() {
 }
 
 test.each<[string, string, (text: string) => string]>([
-  ['a higher level', 'config', (text) => text.replace('format=4', 'format=5')],
+  ['a higher level', 'config', (text) => text.replace('format=5', 'format=6')],
   ['members in a later syntax', 'config', (text) => `${text} | weights r1:2`],
   ['a later syntax throughout', 'config', (text) => JSON.stringify({ text })],
-  ['a record of a higher level', 'node', (text) => text.replace('level 4', 'level 5')],
+  ['a record of a higher level', 'node', (text) => text.replace('level 5', 'level 6')],
 ])(
   '%s on every node → FORMAT_NEWER from readers and writers alike, and nothing changes',
   async (_name, field, later) => {
@@ -95,7 +95,7 @@ test.each(['2 archived 0a at=5 by=x', '{"version":2}'])(
 test('cluster init, a first leader with its own block size, then every node loses everything → both stay', async () => {
   const { nodes, seq, clients } = await cluster();
   const a = await start('a', nodes, ['--max-block-bytes', '4MiB']);
-  const agreed = async () => / max-block=4194304 .*format=4 /.test((await view(nodes['r1']!)).config) || undefined;
+  const agreed = async () => / max-block=4194304 .*format=5 /.test((await view(nodes['r1']!)).config) || undefined;
   await until('the nodes to note it', agreed);
   await until('an item', () => a.submit('first'));
   for (const one of clients) await one.flushall();
@@ -105,5 +105,5 @@ test('cluster init, a first leader with its own block size, then every node lose
   const digest = /"digest": ?"(\w+)"/.exec(plan.said)?.[1];
   const done = await seq(`${recover} --confirm ${digest} --accept-possible-loss`);
   expect(done.code, done.said).toBe(0);
-  expect([await agreed(), (await view(nodes['r1']!)).level]).toEqual([true, 4]);
+  expect([await agreed(), (await view(nodes['r1']!)).level]).toEqual([true, 5]);
 }, 180_000);

@@ -15,7 +15,7 @@ import { answerOf, onStage, PATIENT, type Receipt, type Stage } from './stage.js
 
 vi.setConfig({ testTimeout: 900_000 });
 const TODAY = root;
-const NOTICE = 'format level 4 needs seq 0.5.0 or later';
+const NOTICE = 'format level 5 needs seq 0.6.0 or later';
 const TIMING = ['--eager', '--ttl', '4s', '--block-time', '1s', '--node-timeout', '1s'];
 
 /** The sequencers of one cluster, each with its store, whichever program runs there. */
@@ -120,7 +120,7 @@ test.each([
     // A node that lost everything gets the level from the leader.
     const r3 = plainClient(stage.servers[2]!);
     await r3.flushall().finally(() => r3.disconnect());
-    await eventually(async () => expect((await hosts.views())[2]).toMatchObject({ admission: 'admitted', level: 4 }));
+    await eventually(async () => expect((await hosts.views())[2]).toMatchObject({ admission: 'admitted', level: 5 }));
     for (const lane of lanes) expect((await hosts.run(second, 'status', '--lane', lane)).stdout).toContain(NOTICE);
   }),
 );
@@ -172,7 +172,7 @@ test('from the first release: its settings, its keys and its only sequencer come
       await node.call({ script: 'raise_format', level: 2 }, STANDSTILL_MS).finally(() => node.close());
     }
     await upgrade(hosts, '--yes');
-    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=4 '));
+    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=5 '));
     expect(await receipts()).toEqual(first);
   }));
 
@@ -193,7 +193,7 @@ test('the only sequencer of a cluster goes back to the second release with all i
     await load.stopAndCheck();
   }));
 
-test.each([FIRST, SECOND])('at level 4, %s does not lead, whatever its operator tries', (commit) =>
+test.each([FIRST, SECOND])('at level 5, %s does not lead, whatever its operator tries', (commit) =>
   onStage(async (stage) => {
     const old = builtRelease(commit);
     const hosts = new Hosts(stage);
@@ -235,7 +235,7 @@ test.each([FIRST, SECOND])('at level 4, %s does not lead, whatever its operator 
     await tryAll();
 
     await hosts.start(TODAY, 'a', ['--adopt-nodes']);
-    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=4 '));
+    await eventually(async () => expect((await hosts.views())[0]!.config).toContain(' format=5 '));
   }),
 );
 

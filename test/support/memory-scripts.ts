@@ -775,7 +775,7 @@ function raiseFormat(s: MemoryNodeState, { level }: Call<'raise_format'>): Reply
 
 /** The level of a record that takes this configuration. It never falls. */
 function levelAfter(record: MemoryRecord | null, config: string): { level?: number } {
-  const level = Math.max(record?.level ?? 1, Number(/ format=([234]) /.exec(config)?.[1] ?? 1));
+  const level = Math.max(record?.level ?? 1, Number(/ format=([2-5]) /.exec(config)?.[1] ?? 1));
   return level > 1 ? { level } : {};
 }
 

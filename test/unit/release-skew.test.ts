@@ -16,7 +16,7 @@ const follower = (id: string, version: string, extra: Record<string, string> = {
   extra: {
     ready: 'yes',
     ...(version === '0.2.0' && { format: '2' }),
-    ...(version === '0.5.0' && { format: '4' }),
+    ...(version === '0.6.0' && { format: '5' }),
     ...extra,
   },
 });
@@ -34,16 +34,16 @@ test.each([
 });
 
 test.each([
-  [4, ['0.5.0', '0.5.0'], 'level 4 (the data on the nodes requires seq 0.5.0 or later)'],
+  [5, ['0.6.0', '0.6.0'], 'level 5 (the data on the nodes requires seq 0.6.0 or later)'],
   [
     2,
-    ['0.5.0', '0.5.0'],
-    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises the level to 4',
+    ['0.6.0', '0.6.0'],
+    'level 2 (the data on the nodes requires seq 0.2.0 or later); seq cluster upgrade raises the level to 5',
   ],
   [
     1,
-    ['0.5.0', '0.5.0'],
-    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises the level to 4',
+    ['0.6.0', '0.6.0'],
+    'level 1 (the data on the nodes requires seq 0.1.0 or later); seq cluster upgrade raises the level to 5',
   ],
   [
     1,

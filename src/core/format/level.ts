@@ -7,8 +7,14 @@ import type { NodeView, Presence } from '../protocol/types.js';
 import { factOf } from './presence.js';
 
 /** The highest level that this release knows. A new cluster starts at it. */
-export const FORMAT_LEVEL = 4;
-const FIRST_RELEASE_OF: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.5.0' };
+export const FORMAT_LEVEL = 5;
+const FIRST_RELEASE_OF: Readonly<Record<number, string>> = {
+  1: '0.1.0',
+  2: '0.2.0',
+  3: '0.3.0',
+  4: '0.5.0',
+  5: '0.6.0',
+};
 
 /** The releases that can use a lane of this level, in words. */
 export function releasesFor(level: number): string {
