@@ -333,9 +333,12 @@ test(
   LONG_MS,
 );
 
-test(
-  'only an abandoned store has the beginning of a chain → the advice of status makes the lane commit again',
-  async () => {
+test.each([
+  ['its process runs → an empty store catches up from it', true],
+  ['its process is down → the advice of status makes the lane commit again', false],
+])(
+  'only an abandoned store has the beginning of a chain, and %s',
+  async (_, isRunning) => {
     const nodes = await cluster(['t-1']);
     const servers = Object.values(nodes);
     const short = ['--retain-blocks', '40', '--rest'];
@@ -358,15 +361,18 @@ test(
     const later = await lost.submit('t-1', 'later');
     await lost.kill();
 
-    await run(nodes, ALL, away.store, short, ELSEWHERE, away.id);
+    const status = async () => JSON.stringify(await seq(nodes, 'status', '--lane', 't-1'));
+    const abandoned = await run(nodes, ALL, away.store, short, ELSEWHERE, away.id);
+    await until('its refusal', async () => (await status()).includes('CHAIN_MISMATCH'));
+    if (!isRunning) await abandoned.kill();
     const empty = await run(nodes, ALL, undefined, short);
-    const lines = await until('the advice', async () => {
-      const status = JSON.stringify(await seq(nodes, 'status', '--lane', 't-1'));
-      return /seq (backup create [^,]*), then seq (backup restore [^,]*),/.exec(status)?.slice(1);
-    });
-    const blanks = { TARGET: `${newHome()}/backup`, DIR: away.store, NEW: `${newHome()}/new` };
-    for (const line of lines) await done({}, ...line.split(' ').map((word) => blanks[word as 'DIR'] ?? word));
-    await run(nodes, ALL, blanks.NEW, short);
+    if (!isRunning) {
+      const steps = /seq (backup create [^,]*), then seq (backup restore [^,]*),/;
+      const lines = await until('the advice', async () => steps.exec(await status())?.slice(1));
+      const blanks = { TARGET: `${newHome()}/backup`, DIR: away.store, NEW: `${newHome()}/new` };
+      for (const line of lines) await done({}, ...line.split(' ').map((word) => blanks[word as 'DIR'] ?? word));
+      await run(nodes, ALL, blanks.NEW, short);
+    }
     expect([await empty.submit('t-1', 'k0'), await empty.submit('t-1', 'later')]).toEqual([first, later]);
     expect(await empty.submit('t-1', 'new')).toBeGreaterThan(later);
   },
