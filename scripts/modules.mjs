@@ -106,7 +106,7 @@ export const PUBLIC_FILES = {
     term-codes term-state types`,
   'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',
   'core/inspect': `
-    report/doctor-registry view/findings/registry view/findings/topic view/service
+    report/doctor-registry view/findings/registry view/findings/topic view/service view/cluster-report view/in-flight
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
     report/history report/timeline report/trace report/wait
     stream/chunks stream/matrix stream/matrix-diff stream/strays

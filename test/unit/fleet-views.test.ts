@@ -55,6 +55,9 @@ function fleet(count: number, changes: Record<number, Partial<LaneRow>> = {}): O
   }));
   return {
     lanes,
+    report: { verdict: 'OK', findings: [], notices: [] },
+    sources: [],
+    processes: [],
     whole: judgeWhole(lanes, null),
     findings: [],
     notices: [],

@@ -18,6 +18,15 @@ export interface Finding<Code extends string = string> {
   next: readonly NextStep[];
 }
 
+/** What a finding is about. The id of a backup is that of the sequencer that writes it. */
+export interface Subject {
+  kind: 'node' | 'sequencer' | 'lane' | 'backup' | 'caller';
+  id: string;
+}
+
+/** `callers`: they wait or fail now. `margin`: they are served, but the next fault would do more harm. */
+export type Impact = 'callers' | 'margin';
+
 /** The answer to a question: its worst finding, or OK. */
 export interface Judgement<Code extends string = string> {
   verdict: Verdict;
@@ -32,6 +41,12 @@ export function ok(reason: string): Judgement<never> {
 
 export function judgementOf<Code extends string>({ verdict, reason, code, next }: Finding<Code>): Judgement<Code> {
   return { verdict, reason, reasonCode: code, next };
+}
+
+/** The finding behind a judgement, or none for OK. */
+export function findingsOf(judged: Judgement | null): Finding[] {
+  if (judged === null || judged.verdict === 'OK') return [];
+  return [{ verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next: judged.next }];
 }
 
 export function isWorse(one: { verdict: Verdict }, other: { verdict: Verdict }): boolean {

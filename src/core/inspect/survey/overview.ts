@@ -1,7 +1,9 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { seq } from '../../base/steps.js';
-import { type Judgement, judgementOf, ok } from '../../base/verdicts.js';
+import { findingsOf, type Judgement, judgementOf, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
+import type { FleetMember } from '../../fleet/processes.js';
+import { buildReport, laneFindings, type ClusterReport, type LaneFindings } from '../view/cluster-report.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState, Notice } from '../view/cluster-view.js';
@@ -12,7 +14,7 @@ import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { Coverage, LaneSet } from './survey.js';
-import { judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
+import { judgeDrains, judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
 import type { LaneVerdict, Trouble, Whole } from './whole.js';
 import type { ReportedSettings } from '../view/lane-settings.js';
 import { withReplacedChain } from '../view/power-cut.js';
@@ -57,6 +59,10 @@ export interface NodeShare {
 type LaneNotice = Notice & Pick<Trouble, 'name' | 'lanes'>;
 
 export interface Overview {
+  report: ClusterReport;
+  /** What the report was built from, for a caller that adds the default lane. */
+  sources: LaneFindings[];
+  processes: FleetMember[];
   whole: Whole;
   /** Every finding of the open lanes, also those that stand behind a lane's verdict. One for each code, worst first. */
   findings: Trouble[];
@@ -94,10 +100,14 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   const tally = new Tally();
   const heads: Head[] = [];
   const manual: string[] = [];
+  const sources: LaneFindings[] = [];
   const { lanes, doubt, silent } = await set.survey((read) => {
     const lane = coverage === 'all' ? { ...read, view: withServiceFindings(read.view) } : read;
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
+    sources.push(
+      row.state === 'open' ? laneFindings(row.name, lane.view) : { lane: row.name, findings: findingsOf(row) },
+    );
     // A listed lane that the nodes have lost has its settings in the stores.
     const isManual = !lane.isListed || (lane.view.cluster !== '' && !lane.view.autoRecover);
     if (row.state === 'open' && (isManual || withReplacedChain(lane.view).length > 0)) manual.push(row.name);
@@ -105,10 +115,33 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     return row;
   });
   await measureRates(set, heads, rateMs);
-  const [outside, start] = await Promise.all([set.outside('OK'), coverage === 'all' ? set.startFacts?.() : undefined]);
+  const [processes = [], start] = await Promise.all([
+    set.processes?.(),
+    coverage === 'all' ? set.startFacts?.() : undefined,
+  ]);
   const startNotices = (start ? observeReports(start) : []).map((one) => ({ ...one, next: [...one.next] }));
-  const whole = withForeignStores(withDrains(judgeWhole(lanes, doubt), outside?.finding ?? null), startNotices);
-  const overview = { whole, startNotices, lanes, ...tally.result(), manual: manual.sort(), silent };
+  const drains = judgeDrains(processes);
+  const foreign = startNotices.filter(({ code }) => code === 'STORE_FOREIGN');
+  sources.push({
+    lane: null,
+    findings: [
+      ...[judgeWhole([], doubt), drains].flatMap(findingsOf),
+      ...foreign.map((one) => ({ ...one, verdict: 'WARN' as const })),
+    ],
+    notices: startNotices.filter((one) => !foreign.includes(one)),
+  });
+  const whole = withForeignStores(withDrains(judgeWhole(lanes, doubt), drains), startNotices);
+  const overview = {
+    report: buildReport(sources),
+    sources,
+    processes,
+    whole,
+    startNotices,
+    lanes,
+    ...tally.result(),
+    manual: manual.sort(),
+    silent,
+  };
   if (silent[0] !== undefined) overview.restartUnsafe = `${silent[0].node} did not return the list of lanes`;
   return overview;
 }

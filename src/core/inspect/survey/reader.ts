@@ -92,6 +92,7 @@ export class LaneReader {
         const nodes = this.options.openLane(DEFAULT_LANE, '').map(this.hanging.guard);
         return readStartFacts({ ...this.options, nodes });
       },
+      processes: () => this.processes(),
       outside: async () => {
         const finding = judgeDrains(await this.processes());
         return finding && { finding };

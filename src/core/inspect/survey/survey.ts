@@ -5,6 +5,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Judgement, Verdict } from '../../base/verdicts.js';
+import type { FleetMember } from '../../fleet/processes.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
@@ -50,6 +51,8 @@ export interface LaneSet<Lane extends ReadLane = ReadLane> {
   outside(own: Verdict, coverage?: Coverage): Promise<Outside | null>;
   /** The start reports of the default lane, where a set of other lanes would not show them. */
   startFacts?(): Promise<StartFacts>;
+  /** The running processes of the fleet. */
+  processes?(): Promise<FleetMember[]>;
 }
 
 export interface LaneOptions extends InspectOptions {

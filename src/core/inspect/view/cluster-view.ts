@@ -2,7 +2,7 @@
 // findings and the verdict. This file has only types. model.ts computes them, verdict.ts judges them.
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { NextStep } from '../../base/steps.js';
-import type { Finding as AnyFinding, Judgement } from '../../base/verdicts.js';
+import type { Finding as AnyFinding, Impact, Judgement, Subject } from '../../base/verdicts.js';
 import type { SequencerRelease } from '../../format/skew.js';
 import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } from '../../protocol/types.js';
 import type { AbsentSequencer, SequencerRow } from './presence.js';
@@ -21,7 +21,17 @@ export interface ReasonCodes {
 
 export type ReasonCode = ReasonCodes[keyof ReasonCodes];
 
-export interface Finding extends AnyFinding<ReasonCode> {
+/** What a rule may add to a finding for the cluster report. */
+export interface FindingDetails {
+  /** The default is its only node, or else its lane. Lanes that report one code of one subject share a finding. */
+  subject?: Subject;
+  /** The default is that of the declaration, or else `callers` for CRIT and `margin` for the rest. */
+  impact?: Impact;
+  /** How long ago it began, by a fact on the nodes. Never the time for which the observer has seen it. */
+  ageMs?: number;
+}
+
+export interface Finding extends AnyFinding<ReasonCode>, FindingDetails {
   /** The root cause, where it is known. `reason` and `next` begin with it. */
   cause?: { code: ReasonCode; reason: string };
 }

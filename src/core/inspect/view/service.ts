@@ -1,12 +1,24 @@
 // A view's own verdict covers availability, which is what `wait`, the single checks and every change decide by.
 // Reports for people and pagers add the findings about the service that callers get. Pure.
-import { judgeFindings } from '../../base/verdicts.js';
-import type { ClusterView } from './cluster-view.js';
+import { judgementOf, VERDICT_RANK, type Impact } from '../../base/verdicts.js';
+import type { ClusterView, Finding } from './cluster-view.js';
 
-/** For `status`, `watch`, `check all`, `doctor` and the metrics. Of equally bad findings, availability comes first. */
+type Ranked = Pick<Finding, 'verdict' | 'impact'>;
+
+export function impactOf({ verdict, impact }: Ranked): Impact {
+  return impact ?? (verdict === 'CRIT' ? 'callers' : 'margin');
+}
+
+/** Sorts by severity, and then present harm before lost margin. */
+export function byUrgency(a: Ranked, b: Ranked): number {
+  const urgency = (one: Ranked): number => 2 * VERDICT_RANK[one.verdict] + Number(impactOf(one) === 'callers');
+  return urgency(b) - urgency(a);
+}
+
+/** One lane's view with all its findings, in the order of the cluster report. */
 export function withServiceFindings(view: ClusterView): ClusterView {
-  if (view.serviceFindings === undefined) return view;
-  const { serviceFindings, ...rest } = view;
-  const merged = judgeFindings([...view.findings, ...serviceFindings], view.reason);
-  return merged.verdict === view.verdict ? { ...rest, findings: merged.findings } : { ...rest, ...merged };
+  if (view.serviceFindings === undefined && view.findings.length < 2) return view;
+  const { serviceFindings = [], ...rest } = view;
+  const findings = [...view.findings, ...serviceFindings].sort(byUrgency);
+  return { ...rest, findings, ...(findings[0] !== view.findings[0] && judgementOf(findings[0]!)) };
 }

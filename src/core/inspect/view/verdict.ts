@@ -54,7 +54,9 @@ function groupByKind(observations: readonly Observation[]) {
   const groups = { availability: [] as Finding[], service: [] as Finding[], notices: [] as Notice[] };
   for (const one of observations) {
     const declared = declarationOf(one.code)!;
-    const described = withRootCause(one, observations);
+    const { subject, ageMs, impact = isFault(declared) ? declared.impact : undefined } = one;
+    const details = { ...(subject && { subject }), ...(impact && { impact }), ...(ageMs !== undefined && { ageMs }) };
+    const described = { ...withRootCause(one, observations), ...details };
     if (isFault(declared)) groups[declared.kind].push({ verdict: one.verdict ?? declared.severity, ...described });
     else if (declared.kind === 'notice') groups.notices.push(described);
   }

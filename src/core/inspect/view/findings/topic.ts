@@ -1,9 +1,9 @@
 // The form in which findings are declared. A topic is one file with the declarations of its codes and the rule that
 // detects them. registry.ts lists the topics, and CONTRIBUTING.md has the recipe.
 import type { NextStep, SeqStep } from '../../../base/steps.js';
-import type { Verdict } from '../../../base/verdicts.js';
+import type { Impact, Verdict } from '../../../base/verdicts.js';
 import type { CheckName } from '../check-answer.js';
-import type { ReasonCode, SummarizeOptions } from '../cluster-view.js';
+import type { FindingDetails, ReasonCode, SummarizeOptions } from '../cluster-view.js';
 import type { AbsentSequencer } from '../presence.js';
 import type { Facts } from './facts.js';
 
@@ -29,6 +29,8 @@ interface Fault extends Explained {
    */
   kind: 'availability' | 'service';
   severity: Exclude<Verdict, 'OK'>;
+  /** `callers` ranks a warning above those that only cost margin. An observation may override it. */
+  impact?: Impact;
   /** The row of `check all` that reports it. `thresholds`: the checks evaluate it by the operator's own limits. */
   check: CheckName | 'thresholds';
   alert?: {
@@ -66,7 +68,7 @@ export type Declaration = Fault | Remark | Checkup;
 export type Declarations = Record<string, Declaration>;
 
 /** One occurrence of a finding, as a rule reports it. */
-export interface Observation {
+export interface Observation extends FindingDetails {
   code: ReasonCode;
   /** The clause before the first `; ` is the headline. */
   reason: string;
@@ -100,6 +102,10 @@ export interface Topic<Declared extends Declarations = Declarations> {
 
 export function isFault(declared: Declaration): declared is Fault {
   return declared.kind === 'availability' || declared.kind === 'service';
+}
+
+export function aboutSequencer(id: string, found: Observation): Observation {
+  return { subject: { kind: 'sequencer', id }, ...found };
 }
 
 export function observed(code: ReasonCode, reason: string, nodes: string[], next: readonly NextStep[]): Observation {

@@ -1,0 +1,135 @@
+// The cluster report: the findings of any number of lanes as one ranked list, in which each cause appears once. Pure.
+import { isSeq } from '../../base/steps.js';
+import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
+import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
+import { laneLoad } from './lane-load.js';
+import { byUrgency, impactOf, withServiceFindings } from './service.js';
+
+export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause'> {
+  /** The same in every report for as long as the cause lasts. */
+  key: string;
+  subject: Subject;
+  /** The lanes that show it, by name. '' is the default lane. Empty for a fact that belongs to no lane. */
+  lanes: string[];
+  /** The lane from which `reason` and `next` are taken. */
+  lane: string | null;
+  /** How long ago it began. Null when no durable fact shows that. */
+  ageMs: number | null;
+}
+
+export interface ClusterFinding extends ClusterNotice, Pick<BareFinding, 'verdict'> {
+  impact: Impact;
+  /** Those of `lanes` whose callers it harms now. */
+  harmedLanes: string[];
+}
+
+export interface ClusterReport {
+  verdict: Verdict;
+  /** By severity, then harm to callers before lost margin, then causes before their effects. */
+  findings: ClusterFinding[];
+  notices: ClusterNotice[];
+}
+
+/** What the report needs of one lane, so that a survey need not keep a thousand views in memory. */
+export interface LaneFindings {
+  /** Null for findings that belong to no lane, such as a draining process. */
+  lane: string | null;
+  findings: readonly (BareFinding & FindingDetails)[];
+  notices?: readonly Notice[];
+  /** The share of a shared child process's time that this lane takes. */
+  childPercent?: number | undefined;
+}
+
+export function laneFindings(lane: string, view: ClusterView): LaneFindings {
+  const { findings, notices, next } = withServiceFindings(view);
+  return {
+    lane,
+    // The steps of the verdict also have the repairs that must precede those of its finding.
+    findings: findings.map((one, at) => (at === 0 ? { ...one, next } : one)),
+    notices,
+    childPercent: laneLoad(view)?.childPercent,
+  };
+}
+
+export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
+  const sorted = lanes.toSorted((a, b) => ((a.lane ?? '') < (b.lane ?? '') ? -1 : Number(a.lane !== b.lane)));
+  const findings = groupByCause(sorted, (lane) => lane.findings)
+    .map((group) => ({ group, worst: group.reduce((a, b) => (isMoreTelling(b, a) ? b : a)) }))
+    .sort((a, b) => byUrgency(a.worst.found, b.worst.found) || a.worst.position - b.worst.position)
+    .map(({ group, worst }): ClusterFinding => ({
+      verdict: worst.found.verdict,
+      ...merge(group, worst),
+      impact: impactOf(worst.found),
+      harmedLanes: namesOf(group.filter(({ found }) => impactOf(found) === 'callers')),
+    }));
+  const notices = groupByCause(sorted, (lane) => lane.notices ?? []).map((group) => merge(group, group[0]!));
+  return { verdict: findings[0]?.verdict ?? 'OK', findings, notices };
+}
+
+type Found = Omit<BareFinding, 'verdict'> & FindingDetails & Pick<Finding, 'cause'> & { verdict?: Verdict };
+
+interface Occurrence<T extends Found = Found> {
+  key: string;
+  found: T;
+  source: LaneFindings;
+  /** In its lane's list, where causes precede their effects. */
+  position: number;
+}
+
+/** Unless its rule names a subject, a finding is about its only node, or else about its lane. */
+export function subjectOf({ subject, nodes }: Pick<Found, 'subject' | 'nodes'>, lane: string): Subject {
+  return subject ?? (nodes.length === 1 ? { kind: 'node', id: nodes[0]! } : { kind: 'lane', id: lane });
+}
+
+function groupByCause<T extends Found>(
+  lanes: readonly LaneFindings[],
+  select: (lane: LaneFindings) => readonly T[],
+): Occurrence<T>[][] {
+  const groups = new Map<string, Occurrence<T>[]>();
+  for (const source of lanes)
+    for (const [position, found] of select(source).entries()) {
+      let key = causeKey(found);
+      // Two findings of one lane are two causes.
+      while (groups.get(key)?.at(-1)?.source === source) key += '+';
+      if (!groups.has(key)) groups.set(key, []);
+      groups.get(key)!.push({ key, found, source, position });
+    }
+  return [...groups.values()];
+}
+
+/** Lanes with one code have different causes if they need different commands, as a paused and an unserved lane do. */
+function causeKey(found: Found): string {
+  const { kind, id } = subjectOf(found, '');
+  const [step] = found.next;
+  const remedy = isSeq(step) ? step.command : step?.kind;
+  const variant = kind === 'lane' ? [found.nodes, found.nodes.length === 0 && [found.cause?.code, remedy]] : id;
+  return JSON.stringify([found.verdict, found.code, kind, variant]);
+}
+
+/** All lanes wait for a child process that they share, so the lane that keeps it busy stands for them. */
+function isMoreTelling<T extends Found & BareFinding>(one: Occurrence<T>, other: Occurrence<T>): boolean {
+  const childShare = ({ found: { code }, source }: Occurrence): number =>
+    code === 'PRODUCER_SLOW' || code === 'PRODUCER_BEHIND' ? (source.childPercent ?? 0) : 0;
+  return (byUrgency(one.found, other.found) || childShare(other) - childShare(one)) < 0;
+}
+
+function merge(group: readonly Occurrence[], { key, found, source: { lane } }: Occurrence): ClusterNotice {
+  const { code, reason, nodes, next, cause } = found;
+  const ages = group.flatMap((one) => one.found.ageMs ?? []);
+  return {
+    key,
+    code,
+    reason,
+    nodes,
+    next,
+    ...(cause && { cause }),
+    subject: subjectOf(found, lane ?? ''),
+    lanes: namesOf(group),
+    lane,
+    ageMs: ages.length === 0 ? null : Math.max(...ages),
+  };
+}
+
+function namesOf(group: readonly Occurrence[]): string[] {
+  return group.flatMap(({ source }) => source.lane ?? []);
+}
