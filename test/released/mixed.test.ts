@@ -3,6 +3,7 @@
 // acknowledged item is in the chain once, where its receipt said.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { builtRelease, FIFTH, FOURTH, SECOND, SIXTH, THIRD } from '../../scripts/releases.mjs';
 import { eventually } from '../support/patience.js';
@@ -14,6 +15,8 @@ type Version = 'old' | 'new';
 const OTHER = { old: 'new', new: 'old' } as const;
 const TIMING = ['--ttl', '4s', '--block-time', '500ms', '--node-timeout', '1s', '--eager'];
 const CLIENTS_PER_LANE = 3;
+/** Between two items of a client. The load is light while the leader stays, which leaves the CPU to the commands. */
+const PAUSE_MS = { heavy: 50, light: 700 };
 
 const place = ({ height, index }: Pick<Receipt, 'height' | 'index'>): string => `${height}.${index}`;
 
@@ -21,6 +24,7 @@ const place = ({ height, index }: Pick<Receipt, 'height' | 'index'>): string => 
 class Load {
   /** The place of each acknowledged key. */
   readonly places = new Map<string, string>();
+  pauseMs = PAUSE_MS.light;
   private stopping = false;
   private readonly clients: Promise<void>[];
 
@@ -44,8 +48,7 @@ class Load {
         this.places.set(key, place(receipt as Receipt));
         item += 1;
       }
-      // The load leaves the processor to the programs under test.
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      for (let pausedMs = 0; pausedMs < this.pauseMs; pausedMs += PAUSE_MS.heavy) await delay(PAUSE_MS.heavy);
     }
   }
 
@@ -110,9 +113,16 @@ test.each([
     await cluster.start('old');
     const loads = lanes.map((lane) => new Load(() => cluster.allRoutes(lane)));
 
+    async function underHeavyLoad(changeLeader: () => Promise<unknown>): Promise<void> {
+      for (const load of loads) load.pauseMs = PAUSE_MS.heavy;
+      await Promise.all(loads.map((load) => load.goesOn()));
+      await changeLeader();
+      await Promise.all(loads.map((load) => load.goesOn()));
+      for (const load of loads) load.pauseMs = PAUSE_MS.light;
+    }
+
     /** The leader gives the first receipts for all keys so far, and the other version's commands work on it. */
     async function expectToLead(leader: Version, turn: string): Promise<void> {
-      await Promise.all(loads.map((load) => load.goesOn()));
       for (const [at, lane] of lanes.entries()) {
         const known = [...loads[at]!.places];
         const body = known.map(([key]) => `${JSON.stringify({ key, data: key })}\n`).join('');
@@ -132,18 +142,18 @@ test.each([
       await Promise.all(loads.map((load) => load.goesOn()));
       for (const successor of ['new', 'old'] as const) {
         await cluster.start(successor);
-        await cluster.kill(OTHER[successor]);
+        await underHeavyLoad(() => cluster.kill(OTHER[successor]));
         await expectToLead(successor, `${successor} after a crash`);
       }
       await cluster.start('new');
       // The successor's command line asks the other version's leader to hand over. A pin keeps the fleet from balancing.
       for (const successor of ['new', 'old'] as const) {
-        if (named.length > 0) await seq(successor, 'lane', 'pin', ...named, '--to', successor);
-        else {
-          await seq(successor, 'wait', '--for', `follower=${successor}`);
-          await seq(successor, 'stepdown', '--yes', '--to', successor);
-        }
-        for (const lane of lanes) await answerOf(`${cluster.routes(successor, lane)}/head`);
+        if (named.length === 0) await seq(successor, 'wait', '--for', `follower=${successor}`);
+        const command = named.length > 0 ? ['lane', 'pin', ...named] : ['stepdown', '--yes'];
+        await underHeavyLoad(async () => {
+          await seq(successor, ...command, '--to', successor);
+          for (const lane of lanes) await answerOf(`${cluster.routes(successor, lane)}/head`);
+        });
         await expectToLead(successor, `${successor} on request`);
       }
     } finally {
