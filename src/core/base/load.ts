@@ -60,6 +60,8 @@ export interface LoadSummary {
   slowNodes: readonly string[];
   /** What limits the throughput during a backlog. Null without a backlog, or when no single limit stands out. */
   bottleneck: Bottleneck | null;
+  /** During a backlog or sustained BUSY, the caller that sent more than half of the unanswered items. */
+  floodingCaller?: { name: string; percent: number } | undefined;
 }
 
 export const IDLE_LOAD: LoadSummary = {

@@ -1,7 +1,7 @@
-// The facts `links` and `httpErrors` of a heartbeat: what a process has recently seen of its nodes and its callers
-// (docs/LOAD.md). Both list only what is unusual. No decision of the protocol depends on them. Pure.
+// The facts of a heartbeat about what a process has recently seen of its nodes, callers and consumers (docs/LOAD.md).
+// No decision of the protocol depends on them. Pure.
 
-/** The period that both facts cover. */
+/** The period that `links` and `httpErrors` cover. */
 export const REPORT_WINDOW_MS = 20_000;
 
 /** One node, as a sequencer sees it over its own connections. */
@@ -29,6 +29,47 @@ export interface HttpErrorCount {
   route: string;
   code: string;
   requests: number;
+  /** The most affected callers, in words. Absent in the heartbeats of release 0.5.0. */
+  callers?: string;
+}
+
+/** One caller's recent requests. A request counts at the process that the caller sent it to. */
+export interface CallerRow {
+  /** The name of the caller's token, or else the caller's IP address. */
+  name: string;
+  /** The IP address of the latest request. */
+  address: string;
+  /** The lane of the latest submission. '' is the default lane, or no submission. */
+  lane: string;
+  requestsPerSecond: number;
+  /** Submitted items, whatever their outcome. */
+  itemsPerSecond: number;
+  /** Requests that got an error, for all of their items or for some. */
+  errorsPerSecond: number;
+  /** The code of the latest error. '' without errors. */
+  errorCode: string;
+}
+
+/** The open feeds of one caller in one lane. The address, the rate and the lag are those of the slowest feed. */
+export interface ConsumerRow {
+  name: string;
+  address: string;
+  lane: string;
+  feeds: number;
+  blocksPerSecond: number;
+  /** Stored blocks that have not been written to the connection yet, and the age of the oldest. */
+  lagBlocks: number;
+  lagMs: number;
+}
+
+/** Sorts the busiest caller first. */
+export function byTraffic(a: CallerRow, b: CallerRow): number {
+  return Math.max(b.itemsPerSecond, b.requestsPerSecond) - Math.max(a.itemsPerSecond, a.requestsPerSecond);
+}
+
+/** Sorts the slowest consumer first. */
+export function byLag(a: ConsumerRow, b: ConsumerRow): number {
+  return b.lagMs - a.lagMs || b.lagBlocks - a.lagBlocks;
 }
 
 export const QUIET_LINK: NodeLink = {
@@ -51,11 +92,20 @@ export function readLinks(text: string): NodeLink[] | undefined {
 }
 
 export function readHttpErrors(text: string): HttpErrorCount[] | undefined {
-  return readRows(text, { route: '', code: '', requests: 0 });
+  return readRows(text, { route: '', code: '', requests: 0, callers: '' }, ['callers']);
+}
+
+export function readCallers(text: string): CallerRow[] | undefined {
+  const rates = { requestsPerSecond: 0, itemsPerSecond: 0, errorsPerSecond: 0 };
+  return readRows(text, { name: '', address: '', lane: '', ...rates, errorCode: '' });
+}
+
+export function readConsumers(text: string): ConsumerRow[] | undefined {
+  return readRows(text, { name: '', address: '', lane: '', feeds: 0, blocksPerSecond: 0, lagBlocks: 0, lagMs: 0 });
 }
 
 /** Keeps only rows with the fields and types of `shape`, because anyone with access to a node can write a heartbeat. */
-function readRows<Row extends object>(text: string, shape: Row): Row[] | undefined {
+function readRows<Row extends object>(text: string, shape: Row, optional: readonly string[] = []): Row[] | undefined {
   let rows: unknown;
   try {
     rows = JSON.parse(text);
@@ -66,6 +116,10 @@ function readRows<Row extends object>(text: string, shape: Row): Row[] | undefin
   const fields = Object.entries(shape);
   return (rows as (Record<string, unknown> | null)[])
     .slice(0, MAX_ROWS)
-    .filter((row) => fields.every(([name, example]) => typeof row?.[name] === typeof example))
+    .filter((row) =>
+      fields.every(([name, example]) =>
+        row?.[name] === undefined ? optional.includes(name) : typeof row[name] === typeof example,
+      ),
+    )
     .map((row) => Object.fromEntries(fields.map(([name]) => [name, row![name]])) as Row);
 }

@@ -47,6 +47,7 @@ export function readLoad(text: string): PublishedLoad | undefined {
       sustained: readTable(sustained, SYMPTOMS, ['forMs', 'delayMs']),
       slowNodes: Array.isArray(slowNodes) ? slowNodes.filter((id) => typeof id === 'string') : [],
       bottleneck: BOTTLENECKS.find((name) => name === bottleneck) ?? null,
+      ...readFloodingCaller(fields['floodingCaller']),
     },
     idleAtMs: isAmount(idleAtMs) ? idleAtMs : undefined,
   };
@@ -55,6 +56,12 @@ export function readLoad(text: string): PublishedLoad | undefined {
 /** `seenAtMs` is the time of the writer's latest heartbeat, which in a fleet is that of the process. */
 export function currentLoad({ summary, idleAtMs = Infinity }: PublishedLoad, seenAtMs: number): LoadSummary {
   return seenAtMs >= idleAtMs ? IDLE_LOAD : summary;
+}
+
+function readFloodingCaller(caller: unknown): Pick<LoadSummary, 'floodingCaller'> {
+  const name = fieldOf(caller, 'name');
+  const percent = fieldOf(caller, 'percent');
+  return typeof name === 'string' && isAmount(percent) ? { floodingCaller: { name, percent } } : {};
 }
 
 function readTable<Row extends string, Column extends string>(

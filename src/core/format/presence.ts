@@ -6,7 +6,7 @@ import type { Presence } from '../protocol/types.js';
 import { FLAPPING } from '../base/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
-import { readHttpErrors, readLinks, type HttpErrorCount, type NodeLink } from './host-reports.js';
+import { readCallers, readConsumers, readHttpErrors, readLinks } from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
 import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
 import { readStateRecord, writeStateRecord, type StateRecord } from './state-record.js';
@@ -47,9 +47,11 @@ const level: Fact<number> = {
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
 const load: Fact<PublishedLoad> = { write: writeLoad, read: readLoad };
-const links: Fact<readonly NodeLink[]> = { write: (value) => JSON.stringify(value), read: readLinks };
-const httpErrors: Fact<readonly HttpErrorCount[]> = { write: (value) => JSON.stringify(value), read: readHttpErrors };
 const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
+
+function rows<Row>(read: (text: string) => Row[] | undefined): Fact<readonly Row[]> {
+  return { write: (value) => JSON.stringify(value), read };
+}
 
 function oneOf<const Word extends string>(...words: Word[]): Fact<Word> {
   return { write: (value) => value, read: (value) => words.find((word) => word === value) };
@@ -83,9 +85,11 @@ const HOST = {
   diskLow: yesOrNo,
   /** Present while the process cannot open a file or accept a connection. */
   outOfDescriptors: yesOrNo,
-  /** What is unusual about its nodes and its callers. A fleet writes both only in the default lane. */
-  links,
-  httpErrors,
+  /** What the process has seen of its nodes, callers and consumers. A fleet writes these only in the default lane. */
+  links: rows(readLinks),
+  httpErrors: rows(readHttpErrors),
+  callers: rows(readCallers),
+  consumers: rows(readConsumers),
   /** Why the latest backup run failed. */
   backupFailure: text,
   /** What the store holds, and its growth once that is measured. */

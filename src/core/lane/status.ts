@@ -135,7 +135,13 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
 /** These change often and concern the whole process, so a fleet publishes them only in its default lane. */
 function processReports({ facts, hostFacts, identity }: SequencerOptions): SequencerFacts {
   const own = facts.lanes === 'many' && identity.lane !== DEFAULT_LANE ? undefined : hostFacts;
-  return { links: own?.links, httpErrors: own?.httpErrors, backupFailure: own?.backupFailure };
+  return {
+    links: own?.links,
+    httpErrors: own?.httpErrors,
+    callers: own?.callers,
+    consumers: own?.consumers,
+    backupFailure: own?.backupFailure,
+  };
 }
 
 function nodeProblemsOf({ role, leadership }: StatusParts): NodeProblem[] | undefined {

@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
 import type { LoadSummary } from '../../base/load.js';
-import type { HttpErrorCount, NodeLink } from '../../format/host-reports.js';
+import type { CallerRow, ConsumerRow, HttpErrorCount, NodeLink } from '../../format/host-reports.js';
 import { currentLoad } from '../../format/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
 import type { NodeProblem } from '../../format/node-problems.js';
@@ -63,6 +63,10 @@ export interface SequencerRow {
   /** What its process has seen of nodes and callers. Absent while nothing is unusual, and in a fleet's lanes. */
   links?: readonly NodeLink[];
   httpErrors?: readonly HttpErrorCount[];
+  /** The busiest and the most rejected callers of the process. Absent for an older release, and in a fleet's lanes. */
+  callers?: readonly CallerRow[];
+  /** The slowest connected consumers of the process. */
+  consumers?: readonly ConsumerRow[];
   /** Why its latest backup run failed. */
   backupFailure?: string;
   /** The leaders to which it cannot forward. Absent when there are none. */
@@ -209,12 +213,16 @@ function storeFacts(presence: Presence): Partial<SequencerRow> {
 function incidentFacts(presence: Presence): Partial<SequencerRow> {
   const links = factOf(presence, 'links');
   const httpErrors = factOf(presence, 'httpErrors');
+  const callers = factOf(presence, 'callers');
+  const consumers = factOf(presence, 'consumers');
   const backupFailure = factOf(presence, 'backupFailure');
   const cause = factOf(presence, 'failoverCause');
   return {
     ...(factOf(presence, 'outOfDescriptors') && { outOfDescriptors: true }),
     ...(links && { links }),
     ...(httpErrors && { httpErrors }),
+    ...(callers && { callers }),
+    ...(consumers && { consumers }),
     ...(backupFailure && { backupFailure }),
     ...(cause && { lastFailover: { code: factOf(presence, 'failoverCode') ?? '', cause } }),
   };
