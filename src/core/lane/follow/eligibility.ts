@@ -185,6 +185,8 @@ export class Eligibility {
     const before = this.retained;
     this.retained = retentionMargin(before, mine, heads);
     if (before !== 'inside' || this.margin === 'inside') return;
+    // An empty store has not fallen behind. Its catch-up logs its own progress and failures.
+    if (mine === 0) return;
     const reason =
       this.margin === 'outside'
         ? `this store ends at height ${mine}, but the nodes have trimmed blocks up to ${heads.floor}; the missing ` +

@@ -323,7 +323,7 @@ export class StateWatch {
       .catch(({ message }: Error) =>
         emit({
           type: 'alarm',
-          code: 'STATE_DIVERGED',
+          code: 'SNAPSHOT_FAILED',
           reason: `the result of the state comparison could not be saved, and is lost at the next restart: ${message}`,
         }),
       );
@@ -339,7 +339,7 @@ export class StateWatch {
       const reason =
         'the result of any earlier state comparison cannot be read, so the states are compared again: ' +
         `${(error as Error).message}`;
-      emit({ type: 'alarm', code: 'STATE_DIVERGED', reason });
+      emit({ type: 'alarm', code: 'SNAPSHOT_FAILED', reason });
       this.keep(null);
     }
     // A store that was restored to an earlier block no longer has the one in question.
