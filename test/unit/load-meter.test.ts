@@ -81,9 +81,9 @@ class Lane {
 describe('load summary', () => {
   test("counts a follower's unanswered submissions, and the child's share of the window", () => {
     const lane = new Lane({ isInFleet: true });
-    expect(lane.meter.beginSubmission(1)).toBeUndefined();
+    lane.meter.beginSubmission(1, 'shop');
     lane.isLeader = false;
-    const end = lane.meter.beginSubmission(3)!;
+    const end = lane.meter.beginSubmission(3, 'shop');
     expect(lane.meter.news).toBe(0);
     lane.pass(4000);
     lane.childWorkMs = 1000;
@@ -91,6 +91,24 @@ describe('load summary', () => {
     expect(lane.meter.summary()).toMatchObject({ forwardingItems: 3, oldestForwardingMs: 4000, childPercent: 25 });
     end();
     expect(lane.meter.summary()).toMatchObject({ forwardingItems: 0, oldestForwardingMs: 0 });
+  });
+
+  test.each([
+    ['one caller dominates', { importer: 900, shop: 100 }, 1000, { name: 'importer', percent: 90 }],
+    ['the callers are alike', { importer: 500, shop: 500 }, 1000, undefined],
+    ['the submissions of the flood have timed out', { shop: 100 }, 1000, undefined],
+    ['an older follower forwards the flood', { '': 900, shop: 100 }, 1000, undefined],
+  ])('the flooding caller when %s', (_, unanswered, items, expected) => {
+    const lane = new Lane();
+    for (const [caller, own] of Object.entries(unanswered)) lane.meter.beginSubmission(own, caller);
+    lane.meter.beginSubmission(5000, 'answered')();
+    lane.waiting = { ...lane.waiting, items, oldestAt: lane.now };
+    expect(lane.meter.summary().floodingCaller).toBeUndefined();
+    lane.repeat(12, () => {
+      lane.pass(500);
+      lane.meter.recordFailure('BUSY', 1);
+    });
+    expect(readLoad(writeLoad(lane.meter.published()))!.summary.floodingCaller).toEqual(expected);
   });
 
   test('splits the receipt time into stages, weighted by items', () => {

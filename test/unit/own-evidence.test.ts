@@ -1,9 +1,7 @@
 // What a sequencer reports about its nodes, callers and failovers, and what the rules conclude from it.
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { watchHttpErrors } from '../../src/cli/run/watch-http-errors.js';
+import { expect, test } from 'vitest';
 import { IDLE_LOAD } from '../../src/core/base/load.js';
 import { QUIET_LINK, readLinks, type NodeLink } from '../../src/core/format/host-reports.js';
-import type { HostFacts } from '../../src/core/format/presence.js';
 import { LinkWatch } from '../../src/core/host/events/link-watch.js';
 import { troublesOf } from '../../src/core/inspect/survey/whole.js';
 import { delaysText, findDelays } from '../../src/core/inspect/view/delays.js';
@@ -50,22 +48,6 @@ test.each<[string, (second: number) => Second, Partial<NodeLink> | undefined]>([
 test('malformed links in a heartbeat are skipped', () => {
   expect(readLinks(JSON.stringify([null, { ...QUIET_LINK, error: 1 }, QUIET_LINK]))).toEqual([QUIET_LINK]);
   expect([readLinks('{'), readLinks('{}')]).toEqual([undefined, undefined]);
-});
-
-test('an HTTP error is published only while it recurs', () => {
-  vi.useFakeTimers();
-  onTestFinished(() => void vi.useRealTimers());
-  const facts: HostFacts = {};
-  const watch = watchHttpErrors(facts);
-  for (let burst = 0; burst < 100; burst++) watch.record('submit', 'NO_LEADER');
-  for (let second = 0; second < 10; second++) {
-    watch.record('submit', 'MALFORMED');
-    vi.advanceTimersByTime(1000);
-  }
-  expect(facts.httpErrors).toEqual([{ route: 'submit', code: 'MALFORMED', requests: 10 }]);
-  vi.advanceTimersByTime(6000);
-  expect(facts.httpErrors).toBeUndefined();
-  watch.stop();
 });
 
 type Row = Partial<SequencerRow>;

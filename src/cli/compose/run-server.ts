@@ -13,7 +13,6 @@ import { advertisedUrl } from '../../core/adapters/serve/advertised-url.js';
 import { clusterReader } from '../../core/adapters/serve/metrics/cluster-reading.js';
 import type { Cluster } from './open-cluster.js';
 import type { RunSettings } from '../run/settings.js';
-import { watchHttpErrors } from '../run/watch-http-errors.js';
 import { watchLeaders } from '../../core/adapters/serve/watch-leaders.js';
 import { watchTokens } from '../../core/adapters/serve/watch-tokens.js';
 
@@ -41,7 +40,6 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   const { timing, files, admin, version } = settings;
   const expected = (): string => lanes.only?.status().cluster ?? '';
   const apis = () => (lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api));
-  const errors = watchHttpErrors(facts);
   const http = await startHttpServer({
     lanes,
     listen,
@@ -51,10 +49,8 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
     ...(files.certificate ? { tls: files.certificate } : {}),
     ...(admin ? { admin } : {}),
     outgoingTls: () => files.outgoing,
-    onError: errors.record,
-  }).catch((error: unknown) => {
-    errors.stop();
-    throw error;
+    facts,
+    log,
   });
   const nodes = cluster.addresses.map(({ url }) => url);
   const { url, warning } = await advertisedUrl(settings.advertise, listen, http.url, nodes);
@@ -68,7 +64,6 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   const stopWatching = watchLeaders(settings, apis, facts, log);
   const stopWatchingTokens = files.tokens && watchTokens(files.tokens, log);
   const close = (): Promise<void> => {
-    errors.stop();
     stopWatching();
     stopWatchingTokens?.();
     return http.close();

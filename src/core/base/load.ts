@@ -87,8 +87,8 @@ export const IDLE_LOAD: LoadSummary = {
 export interface LoadApi {
   summary(): LoadSummary;
   recordFailure(code: ErrorCode, items: number): void;
-  /** Returns the function that ends the submission. Undefined on a leader, whose inbox counts the items. */
-  beginSubmission(items: number): (() => void) | undefined;
+  /** Returns the function that ends the submission. `caller` is '' when it is unknown. */
+  beginSubmission(items: number, caller: string): () => void;
   recordWait(name: 'forward' | 'result', tookMs: number): void;
 }
 

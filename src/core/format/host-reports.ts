@@ -29,7 +29,8 @@ export interface HttpErrorCount {
   route: string;
   code: string;
   requests: number;
-  /** The most affected callers, in words. Absent in the heartbeats of release 0.5.0. */
+  /** The most affected caller when the error began, and in words those of now. Release 0.5.0 writes neither. */
+  caller?: string;
   callers?: string;
 }
 
@@ -92,7 +93,7 @@ export function readLinks(text: string): NodeLink[] | undefined {
 }
 
 export function readHttpErrors(text: string): HttpErrorCount[] | undefined {
-  return readRows(text, { route: '', code: '', requests: 0, callers: '' }, ['callers']);
+  return readRows(text, { route: '', code: '', requests: 0, caller: '', callers: '' }, ['caller', 'callers']);
 }
 
 export function readCallers(text: string): CallerRow[] | undefined {

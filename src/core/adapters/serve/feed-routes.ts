@@ -6,6 +6,7 @@ import type { LaneDirectory } from '../../host/directory.js';
 import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, malformed, stopping } from '../../routing/envelope.js';
+import type { CallerMeter } from './callers/caller-meter.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions, type FeedSource } from './feed.js';
 import { findFeedStart, parseSince, skipBefore } from './feed-since.js';
 import type { FeedKind, FeedSlots } from './feed-slots.js';
@@ -25,6 +26,7 @@ export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbe
   /** In front of every path. */
   prefix: string;
   feeds: FeedSlots;
+  callers: CallerMeter;
   largeBlocks: LargeBlocks;
   /** Consumers queue apart from all other readers, whose turn would otherwise come after a thousand of them. */
   consumerPace: Pace;
@@ -111,6 +113,7 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
         const failure = failureFrom(error);
         const isFollowed = failure.location !== undefined && request.headers.authorization === undefined;
         if (framing !== AS_EVENTS || !failure.retryable || isFollowed) throw error;
+        if (failure.status >= 400) options.callers.countError(request, failure.code);
         const form = itemFeed(framing, undefined, Infinity);
         await reply.headers(feedHeaders(form)).send(`${form.opening}${form.failed(failure)}`);
       }
@@ -203,7 +206,7 @@ async function serve(
     const from =
       sinceMs === undefined ? range.from : await findFeedStart(source, sinceMs, { signal: closing, beforeRead });
     const authorize = (): void => options.authorize(request);
-    await new Feed(source, reply, sinceMs === undefined ? form : skipBefore(sinceMs, form, range.to), {
+    const feed = new Feed(source, reply, sinceMs === undefined ? form : skipBefore(sinceMs, form, range.to), {
       ...options,
       sequencer,
       from,
@@ -216,7 +219,8 @@ async function serve(
         pace: options.consumerPace,
         memory: { blocks: options.largeBlocks, lane, maxBytes: limits.maxFeedBlockBytes },
       }),
-    }).run();
+    });
+    await feed.run().finally(isConsumer ? options.callers.addConsumer(request, lane, feed.progress) : undefined);
   } catch (error) {
     const failure = failureFrom(error);
     if (failure.status === 404) failure.facts = { ...failure.facts, ...rangeFacts(source) };

@@ -104,6 +104,14 @@ export function feedHeaders({ type }: Pick<FeedForm, 'type'>): Record<string, st
   return { 'content-type': type, 'cache-control': 'no-store', 'x-accel-buffering': 'no' };
 }
 
+export interface FeedProgress {
+  /** The first block that is not completely written, and its time once it has been read. */
+  nextHeight: Height;
+  nextTimestamp: number | undefined;
+  /** The stored blocks that remain to be written. */
+  lagBlocks: number;
+}
+
 type Outcome = 'copied' | 'ended' | BlockRequest;
 
 export class Feed {
@@ -111,6 +119,7 @@ export class Feed {
   readonly #response: ServerResponse;
   /** The first height that is not written whole. */
   #next: Height;
+  #nextTimestamp: number | undefined;
   #moved: SequencerStatus | undefined;
   #failure: { error: unknown } | undefined;
   #isWriting = false;
@@ -158,6 +167,12 @@ export class Feed {
     this.#end();
   }
 
+  readonly progress = (): FeedProgress => ({
+    nextHeight: this.#next,
+    nextTimestamp: this.#nextTimestamp,
+    lagBlocks: Math.max(0, Math.min(this.api.status().height, this.options.to) + 1 - this.#next),
+  });
+
   async #copy(): Promise<void> {
     const { from, to, memory, firstStored, onStoreReached } = this.options;
     const { signal } = this.#over;
@@ -187,6 +202,7 @@ export class Feed {
   /** Returns a request for memory if the block does not fit now. The block is read again when it does. */
   #copyNext(read: CommittedBlock, isLive: boolean): Outcome | Promise<Outcome> {
     if (this.#over.signal.aborted) return 'ended';
+    this.#nextTimestamp = read.timestamp;
     const block = this.#held(read);
     if ('maxBytes' in block) return block;
     if (isLive) this.#start();
@@ -212,6 +228,7 @@ export class Feed {
       this.#isWriting = false;
     }
     this.#next = block.height + 1;
+    this.#nextTimestamp = undefined;
     this.#lease?.release();
     this.#lease = undefined;
     return 'copied';

@@ -9,6 +9,7 @@ import { Server as TlsServer } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
 import type { SeqEvent } from '../../base/events.js';
+import type { HostLog } from '../../base/log.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { consumerLimit, mostConnections, limitConnections, REQUEST_CONNECTIONS } from './connections.js';
@@ -22,6 +23,8 @@ import { httpLimits, type HttpLimits } from './limits.js';
 import { enableLingeringClose } from './lingering-close.js';
 import { checkListen, listenError, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
+import { CallerMeter, type CallerFacts } from './callers/caller-meter.js';
+import { countDeniedSubmissions } from './callers/denied-submissions.js';
 import { feedRoutes } from './feed-routes.js';
 import { FeedSlots } from './feed-slots.js';
 import { FollowerConnections } from './follower-connections.js';
@@ -31,7 +34,7 @@ import { limitPipelining, limitUnsentAnswers, paceCostlyRoutes, paceUnreadBodies
 import { openApiText } from './openapi/document.js';
 import { Pace, Rest } from './pace.js';
 import { readIndexes } from '../../routing/read-index.js';
-import { LANE_PREFIX, pathsOf, routeAt, routeOf, ROUTES } from './routes.js';
+import { LANE_PREFIX, pathsOf, routeAt, ROUTES } from './routes.js';
 import { limitSlowBodies } from './slow-bodies.js';
 import { TokenAccess } from './token-access.js';
 import { laneAdminRoutes } from './lane-admin-routes.js';
@@ -65,8 +68,9 @@ export interface HttpServerOptions {
   outgoingTls?: () => ClientTls;
   /** What /metrics shows beyond the events of this process. */
   metrics?: MetricsOptions;
-  /** Called for each request to a route that is answered with an error. `route` is its operation id. */
-  onError?: (route: string, code: ErrorCode) => void;
+  /** Gets the callers, the consumers and the sustained errors, for the heartbeat. */
+  facts?: CallerFacts;
+  log?: Pick<HostLog, 'line'>;
   /** For tests and rare needs; the defaults are below. */
   bounds?: Partial<Bounds>;
   limits?: Partial<HttpLimits>;
@@ -161,7 +165,9 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   checkListen(options.listen, protection);
   if (options.admin) checkListen(options.admin, protection, '--admin');
   const bounds: Bounds = { ...DEFAULT_BOUNDS, ...options.bounds };
-  const { lanes: directory, metrics: shown = {} } = options;
+  const { lanes: directory } = options;
+  const callers = new CallerMeter(options.facts, options.log);
+  const shown = { ...options.metrics, callers: callers.facts };
   const only = directory.only && {
     status: () => directory.only!.status(),
     loadSummary: () => directory.only!.load?.summary(),
@@ -184,6 +190,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const pace = new Pace(READING_SLICE_MS, rest);
   paceCostlyRoutes(app, pace);
   paceUnreadBodies(app, pace);
+  countDeniedSubmissions(app, directory);
   const feeds = new FeedSlots((kind) => metrics.feedRefused(kind));
   const consumers = { largeBlocks: new LargeBlocks(), consumerPace: new Pace(READING_SLICE_MS, rest) };
   // A lane that is alone has nobody to leave connections to.
@@ -218,7 +225,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     { prefix: '/v1', apiOf: () => directory.only ?? laneNeeded() },
     { prefix: LANE_PREFIX, apiOf: laneOf(directory) },
   ]) {
-    const shared = { ...one, limitsOf, metrics, authorize, closing: closing.signal };
+    const shared = { ...one, limitsOf, metrics, callers, authorize, closing: closing.signal };
     const { headMs, stallMs, heartbeatMs } = bounds;
     readRoutes(app, { ...shared, headMs });
     feedRoutes(app, {
@@ -259,6 +266,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const apps = admin ? [app, admin] : [app];
   for (const one of apps) {
     countAnswers(one, metrics);
+    callers.countResponsesOf(one);
     // Reading needs a client certificate then, and the admin port asks for none.
     const readsNothing = one === admin && options.tls?.clientCa !== undefined;
     healthRoutes(one, {
@@ -272,6 +280,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   try {
     const url = await listenOn(app, options.listen, options.tls !== undefined);
     const adminUrl = admin ? await listenOn(admin, options.admin!, options.tls !== undefined, '--admin') : '';
+    callers.start(closing.signal);
     let closed: Promise<void> | undefined;
     return {
       url,
@@ -347,7 +356,7 @@ function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean)
     : { cert, key };
 }
 
-type AppOptions = Pick<HttpServerOptions, 'token' | 'tokens' | 'tls' | 'onError'> & { id: string };
+type AppOptions = Pick<HttpServerOptions, 'token' | 'tokens' | 'tls'> & { id: string };
 
 /** A listener with the limits, access checks and error responses that all of a sequencer's ports share. */
 export function createApp(
@@ -399,6 +408,7 @@ export function createApp(
   // Bodies stay streams: routes read them within their own bounds. An item is bytes, whatever its Content-Type says.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
+  app.decorateRequest('bearer', null);
   const guards = guardsOf(options, access, asksClients);
   app.addHook('onRequest', (request, reply, done) => {
     reply.header(ID_HEADER, id);
@@ -408,12 +418,7 @@ export function createApp(
   deferContinue(app);
   limitPipelining(app);
   limitUnsentAnswers(app);
-  app.setErrorHandler((error, request, reply) => {
-    const route = routeOf(request);
-    const { status, code } = failureFrom(error);
-    if (route && status >= 400 && !reply.raw.destroyed) options.onError?.(route.id, code);
-    sendFailure(reply, error);
-  });
+  app.setErrorHandler((error, _request, reply) => sendFailure(reply, error));
   app.setNotFoundHandler((request, reply) => {
     sendFailure(
       reply,

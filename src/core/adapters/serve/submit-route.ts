@@ -12,6 +12,8 @@ import type { LoadApi } from '../../base/load.js';
 import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
 import type { BodyReader } from './body.js';
+import type { CallerMeter } from './callers/caller-meter.js';
+import { callerHeaders, callerName, UNKNOWN_CALLER } from './callers/identity.js';
 import {
   envelope,
   failureFrom,
@@ -54,6 +56,7 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   resultPace: Pace;
   limitsOf(api: SequencerApi): HttpLimits;
   metrics: ProcessMetrics;
+  callers: CallerMeter;
   /** Told of every submission. */
   recent: RecentSubmissions;
   /** How many wait for their answer now, and when a client last got one (`performance.now()`). */
@@ -110,6 +113,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       options.authorize(request);
       if (!batch) refuseUndeclaredBatch(sent, type);
       if (batch) count = countLines(sent, limits);
+      options.callers.countItems(request, routing.lane, count);
       if (!submissions.items.hasRoom(routing.lane, count, MOST_HELD_ITEMS))
         throw unavailable(
           'BUSY',
@@ -130,7 +134,8 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const record = recent.begin(routing.lane, items, hopped);
       submissions.shares.add(routing.lane, 1);
       submissions.items.add(routing.lane, count);
-      const endSubmission = api.load?.beginSubmission(count);
+      const name = callerName(request);
+      const endSubmission = api.load?.beginSubmission(count, name === UNKNOWN_CALLER ? '' : name);
       try {
         const startedAt = performance.now();
         const routed = await routeSubmission(
@@ -300,7 +305,8 @@ function passedHeaders(
   results: boolean,
   order: BatchOrder | undefined,
 ): Record<string, string> {
-  const headers: Record<string, string> = results ? { [WAIT_HEADER]: 'result' } : {};
+  const headers = callerHeaders(request);
+  if (results) headers[WAIT_HEADER] = 'result';
   if (order?.stopsAtSetAside) headers[STOP_HEADER] = 'set-aside';
   for (const name of ['content-type', 'idempotency-key']) {
     const value = request.headers[name];

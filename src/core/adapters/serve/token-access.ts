@@ -5,12 +5,16 @@ import type { FastifyRequest } from 'fastify';
 import { HttpError } from '../../routing/envelope.js';
 import { laneInPath, type ReadableLanes } from './lanes.js';
 import { routeOf } from './routes.js';
-import type { HttpToken, Scope } from './tokens.js';
+import { hasFullAccess, type HttpToken, type Scope } from './tokens.js';
+
+const MAX_REMOVED_NAMES = 1024;
 
 export class TokenAccess {
   #indexed: readonly HttpToken[] | undefined;
   /** By digest, so that the time of a look-up reveals neither the content nor the length of a token. */
-  readonly #byDigest = new Map<string, HttpToken[]>();
+  #byDigest = new Map<string, HttpToken[]>();
+  /** By digest, so that a caller whose token was removed by mistake is still reported by name. */
+  #removedNames = new Map<string, string>();
 
   /** `tokens`: those that are taken now. Undefined: this server asks for none. */
   constructor(
@@ -70,18 +74,31 @@ export class TokenAccess {
     return (lane) => lines.some((line) => allows(line, 'read', lane));
   };
 
+  #index(tokens: readonly HttpToken[]): void {
+    const previous = this.#byDigest;
+    this.#indexed = tokens;
+    this.#byDigest = new Map();
+    for (const line of tokens) {
+      const digest = digestOf(line.token);
+      this.#byDigest.set(digest, [...(this.#byDigest.get(digest) ?? []), line]);
+    }
+    for (const [digest, lines] of previous) {
+      const name = nameOf(lines);
+      if (name !== undefined && !this.#byDigest.has(digest)) this.#removedNames.set(digest, name);
+    }
+    this.#removedNames = new Map([...this.#removedNames].slice(-MAX_REMOVED_NAMES));
+  }
+
   /** The lines of the token file that have the request's token. Throws 401 when there is none. */
   #linesOf(request: FastifyRequest, tokens: readonly HttpToken[]): HttpToken[] {
-    if (tokens !== this.#indexed) {
-      this.#indexed = tokens;
-      this.#byDigest.clear();
-      for (const line of tokens) {
-        const digest = digestOf(line.token);
-        this.#byDigest.set(digest, [...(this.#byDigest.get(digest) ?? []), line]);
-      }
-    }
+    if (tokens !== this.#indexed) this.#index(tokens);
     const given = /^Bearer +(\S+)$/i.exec(request.headers.authorization ?? '')?.[1];
-    const lines = given === undefined ? undefined : this.#byDigest.get(digestOf(given));
+    const digest = given === undefined ? '' : digestOf(given);
+    const lines = this.#byDigest.get(digest);
+    request.bearer = {
+      name: lines ? nameOf(lines) : this.#removedNames.get(digest),
+      hasFullAccess: lines?.some(hasFullAccess) ?? false,
+    };
     if (lines) return lines;
     throw new HttpError({
       status: 401,
@@ -100,6 +117,10 @@ function allows({ scopes, laneScopes = [] }: HttpToken, scope: Scope | undefined
   return (
     scopes.some(isWanted) || laneScopes.some((one) => isWanted(one.scope) && (lane === undefined || one.fits(lane)))
   );
+}
+
+function nameOf(lines: readonly HttpToken[]): string | undefined {
+  return lines.find(({ name }) => name !== undefined)?.name;
 }
 
 function digestOf(token: string): string {

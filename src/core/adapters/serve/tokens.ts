@@ -10,6 +10,7 @@ import { advice, program, shellLine, type NextStep } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { lanePattern } from '../../fleet/pattern.js';
 import { HELD_LANE } from '../../format/process-lane.js';
+import { readTokenNames } from './token-names.js';
 import { isPlaceholder } from './token-placeholders.js';
 
 const SCOPES = ['submit', 'read', 'metrics'] as const;
@@ -23,6 +24,8 @@ export interface HttpToken {
   laneScopes?: readonly LaneScope[];
   /** Its line in the token file. */
   line?: number;
+  /** From the `# name:` comment above that line. */
+  name?: string | undefined;
 }
 
 interface LaneScope {
@@ -86,13 +89,18 @@ export class TokenFile {
 
   private read(): [HttpToken, ...HttpToken[]] {
     const tokens = readTokens(this.path);
-    if (tokens[0].scopes.length >= SCOPES.length) return tokens;
+    if (hasFullAccess(tokens[0])) return tokens;
     throw refusal(
       this.path,
       `the first token in ${this.path} does not have full access`,
       'the sequencers use that token to forward submissions to each other and to read blocks',
     );
   }
+}
+
+/** Sequencers call each other with such a token. */
+export function hasFullAccess({ scopes }: HttpToken): boolean {
+  return scopes.length >= SCOPES.length;
 }
 
 export function versionOf(path: string): string {
@@ -115,6 +123,7 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
     if (error instanceof SeqError) throw error;
     throw refuse(`the token file ${path} cannot be read`, (error as Error).message, error);
   }
+  const names = readTokenNames(text);
   const [first, ...others] = text
     .split('\n')
     .map((line, at) => ({ raw: line, line: line.trim(), number: at + 1 }))
@@ -127,7 +136,8 @@ function readTokens(path: string): [HttpToken, ...HttpToken[]] {
       const scopes = named.filter(isScope);
       const laneScopes = named.flatMap((word) => laneScopeOf(word) ?? []);
       const isUnderstood = rest.length === 0 && scopes.length + laneScopes.length === named.length;
-      if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood) return { token, scopes, laneScopes, line: number };
+      if (/^[\x21-\x7e]{8,4096}$/.test(token) && isUnderstood)
+        return { token, scopes, laneScopes, line: number, name: names.get(number) };
       throw refuse(
         `the token file ${path} does not hold a token in each line: see line ${number}`,
         'each line is a token of at least 8 printable ASCII characters, optionally followed by scopes from ' +

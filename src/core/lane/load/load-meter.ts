@@ -9,6 +9,7 @@ import type { Hash, Height } from '../../protocol/types.js';
 import type { Inbox, ProposedItems } from '../lead/inbox.js';
 import { LoadWindow } from './load-window.js';
 import { slowThresholdsMs, Symptoms, type Delay } from './symptoms.js';
+import { UnansweredItems } from './unanswered-items.js';
 
 const MIN_PERIOD_MS = 5000;
 /** A refused caller waits about this long before it retries. */
@@ -67,6 +68,7 @@ export class LoadMeter implements LoadApi {
   private refusedWith: ErrorCode | null = null;
   /** The submissions that wait for another sequencer, the oldest first. */
   private forwarding: Set<{ items: number; at: number }> | undefined;
+  private unanswered: UnansweredItems | undefined;
 
   constructor(private readonly options: LoadMeterOptions) {
     this.periodMs = Math.max(MIN_PERIOD_MS, options.eager ? 0 : 2 * options.timing.blockTimeMs);
@@ -167,11 +169,17 @@ export class LoadMeter implements LoadApi {
     this.options.changed();
   }
 
-  beginSubmission(items: number): (() => void) | undefined {
-    if (this.options.isLeader()) return undefined;
+  beginSubmission(items: number, caller: string): () => void {
+    const unanswered = (this.unanswered ??= new UnansweredItems());
+    unanswered.add(caller, items);
+    // On a leader, the inbox knows how long the items have waited.
+    if (this.options.isLeader()) return () => unanswered.add(caller, -items);
     const submission = { items, at: this.options.clock.now() };
     const forwarding = (this.forwarding ??= new Set()).add(submission);
-    return () => void forwarding.delete(submission);
+    return () => {
+      unanswered.add(caller, -items);
+      forwarding.delete(submission);
+    };
   }
 
   recordWait(name: 'forward' | 'result', tookMs: number): void {
@@ -192,6 +200,7 @@ export class LoadMeter implements LoadApi {
     const { window, symptoms } = measured;
     const windowMs = Math.max(1, Math.round(Math.min(window.lengthMs(now), now - this.startedAt)));
     const sustained = symptoms.sustained(now);
+    const isOverloaded = (sustained.queue ?? sustained.busy) !== undefined;
     const childWorkMs = this.options.childWorkMs();
     window.add('childWork', childWorkMs - measured.childWorkMs);
     measured.childWorkMs = childWorkMs;
@@ -211,7 +220,8 @@ export class LoadMeter implements LoadApi {
       eventLoopDelayMs: eventLoop === undefined ? null : Math.round(eventLoop.maxDelayMs(windowMs)),
       sustained,
       slowNodes: Object.keys(measured.slowNodes.sustained(now)).sort(),
-      bottleneck: (sustained.queue ?? sustained.busy) ? this.findBottleneck(window, windowMs) : null,
+      bottleneck: isOverloaded ? this.findBottleneck(window, windowMs) : null,
+      floodingCaller: isOverloaded ? this.unanswered?.findMajority(waiting.items) : undefined,
     };
   }
 

@@ -3,7 +3,7 @@
 import type { Gauge } from 'prom-client';
 import { LATENCY_NAMES, SYMPTOMS, type LoadSummary } from '../../../base/load.js';
 
-type MakeGauge = (name: string, help: string, labelNames?: string[]) => Gauge;
+export type MakeGauge = (name: string, help: string, labelNames?: string[]) => Gauge;
 
 /** Registers the gauges, and returns the function that sets them at a scrape. */
 export function loadMetrics(gauge: MakeGauge): (lanes: readonly LoadSummary[]) => void {

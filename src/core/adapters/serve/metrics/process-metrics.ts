@@ -9,6 +9,8 @@ import type { HostStatus } from '../../../host/directory.js';
 import { warningTimeMs, type CertificateInUse } from '../../../base/certificates.js';
 import { resolver } from '../../../base/resolver.js';
 import { FEED_KINDS, type FeedKind } from '../feed-slots.js';
+import type { CallerFacts } from '../callers/caller-meter.js';
+import { callerMetrics } from './caller-metrics.js';
 import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
 import { loadMetrics } from './load-metrics.js';
 
@@ -27,6 +29,7 @@ export interface MetricsOptions {
   readCluster?: () => Promise<ClusterReading>;
   /** The earliest expiry first. */
   certificates?: () => readonly CertificateInUse[];
+  callers?: CallerFacts;
 }
 
 const CERTIFICATE_LABELS = ['use', 'source', 'subject'];
@@ -95,6 +98,7 @@ export abstract class ProcessMetrics {
     request: this.histogram('http_request_seconds', 'Time until an HTTP request was answered', ['route']),
   };
   protected readonly showLoad = loadMetrics((...args) => this.gauge(...args));
+  readonly #showCallers = callerMetrics((...args) => this.gauge(...args));
   readonly #cluster: ClusterMetrics | undefined;
   /** When each block that is not synced yet was committed, by lane and height. */
   readonly #unsynced = new Map<string, number>();
@@ -249,6 +253,7 @@ export abstract class ProcessMetrics {
     this.#counters.dns.reset();
     this.#counters.dns.inc(resolver.problemCount);
     this.#showCertificates();
+    this.#showCallers(this.options.callers ?? {});
     return { type: this.#registry.contentType, text: printableLines(withOldMetrics(await this.#registry.metrics())) };
   }
 }

@@ -43,14 +43,17 @@ function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
       .filter(({ code }) => !(code === 'BUSY' && load?.sustained.busy) && code !== 'OUTCOME_UNKNOWN')
       .map((error) => ({ id, ...error })),
   );
-  return [...new Set(errors.map(({ code }) => code))].map((code) => {
-    const same = errors.filter((error) => error.code === code);
-    const names = (field: 'id' | 'route'): string => list([...new Set(same.map((error) => error[field]))]);
-    const requests = same.reduce((sum, error) => sum + error.requests, 0);
+  return errors.flatMap((error): Observation[] => {
+    const { code, caller, callers } = error;
+    const same = errors.filter((other) => other.code === code && other.caller === caller);
+    if (same[0] !== error) return [];
+    const names = (field: 'id' | 'route'): string => list([...new Set(same.map((one) => one[field]))]);
+    const requests = same.reduce((sum, one) => sum + one.requests, 0);
     const reason =
-      `${names('id')} answered ${requests} requests (${names('route')}) with ${code} ` +
-      `in the last ${REPORT_WINDOW_MS / 1000}s`;
-    return observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
+      `${names('id')} rejected ${requests} requests (${names('route')})${callers ? ` from ${callers}` : ''} ` +
+      `with ${code} in the last ${REPORT_WINDOW_MS / 1000}s`;
+    const found = observed('REQUESTS_REJECTED', reason, [], [seq('explain', code)]);
+    return [caller === undefined ? found : { ...found, subject: { kind: 'caller', id: caller } }];
   });
 }
 

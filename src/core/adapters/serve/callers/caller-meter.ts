@@ -1,0 +1,103 @@
+// Measures the callers and consumers of an HTTP server, and publishes the result for the heartbeat and the metrics.
+// A request counts at the process that its caller sent it to, and not again where it is forwarded.
+import { isDeepStrictEqual } from 'node:util';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { HostLog } from '../../../base/log.js';
+import type { HostFacts } from '../../../format/presence.js';
+import { routeOf, type Route } from '../routes.js';
+import { CallerRates } from './caller-rates.js';
+import { ConsumerLags, type Consumer } from './consumer-lags.js';
+import { callerAddress, callerName, isFromSequencer, UNKNOWN_CALLER } from './identity.js';
+import { PERIOD_MS, Rejections } from './rejections.js';
+
+export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors'>;
+
+/** The start of an error envelope, which is a whole response or a line in the response to a batch. */
+const ERROR_LINE = /^\{"error":\{"code":"([A-Z_]{1,40})"/m;
+
+export class CallerMeter {
+  readonly #rates = new CallerRates();
+  readonly #consumers = new ConsumerLags();
+  readonly #rejections: Rejections;
+  #periodStartedAt = performance.now();
+
+  constructor(
+    readonly facts: CallerFacts = {},
+    log: Pick<HostLog, 'line'> = { line() {} },
+  ) {
+    this.#rejections = new Rejections(log);
+  }
+
+  /** Publishes until `over` is aborted. */
+  start(over: AbortSignal): void {
+    Object.assign(this.facts, { callers: [], consumers: [] });
+    const timer = setInterval(() => this.#publish(), PERIOD_MS).unref();
+    over.addEventListener('abort', () => clearInterval(timer));
+  }
+
+  /** Reads the responses themselves, so that the errors of a leader and those of single items count too. */
+  countResponsesOf(app: FastifyInstance): void {
+    app.addHook('onSend', (request, { statusCode, raw }, payload, done) => {
+      const hasFailed = (statusCode >= 400 || statusCode === 207) && !raw.destroyed;
+      const text = hasFailed && (typeof payload === 'string' || Buffer.isBuffer(payload)) ? payload.toString() : '';
+      this.#countRequest(request);
+      const code = text && ERROR_LINE.exec(text)?.[1];
+      if (code) this.countError(request, code);
+      done();
+    });
+  }
+
+  countError(request: FastifyRequest, code: string): void {
+    const route = routeOf(request);
+    // An operator has asked for a freeze, and its callers only wait.
+    if (route === undefined || code === 'LANE_FROZEN' || !isCountedHere(request)) return;
+    const name = callerName(request);
+    const counters = this.#rates.countersFor(name, callerAddress(request));
+    if (isProbe(route)) counters.requests += 1;
+    counters.errors += 1;
+    counters.errorCode = code;
+    this.#rejections.record(route.id, code, name);
+  }
+
+  countItems(request: FastifyRequest, lane: string, items: number): void {
+    if (!isCountedHere(request)) return;
+    const counters = this.#rates.countersFor(callerName(request), callerAddress(request));
+    counters.items += items;
+    counters.lane = lane;
+  }
+
+  /** Returns the function to call when the feed has ended. */
+  addConsumer(request: FastifyRequest, lane: string, progress: Consumer['progress']): () => void {
+    return this.#consumers.add({ name: callerName(request), address: callerAddress(request), lane, progress });
+  }
+
+  #countRequest(request: FastifyRequest): void {
+    const route = routeOf(request);
+    if (route === undefined || isProbe(route) || !isCountedHere(request)) return;
+    this.#rates.countersFor(callerName(request), callerAddress(request)).requests += 1;
+  }
+
+  #publish(): void {
+    const periodMs = performance.now() - this.#periodStartedAt;
+    this.#periodStartedAt += periodMs;
+    const errors = this.#rejections.endPeriod();
+    this.#update('httpErrors', errors.length === 0 ? undefined : errors);
+    this.#update('callers', this.#rates.endPeriod(periodMs));
+    this.#update('consumers', this.#consumers.endPeriod(periodMs, Date.now()));
+  }
+
+  /** A fleet writes a heartbeat whenever a fact is a new object. */
+  #update<Name extends keyof CallerFacts>(name: Name, value: CallerFacts[Name]): void {
+    if (!isDeepStrictEqual(this.facts[name], value)) this.facts[name] = value;
+  }
+}
+
+/** A follower of a release before 0.6.0 does not count the submissions that it forwards. */
+function isCountedHere(request: FastifyRequest): boolean {
+  return !isFromSequencer(request) || (request.method === 'POST' && callerName(request) === UNKNOWN_CALLER);
+}
+
+/** Balancers, scrapers and sequencers send these all the time, so they count only when they are rejected. */
+function isProbe({ id, needs }: Route): boolean {
+  return needs === 'metrics' || needs === 'nothing' || id === 'getStatus';
+}
