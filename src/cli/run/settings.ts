@@ -14,6 +14,7 @@ import { chosenSettings } from '../../core/host/start/agreed-settings.js';
 import type { StartSettings } from '../../core/host/start/ports.js';
 import { targetOf } from '../../core/base/http-call.js';
 import type { LogLevel } from '../../core/adapters/log/log.js';
+import { isLaneName } from '../../core/fleet/entries.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
@@ -132,6 +133,7 @@ export async function runSettings(
   return {
     ...identity,
     lanes,
+    group: groupOf(get('group'), lanes),
     timing,
     retention,
     keep,
@@ -258,6 +260,15 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
       seq('run', { 'adopt-nodes': true, lane: blank('LANE') }),
     ]);
   return text;
+}
+
+function groupOf(name: string, lanes: string): string | undefined {
+  if (name === '') return undefined;
+  if (lanes === '') throw usageError('--group needs --lanes', [advice("add --lanes '*', or remove --group")]);
+  if (isLaneName(name) && !name.startsWith('-')) return name;
+  throw usageError(`'${name.slice(0, 80)}' is not a valid group name`, [
+    advice('use 1 to 32 lowercase letters, digits and hyphens, and do not begin with a hyphen'),
+  ]);
 }
 
 function capacityOf(capacity: number): number {

@@ -177,6 +177,7 @@ export const RUN_GROUPS = {
   },
   LANE: {
     lanes: declare(text('PATTERN[,PATTERN]'), '', 'run every lane that matches, including lanes added later (* and ?)'),
+    group: declare(text('NAME'), '', 'with --lanes: store and execute only the lanes of this group', SERVICE),
     capacity: declare(COUNT, 1, "with --lanes: weight that sets this process's share of the lanes", {
       ...SERVICE,
       flagMin: 1,

@@ -28,6 +28,10 @@ export interface LaneEntry {
   purge?: string;
   /** Of a removed lane. Absent if that is unknown. Releases before 0.6.0 ignore it, and drop it when they copy it. */
   finalBlock?: FinalBlock;
+  /** The group that stores and executes the lane, or to which it is moving. Absent if it is unassigned (groups.ts). */
+  group?: string;
+  /** During a move, the groups that keep running the lane until `group` is ready. */
+  movingFrom?: readonly string[];
 }
 
 /** No committed block is above this one. */
@@ -40,7 +44,8 @@ export interface FinalBlock {
 const ENTRY = new RegExp(
   /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14})/.source +
     / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?/.source +
-    /(?: final=(\d{1,15})-([0-9a-f]+))?(?: [ -~]*)?$/.source,
+    /(?: final=(\d{1,15})-([0-9a-f]+))?/.source +
+    /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+))?)?(?: [ -~]*)?$/.source,
 );
 const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
@@ -49,16 +54,19 @@ export function isLaneName(name: string): boolean {
   return NAME.test(name);
 }
 
-export function entryText({ version, state, writer, atMs, by, place, purge, finalBlock }: LaneEntry): string {
+export function entryText(entry: LaneEntry): string {
+  const { version, state, writer, atMs, by, place, purge, finalBlock, group, movingFrom } = entry;
+  const assigned = group === undefined ? '' : ` group=${group}${movingFrom ? ` from=${movingFrom.join()}` : ''}`;
   const final = finalBlock ? ` final=${finalBlock.height}-${finalBlock.hashPrefix}` : '';
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
-  const author = by.replace(/[^!-~]/g, '_').slice(0, 200) || '-';
-  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${purge ? ` purge=${purge}` : ''}${final}`;
+  const author = by.replace(/[^!-~]/g, '_').slice(0, 200 - assigned.length) || '-';
+  const mark = purge ? ` purge=${purge}` : '';
+  return `${version} ${state} ${writer} at=${atMs} by=${author}${placed}${mark}${final}${assigned}`;
 }
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix] = ENTRY.exec(text) ?? [];
+  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from] = ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
@@ -73,6 +81,8 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     ...(on === undefined ? {} : { place: { on, pinned: how === 'pin' } }),
     ...(purge !== undefined && state === 'removed' && { purge }),
     ...(hashPrefix !== undefined && state === 'removed' && { finalBlock: { height: Number(height), hashPrefix } }),
+    ...(group !== undefined && { group }),
+    ...(from !== undefined && { movingFrom: from.split(',') }),
   };
 }
 

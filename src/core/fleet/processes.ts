@@ -4,7 +4,7 @@ import { factOf, isOrder, presenceRecord, type OrderFacts } from '../format/pres
 import { expiresAsRecordsDo, recordTtl } from '../nodes/announced.js';
 import type { NodeCall, NodeView, Presence } from '../protocol/types.js';
 import { lanePattern } from './pattern.js';
-import type { Candidate } from './placement.js';
+import type { GroupMember } from './groups.js';
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { HOST_TIMES } from '../base/times.js';
 
@@ -19,7 +19,7 @@ export function remainingText({ lanes, submissions, readers }: Remaining): strin
   return `${lanes} lanes, ${submissions} submissions, ${readers} readers`;
 }
 
-export interface FleetMember extends Candidate {
+export interface FleetMember extends GroupMember {
   /** Differs between any two processes. */
   instance: string;
   pattern: string;
@@ -67,6 +67,7 @@ export function memberOf(record: Presence): FleetMember | null {
       id: record.id,
       record,
       pattern,
+      group: factOf(record, 'group'),
       instance: factOf(record, 'instance') ?? '',
       ranksBy: factOf(record, 'ranksBy') ?? '',
       capacity: count('capacity') || 1,

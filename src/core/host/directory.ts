@@ -1,6 +1,7 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
 import type { CommittedBlock, SequencerApi } from '../base/ports.js';
-import type { LaneEntry } from '../fleet/entries.js';
+import type { LaneEntry, Lanes } from '../fleet/entries.js';
+import type { FleetMember } from '../fleet/processes.js';
 import type { Head } from '../protocol/roster.js';
 import type { Height } from '../protocol/types.js';
 
@@ -51,7 +52,25 @@ export interface StoredLane {
   read(from: Height): Iterable<CommittedBlock>;
 }
 
+/** What a process with `--group` knows about the lanes of all groups. */
+export interface GroupDirectory {
+  /** The group of this process. */
+  readonly name: string;
+  /** Whether the lane matches `--lanes`. */
+  matches(lane: string): boolean;
+  /** The latest reading of the registry. It may lack removed lanes. */
+  entries(): Lanes;
+  /** The live processes, including this one. */
+  processes(): readonly FleetMember[];
+  /** The other live processes that run the lane, with the likely leader first. */
+  runners(lane: string): FleetMember[];
+  /** False for another group's lane, even if it still runs here, and for a lane that is still being copied here. */
+  servesLocally(lane: string): boolean;
+}
+
 export interface LaneDirectory {
+  /** Absent in a process without --group. */
+  readonly groups?: GroupDirectory | undefined;
   /** Absent in a process without --lanes. */
   readonly admin?: LaneAdmin | undefined;
   /** Starts a lane that was added a moment ago. The wait is bounded, and never rejects. Call it when `get` fails. */

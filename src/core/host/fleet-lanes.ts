@@ -10,6 +10,7 @@ import { lanePattern } from '../fleet/pattern.js';
 import { generationOf } from '../format/generation.js';
 import { runsManyLanes } from '../format/presence.js';
 import { FleetProcess } from './fleet/fleet-process.js';
+import { GroupLanes } from './fleet/group-lanes.js';
 import { PROCESS_LANE } from '../format/process-lane.js';
 import { describeDuplicate } from '../nodes/duplicate-id.js';
 import { pause, poll } from '../nodes/pause.js';
@@ -35,6 +36,7 @@ const NEW_LANE_TIMEOUT_MS = 5000;
 
 export class FleetLanes implements LaneSource {
   readonly admin: FleetAdmin;
+  readonly groups: GroupLanes | undefined;
   readonly endsHost = concernsAllLanes;
   private readonly home: DefaultLaneNodes;
   private readonly process: FleetProcess;
@@ -63,6 +65,7 @@ export class FleetLanes implements LaneSource {
       pid,
       clock,
       pattern: settings.lanes,
+      group: settings.group,
       host: settings.hostname,
       ...(utilization && { utilization }),
       ...(busyLanes !== undefined && { busyLanes }),
@@ -83,6 +86,8 @@ export class FleetLanes implements LaneSource {
       drainUndone: (by) => this.drain.undo(by),
       duplicate: (other) => host.fail(fatalError('DUPLICATE_ID', describeDuplicate(other), other)),
     });
+    const groupParts = { ...host, known: this.process.known, home: () => this.home.now };
+    this.groups = settings.group === undefined ? undefined : new GroupLanes(settings.group, this.fits, groupParts);
     this.drain = new Drain(host, this.process);
     this.admin = new FleetAdmin({
       settings,
@@ -167,6 +172,7 @@ export class FleetLanes implements LaneSource {
     const { ports, lanes, turns, stored } = this.host;
     if (!(await this.process.join(over, () => this.home.follow()))) return;
     this.host.accepted();
+    void this.groups?.watchMoves(over);
     const hold = new DefaultLaneHold();
     let toldEmpty = false;
     while (!over.aborted) {
@@ -180,12 +186,12 @@ export class FleetLanes implements LaneSource {
       this.take(listed, hold.isToBeHeld(views));
       this.readings.ended += 1;
       // A list that could not be read is not an empty one.
-      this.knowsLanes = read !== null || (this.knowsLanes && lanes.size > 0);
+      this.knowsLanes = read !== null || (this.knowsLanes && !this.isEmpty());
       if (read !== null) {
         stored.keep(listed, cluster);
-        if (lanes.size === 0 && !toldEmpty)
+        if (this.isEmpty() && !toldEmpty)
           ports.log.line('warn', 'no open lane matches --lanes yet; waiting', { event: 'lanes' });
-        toldEmpty = lanes.size === 0;
+        toldEmpty = this.isEmpty();
       }
       const { registry } = HOST_TIMES;
       const everyMs = Math.min(registry.mostMs, Math.max(registry.everyMs, lanes.size * registry.perLaneMs));
@@ -200,6 +206,12 @@ export class FleetLanes implements LaneSource {
   close(): Promise<void> {
     this.drain.end();
     return this.process.stop();
+  }
+
+  /** A group without lanes of its own still serves those of the others. */
+  private isEmpty(): boolean {
+    if (this.host.lanes.size > 0) return false;
+    return ![...(this.listed?.values() ?? [])].some(({ name, state }) => state === 'open' && this.fits(name));
   }
 
   private requestReading(): void {
@@ -229,7 +241,8 @@ export class FleetLanes implements LaneSource {
       if (state === 'open' && this.listed?.has(name) === false) this.newUntil.set(name, now + NEW_LANE_TIMEOUT_MS);
     this.listed = listed;
     this.process.takeLanes(listed);
-    wantListed(this.host.lanes, listed, (lane) => (lane === DEFAULT_LANE ? holdsDefault : this.fits(lane)));
+    this.groups?.update(listed);
+    wantListed(this.host.lanes, listed, (lane) => (lane === DEFAULT_LANE ? holdsDefault : (this.groups?.isWanted(lane) ?? this.fits(lane))));
   }
 
   /** A successful hand-over is already in the lane's own log lines. */
@@ -245,11 +258,11 @@ export class FleetLanes implements LaneSource {
 /** No registry lists the default lane: it runs whenever it is `wanted`. */
 export function wantListed(set: LaneSet<RunningLane>, listed: Lanes, wanted: (lane: string) => boolean): void {
   const open = [...listed.values()].filter(({ state }) => state === 'open').map(({ name }) => name);
-  void set.want([DEFAULT_LANE, ...open].filter(wanted), (lane) =>
-    lane === DEFAULT_LANE
-      ? 'another process runs the lane'
-      : (listed.get(lane)?.state ?? 'the lane is no longer in the lane registry'),
-  );
+  void set.want([DEFAULT_LANE, ...open].filter(wanted), (lane) => {
+    if (lane === DEFAULT_LANE) return 'another process runs the lane';
+    const { state = 'the lane is no longer in the lane registry', group } = listed.get(lane) ?? {};
+    return state === 'open' && group !== undefined ? `the lane has moved to group ${group}` : state;
+  });
 }
 
 /** All lanes have one store. Another process with this id may run just one lane, and then only that lane ends. */

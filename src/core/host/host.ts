@@ -305,6 +305,7 @@ export class Host {
       failed: () => lanes.failed,
       failedLanes: () => lanes.failedLanes,
       admin: source.admin,
+      groups: source.groups,
       awaitLane: async (name) => source.awaitLane?.(name),
       awaitFirstLeader: (name) => source.awaitFirstLeader?.(name),
       isListed: () => source.isListed(),

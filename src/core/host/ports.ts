@@ -53,6 +53,8 @@ export interface HostSettings extends LaneSettings {
   hostname: string;
   /** The pattern of --lanes. '': the host runs the one lane that its cluster was opened for. */
   lanes: string;
+  /** `--group`. */
+  group?: string | undefined;
   /** Its share of a fleet's lanes, relative to the other processes. */
   capacity: number;
   /** How long a signal lets it hand lanes over, before the ordinary stop. */

@@ -17,7 +17,7 @@ export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, 
   const count = (how: Added): number => lanes.filter((lane) => lane.how === how).length;
   const would = dryRun ? 'would be ' : '';
   return {
-    data: { lanes: lanes.map(({ name, how }) => ({ name, how })), dryRun },
+    data: { lanes: lanes, dryRun },
     warnings,
     facts: [
       ['made', `${would}${count('made')} of ${lanes.length} lanes`],

@@ -6,6 +6,8 @@ import { auditChange, type Operator } from '../../nodes/audit-record.js';
 import { requireNewName } from '../operate/bootstrap-refusals.js';
 import { hasEnded, lostListEntry, nextVersion, refuseNewerEntries, type LaneEntry } from '../../fleet/entries.js';
 import { adoptRegistry, keepRegistry } from '../../fleet/keep-registry.js';
+import { GROUP_LEVEL } from '../../fleet/groups.js';
+import { prepareAssignment } from './assign-lanes.js';
 import { laneRemoved, makeLane, type MadeLane, type MakeOptions } from './make-lane.js';
 import { generationOf } from '../../format/generation.js';
 import { levelOf } from '../../format/level.js';
@@ -31,6 +33,8 @@ export interface AddLanesOptions extends RegistryNodes, Omit<MakeOptions, 'nodes
   reason: string;
   /** A lane whose removal has begun is refused. Otherwise it is opened again. */
   refusesClosed?: boolean;
+  /** Shared by the concurrent calls of one process. See `prepareAssignment`. */
+  pendingGroups?: Map<string, string>;
   step: (doing: string) => void;
 }
 
@@ -40,6 +44,7 @@ export type Added = 'listed' | 'found' | 'made';
 interface AddedLane {
   name: string;
   how: Added;
+  group?: string;
 }
 
 export interface AddLanesDone {
@@ -76,6 +81,11 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
   for (const name of names) if (isListed(name) && !options.anew) done.set(name, 'listed');
   const rest = names.filter((name) => !done.has(name));
   rest.forEach(requireNewName);
+  const mayHaveGroups = rest.length > 0 && (options.settings.level ?? 1) >= GROUP_LEVEL;
+  const assign = mayHaveGroups ? await prepareAssignment(options, options.pendingGroups) : undefined;
+  // A lane that is opened again stays with the stores that have its blocks.
+  const groups = new Map(names.map((name) => [name, known.has(name) ? known.get(name)!.group : assign?.(name)]));
+  const groupOf = (name: string): { group?: string } => (groups.get(name) ? { group: groups.get(name)! } : {});
   const warnings: string[] = [];
   for (let at = 0; at < rest.length; at += PIECE) {
     const piece = rest.slice(at, at + PIECE);
@@ -95,7 +105,9 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
       .map(({ name, isAnew }): LaneEntry => {
         // A store may have an entry of the lane's predecessor. No count of changes comes near the time in seconds.
         const version = Math.max(nextVersion(registry, name), isAnew ? Math.floor(atMs / 1000) : 0);
-        return { name, version, state: 'open', writer, by: operator.by, atMs };
+        const { movingFrom } = known.get(name) ?? {};
+        const assignment = { ...groupOf(name), ...(movingFrom && { movingFrom }) };
+        return { name, version, state: 'open', writer, by: operator.by, atMs, ...assignment };
       });
     options.step('registering the lanes on the nodes');
     options.changing('unknown', []);
@@ -104,7 +116,7 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
     for (const { node, why } of failed)
       if (at === 0) warnings.push(`the lanes are not registered on ${node} yet: ${why}`);
   }
-  const lanes = names.map((name) => ({ name, how: done.get(name)! }));
+  const lanes = names.map((name) => ({ name, how: done.get(name)!, ...groupOf(name) }));
   const changed = lanes.filter(({ how }) => how !== 'listed');
   if (!options.dryRun && changed.length > 0) {
     const record = await recordAdded(changed, options);

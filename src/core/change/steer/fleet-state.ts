@@ -8,14 +8,14 @@ import type { Operator } from '../../nodes/audit-record.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
 import { admittedViews } from '../../nodes/probe.js';
 import type { Random } from '../../base/ports.js';
-import { sequencerOf, type CallResult, type NodeCall, type NodeView } from '../../protocol/types.js';
+import { sequencerOf, type CallResult, type NodeCall, type NodeView, type Presence } from '../../protocol/types.js';
 import { mergePresence, type SequencerRow } from '../../inspect/view/presence.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import { findLane, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
-import type { FleetMember } from '../../fleet/processes.js';
+import { newestRecords, type FleetMember } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 
-type ProcessAccess = RegistryNodes & Pick<LaneAccess, 'openLaneNode'>;
+export type ProcessAccess = RegistryNodes & Pick<LaneAccess, 'openLaneNode'>;
 
 export interface SteerOptions extends ProcessAccess {
   random: Random;
@@ -39,6 +39,8 @@ export interface LaneLead {
   committed: boolean;
   held: boolean;
   sequencers: SequencerRow[];
+  /** The records behind the rows that are alive. */
+  heartbeats: Presence[];
 }
 
 const AT_ONCE = 64;
@@ -98,7 +100,7 @@ export function requireProcess(id: string, processes: readonly FleetMember[]): F
 }
 
 /** Each lane is counted by its own members. */
-export function readLeads(options: SteerOptions, lanes: readonly string[]): Promise<LaneLead[]> {
+export function readLeads(options: ProcessAccess, lanes: readonly string[]): Promise<LaneLead[]> {
   return inTurns(lanes, AT_ONCE, async (lane) => leadOf(await findLane(options, lane)));
 }
 
@@ -107,11 +109,13 @@ function leadOf({ lane, members }: FoundLane): LaneLead {
   const views = admittedViews({ replies: members.map(({ reply }) => reply) });
   const heldBy = (owner: string | undefined): NodeView[] => views.filter(({ lock }) => lock && lock.owner === owner);
   const owner = views.map(({ lock }) => lock?.owner).find((one) => heldBy(one).length >= quorum);
+  const sequencers = mergePresence(views, null);
   return {
     lane,
     leader: owner === undefined ? null : sequencerOf(owner),
     committed: heldBy(owner).filter(({ epoch, headEpoch }) => epoch === headEpoch).length >= quorum,
     held: views.some(({ hold }) => hold),
-    sequencers: mergePresence(views, null),
+    sequencers,
+    heartbeats: newestRecords(views).filter((one) => sequencers.some(({ id, alive }) => alive && id === one.id)),
   };
 }

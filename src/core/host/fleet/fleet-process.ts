@@ -35,6 +35,7 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
   instance: string;
   /** Of `--lanes`. */
   pattern: string;
+  group?: string | undefined;
   capacity: number;
   priority: number;
   pid: number;
@@ -68,7 +69,7 @@ const TURNS_A_LEASE = 12;
 const LAGS_A_TURN = 8;
 
 export class FleetProcess {
-  private readonly known: KnownProcesses;
+  readonly known: KnownProcesses;
   private readonly mover: Mover;
   private readonly nodes: ProcessNodes;
   private readonly beats: Beats;
@@ -135,7 +136,7 @@ export class FleetProcess {
       isStandby: (views) => this.known.isStandby(lane, views),
       turnMs: (views) => this.waitMs(this.known.turns(lane, views)),
       urlOf: (id) => {
-        const url = lane !== DEFAULT_LANE && this.known.member(id)?.runs(lane) ? this.urlOf(id) : undefined;
+        const url = lane !== DEFAULT_LANE && this.known.runs(id, lane) ? this.urlOf(id) : undefined;
         return url && laneAt(url);
       },
       fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urls.map(laneAt)),
@@ -281,6 +282,7 @@ export class FleetProcess {
     const facts: ProcessFacts = {
       instance,
       pattern,
+      group: this.options.group,
       capacity,
       priority,
       host,

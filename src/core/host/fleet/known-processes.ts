@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { factOf } from '../../format/presence.js';
 import { sequencerOf, type NodeView } from '../../protocol/types.js';
 import type { Lanes } from '../../fleet/entries.js';
-import { placementOrder } from '../../fleet/placement.js';
+import { rankProcesses, runsLane, type Assignment } from '../../fleet/groups.js';
 import type { FleetMember } from '../../fleet/processes.js';
 
 /**
@@ -35,6 +35,15 @@ export class KnownProcesses {
 
   member(id: string): FleetMember | undefined {
     return this.members.find((one) => one.id === id);
+  }
+
+  get all(): readonly FleetMember[] {
+    return this.members;
+  }
+
+  runs(id: string, lane: string): boolean {
+    const member = this.member(id);
+    return member !== undefined && runsLane(member, this.assignmentOf(lane));
   }
 
   get urls(): string[] {
@@ -70,8 +79,13 @@ export class KnownProcesses {
 
   takeLanes(lanes: Lanes): void {
     if (lanes === this.lanes) return;
+    // Assignments are not part of `ranksBy`, because processes would never agree while applications add lanes.
+    for (const lane of this.orders.keys()) {
+      const isReassigned = groupsOf(lanes.get(lane)) !== groupsOf(this.lanes.get(lane));
+      if (isReassigned || !lanes.has(lane)) this.orders.delete(lane);
+      if (isReassigned) this.standby = new WeakMap();
+    }
     this.lanes = lanes;
-    for (const lane of this.orders.keys()) if (!lanes.has(lane)) this.orders.delete(lane);
     const places = [...lanes.values()].flatMap(({ name, place }) => (place ? `${name} ${place.on}` : []));
     if (this.note('places', places)) this.orders.clear();
   }
@@ -80,7 +94,7 @@ export class KnownProcesses {
   order(lane: string): readonly string[] {
     let order = this.orders.get(lane);
     if (order === undefined) {
-      order = placementOrder(lane, this.members, this.lanes.get(lane)?.place?.on).map(({ id }) => id);
+      order = rankProcesses(this.assignmentOf(lane), this.members).map(({ id }) => id);
       this.orders.set(lane, order);
     }
     return order;
@@ -115,6 +129,10 @@ export class KnownProcesses {
     return stands;
   }
 
+  private assignmentOf(lane: string): Assignment {
+    return this.lanes.get(lane) ?? { name: lane };
+  }
+
   /** True when it has changed. */
   private note(part: keyof KnownProcesses['digests'], lines: string[]): boolean {
     const digest = createHash('sha256').update(lines.sort().join('\n')).digest('hex').slice(0, 12);
@@ -123,6 +141,10 @@ export class KnownProcesses {
     this.standby = new WeakMap();
     return true;
   }
+}
+
+function groupsOf(lane: Assignment | undefined): string {
+  return [lane?.group, ...(lane?.movingFrom ?? [])].join();
 }
 
 function stayingOf(members: readonly FleetMember[]): string[] {

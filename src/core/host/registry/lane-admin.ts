@@ -45,6 +45,7 @@ export class FleetAdmin implements LaneAdmin {
   /** By lane, the newest change that is under way. Changes of one lane run one after the other. */
   private readonly changes = new Map<string, Promise<unknown>>();
   private readonly adding = new Set<string>();
+  private readonly pendingGroups = new Map<string, string>();
 
   constructor(private readonly parts: AdminParts) {}
 
@@ -103,6 +104,7 @@ export class FleetAdmin implements LaneAdmin {
       command: given('lane add', lane),
       listWasLost: false,
       refusesClosed: true,
+      pendingGroups: this.pendingGroups,
     });
     return { created: lanes[0]!.how !== 'listed', warnings };
   }
@@ -124,6 +126,7 @@ export class FleetAdmin implements LaneAdmin {
         return result;
       } finally {
         this.adding.delete(lane);
+        this.pendingGroups.delete(lane);
       }
     };
     const change = (this.changes.get(lane) ?? Promise.resolve()).then(run, run);

@@ -25,6 +25,8 @@ import {
   type Fault,
   type Seen,
 } from './node-faults.js';
+import { GROUP_LEVEL } from '../../fleet/groups.js';
+import { levelOf, requireLevel } from '../../format/level.js';
 import { checkNodeList } from './node-list.js';
 import { firstBootstrap } from './first-start.js';
 import { bootstrapJointly, canBootstrapJointly } from './joint-start.js';
@@ -92,6 +94,9 @@ export async function waitForCluster<Cluster extends OpenCluster>(
               sinceGeneration(generationOf(cluster.identity.cluster), views),
               settings.adoptProducer,
             );
+        // After a power cut, old dumps may show the level from before an upgrade.
+        if (settings.group !== undefined && !hasLostQuorum(cluster, replies))
+          requireLevel(levelOf(views), GROUP_LEVEL, '--group');
         await warnOfFormerChain(cluster, settings, ports);
         return { cluster, agreed };
       }

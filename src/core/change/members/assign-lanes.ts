@@ -1,0 +1,32 @@
+// Assigns new lanes to groups, for every way of creating a lane (docs/PROTOCOL.md section 2, "Groups").
+import { quorumOf } from '../../base/config.js';
+import { emptiedGroups, GroupLoads } from '../../fleet/group-choice.js';
+import { liveProcesses } from '../../fleet/processes.js';
+import { readRegistry } from '../../fleet/registry.js';
+import { requireProcessViews, type ProcessAccess } from '../steer/fleet-state.js';
+
+/** Returns the group for a new lane, and counts the lane. Undefined if no live group matches. */
+export type AssignLane = (lane: string) => string | undefined;
+
+/** `pending` has the groups of the lanes that this process is adding, which the registry may not show yet. */
+export async function prepareAssignment(
+  at: ProcessAccess,
+  pending: Map<string, string> = new Map(),
+): Promise<AssignLane> {
+  const views = await requireProcessViews(at);
+  const processes = liveProcesses(views);
+  if (processes.every(({ group }) => group === undefined)) return () => undefined;
+  const emptied = emptiedGroups(views, quorumOf(at.nodes.length));
+  const { lanes } = await readRegistry(at);
+  const loads = new GroupLoads(lanes.values(), processes);
+  const counted = new Set(lanes.keys());
+  return (lane) => {
+    for (const [name, group] of pending) {
+      if (!counted.has(name)) loads.add(group, 1);
+      counted.add(name);
+    }
+    const group = pending.get(lane) ?? loads.leastLoaded(lane, emptied) ?? loads.leastLoaded(lane);
+    if (group !== undefined) pending.set(lane, group);
+    return group;
+  };
+}

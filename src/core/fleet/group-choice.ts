@@ -1,0 +1,47 @@
+// Chooses a group for a lane: the live, matching group with the fewest lanes for its capacity. Pure.
+import type { NodeView } from '../protocol/types.js';
+import type { LaneEntry } from './entries.js';
+import { summarizeGroups, type GroupMember, type GroupSummary } from './groups.js';
+import { placementOrder } from './placement.js';
+import { liveProcesses, orderIn } from './processes.js';
+
+/** The order that keeps lanes away from an emptied group. Its token lists instances, so it ends with those processes. */
+export const emptyGroupOrder = (group: string): string => `!empty:${group}`;
+
+/** The groups that `seq lane balance --empty` has named since their processes started. */
+export function emptiedGroups(views: readonly Pick<NodeView, 'sequencers'>[], quorum: number): string[] {
+  const groups = liveProcesses(views).flatMap(({ group, instance }) =>
+    group !== undefined && orderIn(views, emptyGroupOrder(group), quorum)?.token.includes(instance) ? group : [],
+  );
+  return [...new Set(groups)];
+}
+
+/** Counts the lanes of each group while a caller assigns some. */
+export class GroupLoads {
+  private readonly groups: Map<string, GroupSummary>;
+
+  constructor(
+    entries: Iterable<LaneEntry>,
+    private readonly processes: readonly GroupMember[],
+  ) {
+    this.groups = new Map(summarizeGroups(entries, processes).map((group) => [group.name, group]));
+  }
+
+  /** Lanes per unit of capacity, with `extra` more lanes. Infinite for a group without a process. */
+  loadOf(group: string, extra: number = 0): number {
+    const { lanes = 0, capacity = 0 } = this.groups.get(group) ?? {};
+    return capacity === 0 ? Infinity : (lanes + extra) / capacity;
+  }
+
+  /** The lane's name breaks ties, so that concurrent callers spread their lanes. */
+  leastLoaded(lane: string, excluded: readonly string[] = []): string | undefined {
+    return placementOrder(lane, this.processes)
+      .flatMap(({ group }) => (group === undefined || excluded.includes(group) ? [] : group))
+      .sort((a, b) => this.loadOf(a, 1) - this.loadOf(b, 1))[0];
+  }
+
+  add(group: string | undefined, lanes: number): void {
+    const summary = this.groups.get(group ?? '');
+    if (summary !== undefined) summary.lanes += lanes;
+  }
+}

@@ -1,0 +1,72 @@
+// The two registry changes that move a lane between groups (docs/PROTOCOL.md section 2, "Groups"). The first adds the
+// new group to those that run the lane. The second removes the others, once the new group can do without them. Pure.
+import { factOf } from '../format/presence.js';
+import type { Presence } from '../protocol/types.js';
+import type { LaneEntry } from './entries.js';
+import { ALL_GROUPS, isMovingOut, type Assignment, type GroupMember } from './groups.js';
+
+/** A leader and a standby. */
+const FULL_COPIES = 2;
+/** Keeps the entry within its size limit. */
+const MAX_SOURCE_GROUPS = 2;
+
+/** Also reverses or redirects a move. The group of `leader` always keeps running the lane. */
+export function beginMove(entry: LaneEntry, group: string, leader: GroupMember | undefined): LaneEntry {
+  if (entry.group === group) return entry;
+  const sources = [...(entry.movingFrom ?? []), entry.group ?? ALL_GROUPS]
+    .filter((source) => source !== group)
+    .sort((a, b) => Number(b === leader?.group) - Number(a === leader?.group));
+  return { ...entry, group, movingFrom: sources.slice(0, MAX_SOURCE_GROUPS) };
+}
+
+/** With the next version and the lowest writer, it loses against every other change since `entry`. */
+export function finishMove(entry: LaneEntry): LaneEntry {
+  const finished = { ...entry, version: entry.version + 1, writer: '0' };
+  delete finished.movingFrom;
+  return finished;
+}
+
+/** The new group's processes, those that will stop running the lane, and how many of the former must be ready. */
+export function sidesOfMove<P extends GroupMember>(
+  lane: Assignment,
+  processes: readonly P[],
+): { targets: P[]; sources: P[]; neededCopies: number } {
+  const matching = processes.filter((one) => one.runs(lane.name));
+  const targets = matching.filter(({ group, draining }) => group === lane.group && !draining);
+  const sources = matching.filter(({ group }) => group !== undefined && isMovingOut(lane, group));
+  const sizes = sources.map(({ group }) => sources.filter((one) => one.group === group).length);
+  return { targets, sources, neededCopies: Math.min(FULL_COPIES, Math.max(1, targets.length, ...sizes)) };
+}
+
+/** Why the old group must keep running the lane; '' if it may stop. `heartbeats` are the lane's newest. */
+export function whyMoveWaits(
+  lane: Assignment,
+  processes: readonly GroupMember[],
+  heartbeats: readonly Presence[],
+): string {
+  const { targets, sources, neededCopies } = sidesOfMove(lane, processes);
+  if (targets.length < neededCopies)
+    return `group ${lane.group} has no ${targets.length === 0 ? 'running process' : 'standby'} for the lane`;
+  const heartbeatOf = ({ id }: GroupMember): Presence | undefined =>
+    heartbeats.find((one) => one.id === id && one.role !== 'stopping');
+  const oldestHeight = Math.min(
+    ...sources
+      .map(heartbeatOf)
+      .flatMap((one) => (one !== undefined && one.height > 0 ? (factOf(one, 'firstHeight') ?? 1) : [])),
+  );
+  const obstacles = targets.flatMap((one) => whyIncomplete(one.id, heartbeatOf(one), oldestHeight) || []);
+  return targets.length - obstacles.length >= neededCopies ? '' : obstacles[0]!;
+}
+
+/** A ready sequencer has the de-duplication window, and its child has loaded a snapshot and caught up. */
+function whyIncomplete(id: string, heartbeat: Presence | undefined, oldestHeight: number): string {
+  if (heartbeat === undefined) return `${id} has not started the lane`;
+  if (!factOf(heartbeat, 'ready')) return `${id} is not ready, because ${factOf(heartbeat, 'why')}`;
+  if (heartbeat.height === 0) return `${id} has not stored a block yet`;
+  const firstHeight = factOf(heartbeat, 'firstHeight') ?? 1;
+  if (firstHeight <= oldestHeight || factOf(heartbeat, 'keep') !== undefined) return '';
+  return (
+    `${id} lacks blocks ${oldestHeight} to ${firstHeight - 1}, and a store is never backfilled ` +
+    `(restart ${id} with an empty --store or with --keep, or move the lane back)`
+  );
+}

@@ -1,0 +1,63 @@
+// Which processes run a lane that the registry assigns to a group (docs/PROTOCOL.md section 2, "Groups"). Assignments
+// only decide who does the work. Consensus does not depend on them, and they never cause a deletion. Pure.
+import type { LaneEntry } from './entries.js';
+import { placementOrder, type Candidate } from './placement.js';
+
+/** Older releases would drop the assignment when they copy a registry entry. */
+export const GROUP_LEVEL = 5;
+/** In `movingFrom`, for a lane that was unassigned. */
+export const ALL_GROUPS = '*';
+
+export type Assignment = Pick<LaneEntry, 'name' | 'group' | 'movingFrom' | 'place'>;
+
+export interface GroupMember extends Candidate {
+  group?: string | undefined;
+}
+
+export interface GroupSummary {
+  name: string;
+  /** The ids of its live processes. */
+  processes: string[];
+  capacity: number;
+  /** The number of open lanes that are assigned to it, including `movingIn`. */
+  lanes: number;
+  movingIn: number;
+  movingOut: number;
+}
+
+/** Whether the process stores and executes the lane. One without a group runs every lane of its pattern. */
+export function runsLane(process: Pick<GroupMember, 'group' | 'runs'>, lane: Assignment): boolean {
+  if (!process.runs(lane.name)) return false;
+  const { group } = process;
+  return group === undefined || lane.group === undefined || group === lane.group || isMovingOut(lane, group);
+}
+
+export function isMovingOut(lane: Assignment, group: string): boolean {
+  return lane.group !== group && lane.movingFrom?.some((from) => from === group || from === ALL_GROUPS) === true;
+}
+
+/** The processes that may lead the lane, best first. Those of the lane's own group precede all others. */
+export function rankProcesses<P extends GroupMember>(lane: Assignment, processes: readonly P[]): P[] {
+  const running = processes.filter((one) => runsLane(one, lane));
+  const isOutside = ({ group }: P): number => Number(lane.group !== undefined && group !== lane.group);
+  return placementOrder(lane.name, running, lane.place?.on).sort((a, b) => isOutside(a) - isOutside(b));
+}
+
+/** Sorted by name. A group exists while it has a live process or an open lane. */
+export function summarizeGroups(entries: Iterable<LaneEntry>, processes: readonly GroupMember[]): GroupSummary[] {
+  const open = [...entries].filter(({ state }) => state === 'open');
+  const names = new Set([...open, ...processes].flatMap(({ group }) => group ?? []));
+  return [...names].sort().map((name) => {
+    const members = processes.filter(({ group }) => group === name);
+    const lanes = open.filter(({ group }) => group === name);
+    return {
+      name,
+      processes: members.map(({ id }) => id),
+      // Every member executes every lane of the group, so another member adds no capacity.
+      capacity: members.length === 0 ? 0 : Math.min(...members.map(({ capacity }) => capacity)),
+      lanes: lanes.length,
+      movingIn: lanes.filter(({ movingFrom }) => movingFrom !== undefined).length,
+      movingOut: open.filter((lane) => isMovingOut(lane, name)).length,
+    };
+  });
+}
