@@ -1,4 +1,5 @@
 // What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
+import { Flags } from '@oclif/core';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { refuseLaneFlag } from './lane-names.js';
 import { ACT_FLAGS } from '../support/flags.js';
@@ -6,6 +7,10 @@ import { ChangeCommand } from './change-command.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.reason };
+
+export const ACROSS_GROUPS_FLAG = {
+  'across-groups': Flags.boolean({ description: 'allow lanes to change their group, which copies their history' }),
+};
 
 export abstract class SteerCommand extends ChangeCommand {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
@@ -17,6 +22,12 @@ export abstract class SteerCommand extends ChangeCommand {
     const timeoutMs = (await this.ownTimeout()).value;
     await this.surroundings();
     const cluster = await this.cluster({ lane: DEFAULT_LANE });
-    return { ...this.changeOptions(flags, cluster), ...(await fleetOf(cluster)), timeoutMs, command: this.asGiven };
+    return {
+      ...this.changeOptions(flags, cluster),
+      ...(await fleetOf(cluster)),
+      timeoutMs,
+      command: this.asGiven,
+      progress: (line: string) => this.note(line),
+    };
   }
 }

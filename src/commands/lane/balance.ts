@@ -1,4 +1,5 @@
-import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
+import { Flags } from '@oclif/core';
+import { ACROSS_GROUPS_FLAG, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
@@ -9,16 +10,32 @@ export default class LaneBalance extends SteerCommand {
     'The processes (a fleet) rebalance automatically when one joins or leaves. This command also ' +
       'undoes every seq lane move, leaves pinned lanes in place, and waits until each lane is led by ' +
       "its assigned process. --dry-run shows each process's share and the planned moves.",
+    'With --across-groups, it also assigns the lanes that have no group, and evens out the running groups by ' +
+      'their capacity. Lanes never change their group automatically.',
     'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
       'expires first, the command exits and the sequencers keep moving the lanes.',
   ].join('\n');
-  static override examples = ['<%= config.bin %> lane balance', '<%= config.bin %> lane balance --dry-run'];
-  static override flags = STEER_FLAGS;
+  static override examples = [
+    '<%= config.bin %> lane balance',
+    '<%= config.bin %> lane balance --dry-run',
+    '<%= config.bin %> lane balance --across-groups --empty three',
+  ];
+  static override flags = {
+    ...STEER_FLAGS,
+    ...ACROSS_GROUPS_FLAG,
+    empty: Flags.string({
+      helpValue: 'GROUP[,GROUP]',
+      dependsOn: ['across-groups'],
+      description: 'move all lanes out of these groups, and give them no new lanes',
+    }),
+  };
   protected readonly kind = 'lane.balance';
 
   protected async perform(): Promise<Result> {
     const { flags } = await this.parse(LaneBalance);
     const options = await this.steering(flags);
-    return balancedResult(await placeLanes({ verb: 'balance' }, options), options);
+    const empty = flags.empty?.split(',').map((group) => group.trim()) ?? [];
+    const request = { verb: 'balance', acrossGroups: flags['across-groups'], empty } as const;
+    return balancedResult(await placeLanes(request, options), options);
   }
 }

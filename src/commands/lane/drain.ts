@@ -42,7 +42,6 @@ export default class LaneDrain extends SteerCommand {
       wait: Boolean(flags.wait),
       confirm: (plan) =>
         this.confirmed({ level: 'disruptive', what: `drain ${plan.id}`, effect: drainEffect(plan) }, flags),
-      progress: (line) => this.note(line),
     });
     return drainedResult(drained, options);
   }

@@ -66,7 +66,8 @@ export function entryText(entry: LaneEntry): string {
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from] = ENTRY.exec(text) ?? [];
+  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from] =
+    ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);

@@ -5,7 +5,7 @@ import { summarizeGroups, type GroupMember, type GroupSummary } from './groups.j
 import { placementOrder } from './placement.js';
 import { liveProcesses, orderIn } from './processes.js';
 
-/** The order that keeps lanes away from an emptied group. Its token lists instances, so it ends with those processes. */
+/** The order that keeps lanes away from an emptied group. Its token lists instances, so it ends with them. */
 export const emptyGroupOrder = (group: string): string => `!empty:${group}`;
 
 /** The groups that `seq lane balance --empty` has named since their processes started. */

@@ -183,6 +183,7 @@ const ENDED = {
 const PROCESS = {
   /** Its `--lanes`. */
   pattern: text,
+  group: text,
   capacity: number,
   /** What still depends on it: lanes without another leader, submissions without an answer, open feeds. */
   led: number,

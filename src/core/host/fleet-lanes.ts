@@ -242,7 +242,9 @@ export class FleetLanes implements LaneSource {
     this.listed = listed;
     this.process.takeLanes(listed);
     this.groups?.update(listed);
-    wantListed(this.host.lanes, listed, (lane) => (lane === DEFAULT_LANE ? holdsDefault : (this.groups?.isWanted(lane) ?? this.fits(lane))));
+    wantListed(this.host.lanes, listed, (lane) =>
+      lane === DEFAULT_LANE ? holdsDefault : (this.groups?.isWanted(lane) ?? this.fits(lane)),
+    );
   }
 
   /** A successful hand-over is already in the lane's own log lines. */

@@ -9,7 +9,7 @@ interface Around {
   command: GivenStep;
 }
 
-const moves = ({ from, to }: PlacedLane): boolean => to !== null && to !== from;
+const moves = ({ from, to, fromGroup }: PlacedLane): boolean => fromGroup !== undefined || (to !== null && to !== from);
 
 export function placedResult({ lanes, changed, dryRun, warnings }: Placed, around: Around): Result {
   const moved = lanes.filter(moves).length;
@@ -26,31 +26,44 @@ export function placedResult({ lanes, changed, dryRun, warnings }: Placed, aroun
 export function balancedResult(placed: Placed, around: Around): Result {
   const { lanes, changed, dryRun } = placed;
   const moving = lanes.filter(moves);
-  const processes = placed.processes.map(({ id, capacity }) => ({
+  const processes = placed.processes.map(({ id, group, capacity }) => ({
     id,
+    ...(group !== undefined && { group }),
     capacity,
     before: lanes.filter(({ from }) => from === id).length,
     after: lanes.filter(({ from, to }) => (to ?? from) === id).length,
   }));
+  const hasGroups = processes.some(({ group }) => group !== undefined);
   const counts = ['capacity', 'before', 'after'].map((key) => ({ key, align: 'right' as const }));
   return {
     ...placedResult(placed, around),
     data: { lanes: moving, moved: moving.length, changed, dryRun, processes },
     tables: [
-      { columns: [{ key: 'id', label: 'PROCESS' }, ...counts], rows: processes },
+      {
+        columns: [{ key: 'id', label: 'PROCESS' }, ...(hasGroups ? [{ key: 'group' }] : []), ...counts],
+        rows: processes,
+      },
       ...(moving.length > 0 ? [laneTable(moving)] : []),
     ],
   };
 }
 
 function laneTable(lanes: readonly PlacedLane[]): Table {
+  const hasGroups = lanes.some(({ group }) => group !== undefined);
   return {
-    columns: [{ key: 'lane' }, { key: 'from' }, { key: 'to' }, { key: 'pinned' }],
-    rows: lanes.map(({ name, from, to, pinned }) => ({
+    columns: [
+      { key: 'lane' },
+      { key: 'from' },
+      { key: 'to' },
+      { key: 'pinned' },
+      ...(hasGroups ? [{ key: 'group' }] : []),
+    ],
+    rows: lanes.map(({ name, from, to, pinned, group = '-', fromGroup }) => ({
       lane: name,
       from: from ?? '-',
       to: to ?? '-',
       pinned: pinned ? 'yes' : 'no',
+      ...(hasGroups && { group: fromGroup === undefined ? group : `${fromGroup ?? 'none'}->${group}` }),
     })),
   };
 }

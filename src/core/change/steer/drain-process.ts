@@ -19,7 +19,15 @@ import {
 } from '../../fleet/processes.js';
 import { askProcessLane, processViews, requireProcess, requireProcessViews, type SteerOptions } from './fleet-state.js';
 import { onlyCopyWarnings, readLaneCopies } from './only-copies.js';
-import { claimDeparture, isOrdered, lanesOf, requireSuccessors, stuckLanes, type StuckLane } from './successors.js';
+import {
+  claimDeparture,
+  isOrdered,
+  lanesOf,
+  requireSuccessors,
+  stuckLanes,
+  successorsAmong,
+  type StuckLane,
+} from './successors.js';
 import { HOST_TIMES } from '../../base/times.js';
 
 export interface DrainOptions extends SteerOptions {
@@ -51,8 +59,16 @@ export async function drainProcess(options: DrainOptions): Promise<Drained> {
   const { process, plan, staying, leaving, isAsked } = await readDrain(options);
   const lanes = isAsked ? [] : await lanesOf(process, options);
   if (!isAsked) await requireSuccessors(process, staying, lanes, options);
+  plan.successors = successorsAmong(staying, process, lanes).map((one) => one.id);
   const store = { name: `the store of ${id}`, sequencer: id, leaving };
-  if (!isAsked) plan.warnings = onlyCopyWarnings(store, await readLaneCopies(options, lanes));
+  if (!isAsked)
+    plan.warnings = onlyCopyWarnings(
+      store,
+      await readLaneCopies(
+        options,
+        lanes.map(({ name }) => name),
+      ),
+    );
   if (options.dryRun || plan.state === 'ended') return plan;
   if (!isAsked) {
     await options.confirm(plan);

@@ -27,6 +27,7 @@ export interface SteerOptions extends ProcessAccess {
   signal: AbortSignal;
   changing: (state: 'unknown' | 'some', nodes: string[]) => void;
   step: (doing: string) => void;
+  progress?: (line: string) => void;
   /** The command as it was given, and the flags that name its cluster. */
   command: GivenStep;
 }

@@ -2,29 +2,33 @@
 // registry where a lane belongs, and watch its leader hand it over. So a command that is interrupted leaves nothing
 // half done, and two of them cannot pull a lane to and fro.
 import { seq } from '../../base/steps.js';
-import { EXIT, SeqError } from '../../base/errors.js';
+import { quorumOf } from '../../base/config.js';
+import { withFlags } from '../../base/given-step.js';
 import { auditChange } from '../../nodes/audit-record.js';
-import { sleep } from '../../nodes/pause.js';
 import { namesText } from '../../base/names-text.js';
-import { nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
-import { placementOrder } from '../../fleet/placement.js';
-import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
+import { entryText, nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
+import { emptiedGroups, emptyGroupOrder } from '../../fleet/group-choice.js';
+import { ALL_GROUPS, rankProcesses } from '../../fleet/groups.js';
+import { liveProcesses, orderCall, type FleetMember } from '../../fleet/processes.js';
 import { changeLanes, readRegistry, type Registry } from '../../fleet/registry.js';
 import { laneNotFound } from '../members/remove-lanes.js';
 import { refused } from '../operate/operator-change.js';
 import {
-  processViews,
+  askProcessLane,
   readLeads,
   requireProcess,
   requireProcessViews,
   type LaneLead,
   type SteerOptions,
 } from './fleet-state.js';
+import { awaitMoves, type AwaitedMove } from './await-moves.js';
+import { balanceGroups, moveToGroup, type LaneToAssign } from './group-plan.js';
 
-export type PlaceWish =
+export type PlaceWish = { acrossGroups?: boolean } & (
   | { verb: 'move' | 'pin'; names: readonly string[]; to: string }
   | { verb: 'unpin'; names: readonly string[] }
-  | { verb: 'balance' };
+  | { verb: 'balance'; empty?: readonly string[] }
+);
 
 export interface PlacedLane {
   name: string;
@@ -33,6 +37,9 @@ export interface PlacedLane {
   /** Where it belongs now. Null: the fleet cannot move it. */
   to: string | null;
   pinned: boolean;
+  group?: string;
+  /** Present if the lane moves between groups. Null if it had no group. */
+  fromGroup?: string | null;
 }
 
 export interface Placed {
@@ -44,7 +51,16 @@ export interface Placed {
   warnings: string[];
 }
 
-const POLL_MS = 200;
+/** What the command has read. `entries` and `leads` have the same order. */
+interface FleetReading {
+  entries: LaneEntry[];
+  leads: LaneLead[];
+  processes: FleetMember[];
+  emptied: string[];
+}
+
+/** The nodes keep no record for longer. */
+const EMPTIED_TTL_MS = 24 * 3_600_000;
 
 /** Resolves when every lane's new leader has committed. Throws LANES_NOT_MOVED when that takes too long. */
 export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promise<Placed> {
@@ -52,40 +68,105 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
   options.step('reading the lanes and the running sequencers');
   const registry = await readRegistry(options, { part: 'active', names: 'names' in wish ? wish.names : [] });
   const entries = entriesMeant(wish, registry.lanes, options);
-  const processes = liveProcesses(await requireProcessViews(options));
+  const views = await requireProcessViews(options);
+  const processes = liveProcesses(views);
   const leads = await readLeads(
     options,
     entries.map(({ name }) => name),
   );
-  if ('to' in wish) refuseUnmovable(requireProcess(wish.to, processes), leads, processes);
-  const wanted = entries.map((entry) => withPlace(entry, wish));
-  const lanes = wanted.map(({ name, place }, i): PlacedLane => {
-    const [first] = whyFixed(leads[i]!, processes) === '' ? placementOrder(name, processes, place?.on) : [];
+  const fleet = { entries, leads, processes, emptied: emptiedGroups(views, quorumOf(options.nodes.length)) };
+  const { entries: wanted, warnings } = 'to' in wish ? planMove(wish, fleet, options) : planByRank(wish, fleet);
+  const lanes = wanted.map((entry, i): PlacedLane => {
+    const { name, place, group, movingFrom } = entry;
+    const [first] = whyFixed(leads[i]!, processes) === '' ? rankProcesses(entry, processes) : [];
+    const fromGroup = wish.acrossGroups ? movingFrom?.[0] : undefined;
     return {
       name,
       from: leads[i]!.leader,
-      to: 'to' in wish ? wish.to : (first?.id ?? null),
+      to: 'to' in wish && place ? place.on : (first?.id ?? null),
       pinned: place?.pinned ?? false,
+      ...(group !== undefined && { group }),
+      ...(fromGroup !== undefined && { fromGroup: fromGroup === ALL_GROUPS ? null : fromGroup }),
     };
   });
-  const changed = wanted.filter(({ place }, i) => JSON.stringify(place) !== JSON.stringify(entries[i]!.place));
-  const left = lanes.flatMap(({ name, to }) => (to === null ? name : []));
-  const warnings =
-    left.length === 0
-      ? []
-      : [
-          `${namesText(left)}: not moved, because failover is paused in the lane (seq hold), its leader ` +
-            'does not use --lanes, or no --lanes process runs it',
-        ];
+  const changed = wanted.filter((entry, i) => entryText(entry) !== entryText(entries[i]!));
+  warnings.push(...warningsFor(lanes, processes));
   if (!dryRun) {
-    if (changed.length > 0) warnings.push(...(await write(wish, changed, registry, options)));
-    await untilMoved(
-      lanes.filter(({ from, to }) => to !== null && to !== from),
-      changed.length > 0,
-      options,
-    );
+    if (wish.verb === 'balance' && wish.acrossGroups) await markEmptied(wish.empty ?? [], fleet, options);
+    const written = new Map(stamped(changed, registry, options).map((entry) => [entry.name, entry]));
+    if (changed.length > 0) warnings.push(...(await write(wish, [...written.values()], registry, options)));
+    const moves = lanes.flatMap(({ name, from, to, fromGroup }, i): AwaitedMove[] => {
+      const entry = written.get(name) ?? wanted[i]!;
+      if (fromGroup !== undefined) return [{ entry, crossesGroups: true, leader: entry.place ? to : null }];
+      return to !== null && to !== from ? [{ entry, crossesGroups: false, leader: to }] : [];
+    });
+    await awaitMoves(moves, changed.length > 0, options);
   }
   return { lanes, changed: changed.length, processes, dryRun, warnings };
+}
+
+type Plan = { entries: LaneEntry[]; warnings: string[] };
+
+/** `to` is the id of a process, or else the name of a group. */
+function planMove(wish: Extract<PlaceWish, { to: string }>, fleet: FleetReading, { command }: SteerOptions): Plan {
+  const { leads, processes } = fleet;
+  const isGroup = processes.every(({ id }) => id !== wish.to) && processes.some(({ group }) => group === wish.to);
+  const target = isGroup && wish.verb === 'move' ? undefined : requireProcess(wish.to, processes);
+  if (target !== undefined) refuseUnmovable(target, leads, processes);
+  const group = target === undefined ? wish.to : target.group;
+  const entries = fleet.entries.map((entry) => withPlace(entry, target ? wish : { verb: 'balance' }));
+  if (wish.acrossGroups && group !== undefined)
+    return { entries: toAssign(entries, fleet).map((lane) => moveToGroup(lane, group, processes)), warnings: [] };
+  const outside = entries.find((entry) => entry.group !== group && (entry.group !== undefined || !target));
+  if (outside === undefined) return { entries, warnings: [] };
+  const where = target ? `${target.id} is in ${groupText(group)}` : `${wish.to} is another group`;
+  throw refused(
+    'CANDIDATE_NOT_READY',
+    `${outside.name} is in ${groupText(outside.group)}, and ${where}`,
+    'a lane is led within its group, and a move to another group copies its history',
+    [group === undefined ? seq('lane ls') : withFlags({ ...command, command: 'lane move' }, { 'across-groups': true })],
+  );
+}
+
+function groupText(group: string | undefined): string {
+  return group === undefined ? 'no group' : `group ${group}`;
+}
+
+function planByRank(wish: PlaceWish, fleet: FleetReading): Plan {
+  const entries = fleet.entries.map((entry) => withPlace(entry, wish));
+  if (wish.verb !== 'balance' || !wish.acrossGroups) return { entries, warnings: [] };
+  const emptying = { groups: wish.empty ?? [], emptiedBefore: fleet.emptied };
+  return balanceGroups(toAssign(entries, fleet), fleet.processes, emptying);
+}
+
+function toAssign(entries: readonly LaneEntry[], { leads, processes }: FleetReading): LaneToAssign[] {
+  return entries.map((entry, i) => ({
+    entry,
+    leader: processes.find(({ id }) => id === leads[i]!.leader),
+    whyFixed: whyFixed(leads[i]!, processes),
+  }));
+}
+
+function warningsFor(lanes: readonly PlacedLane[], processes: readonly FleetMember[]): string[] {
+  const left = lanes.flatMap(({ name, to, fromGroup }) => (to === null && fromGroup === undefined ? name : []));
+  const crossing = lanes.filter(({ fromGroup }) => fromGroup !== undefined);
+  const ungrouped = processes.filter((one) => one.group === undefined && crossing.some(({ name }) => one.runs(name)));
+  return [
+    left.length > 0 &&
+      `${namesText(left)}: not moved, because failover is paused in the lane (seq hold), its leader ` +
+        'does not use --lanes, or no --lanes process runs it',
+    ungrouped.length > 0 &&
+      `${namesText(ungrouped.map(({ id }) => id))}: without --group, a process keeps running every matching lane`,
+  ].filter((text) => text !== false);
+}
+
+/** An empty group has the fewest lanes, so it would get every new one. A balance without `--empty` reopens it. */
+async function markEmptied(groups: readonly string[], fleet: FleetReading, options: SteerOptions): Promise<void> {
+  for (const group of groups.length > 0 ? groups : fleet.emptied) {
+    const members = groups.length > 0 ? fleet.processes.filter((one) => one.group === group) : [];
+    const call = orderCall(emptyGroupOrder(group), members.map(({ instance }) => instance).join(), options.operator.by);
+    await askProcessLane(options, members.length > 0 ? { ...call, ttlMs: EMPTIED_TTL_MS } : call);
+  }
 }
 
 function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): LaneEntry[] {
@@ -109,7 +190,7 @@ function entriesMeant(wish: PlaceWish, lanes: Lanes, options: SteerOptions): Lan
       'LANE_PINNED',
       `${namesText(pinned)}: pinned to another process`,
       'a pinned lane stays with its process until the pin is changed or removed',
-      [{ ...options.command, command: 'lane pin' }],
+      [wish.acrossGroups ? seq('lane unpin', ...pinned) : { ...options.command, command: 'lane pin' }],
     );
   return wish.names.map((name) => lanes.get(name)!);
 }
@@ -126,11 +207,6 @@ function whyFixed({ held, leader, sequencers }: LaneLead, processes: readonly Fl
   const outside =
     sequencers.some(({ id, alive }) => id === leader && alive) && !processes.some(({ id }) => id === leader);
   return outside ? `its leader ${leader} does not run with --lanes (use seq stepdown to move such a lane)` : '';
-}
-
-function whyNotReady({ sequencers }: LaneLead, id: string): string {
-  const own = sequencers.find((one) => one.id === id);
-  return own === undefined ? 'that process sends no heartbeat for the lane' : own.ready ? '' : own.why;
 }
 
 /** A process that is only behind, or has not started the lane yet, is waited for. */
@@ -152,6 +228,12 @@ function refuseUnmovable(to: FleetMember, leads: readonly LaneLead[], processes:
   }
 }
 
+function stamped(changed: LaneEntry[], registry: Registry, { random, operator, clock }: SteerOptions): LaneEntry[] {
+  // The least writer loses a tie. So a lane that is closed at the same moment stays closed.
+  const stamp = { writer: `00000000${random.hex(4)}`, by: operator.by, atMs: Math.floor(clock.wall()) };
+  return changed.map((entry) => ({ ...entry, ...stamp, version: nextVersion(registry, entry.name) }));
+}
+
 /** Returns warnings. */
 async function write(
   wish: PlaceWish,
@@ -159,46 +241,10 @@ async function write(
   registry: Registry,
   options: SteerOptions,
 ): Promise<string[]> {
-  const { random, operator, clock, command } = options;
-  // The least writer loses a tie. So a lane that is closed at the same moment stays closed.
-  const stamp = { writer: `00000000${random.hex(4)}`, by: operator.by, atMs: Math.floor(clock.wall()) };
-  const entries = changed.map((entry) => ({ ...entry, ...stamp, version: nextVersion(registry, entry.name) }));
   options.step('writing the lane placement');
   options.changing('unknown', []);
-  options.changing('some', (await changeLanes(options, registry, entries, [command])).stored);
+  options.changing('some', (await changeLanes(options, registry, changed, [options.command])).stored);
   const before = namesText(changed.map(({ name }) => name));
-  const after = 'to' in wish ? `on ${wish.to}` : 'by rank';
+  const after = 'to' in wish ? `on ${wish.to}` : wish.acrossGroups ? 'across groups' : 'by rank';
   return auditChange(options, { what: `lane ${wish.verb}`, before, after, outcome: 'placed' });
-}
-
-async function untilMoved(moves: readonly PlacedLane[], wrote: boolean, options: SteerOptions): Promise<void> {
-  const { clock, timeoutMs } = options;
-  const endAt = clock.now() + timeoutMs;
-  const open = new Map(moves.map(({ name, to }) => [name, to!]));
-  while (open.size > 0) {
-    options.step(`waiting until ${namesText([...open.keys()])} have moved`);
-    // A reading costs the nodes time for each lane.
-    await sleep(options, POLL_MS + open.size);
-    const leads = await readLeads(options, [...open.keys()]);
-    for (const { lane, leader, committed } of leads) if (committed && leader === open.get(lane)) open.delete(lane);
-    const first = leads.find(({ lane }) => open.has(lane));
-    if (first === undefined || clock.now() < endAt) continue;
-    const to = open.get(first.lane)!;
-    const starting = liveProcesses((await processViews(options)) ?? []).some((one) => one.id === to && one.starting);
-    const unready = whyNotReady(first, to) || (starting ? 'the process has just started and is still catching up' : '');
-    throw new SeqError({
-      code: 'LANES_NOT_MOVED',
-      exit: wrote ? EXIT.partial : EXIT.tryAgain,
-      message:
-        `${open.size} of ${moves.length} lanes did not finish moving within ${timeoutMs} ms: ` +
-        `${namesText([...open.keys()])}`,
-      why:
-        (unready === ''
-          ? `${to} has not committed a block in ${first.lane} yet`
-          : `${to} cannot lead ${first.lane}: ${unready}`) + '; the sequencers keep trying',
-      changed: wrote ? 'some' : 'nothing',
-      next: [seq('status', { lane: first.lane }), options.command],
-      retryable: true,
-    });
-  }
 }

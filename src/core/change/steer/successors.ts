@@ -1,13 +1,15 @@
 // Decides whether a process may leave the fleet: each of its lanes needs another process that stays. Invariant: of
 // drains that are asked at the same time, at least one sees the others. Each first notes its intent on a quorum, and
 // then reads a quorum.
-import { advice } from '../../base/steps.js';
+import { advice, seq } from '../../base/steps.js';
 import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import { sleep } from '../../nodes/pause.js';
 import type { NodeView } from '../../protocol/types.js';
 import { namesText } from '../../base/names-text.js';
+import type { LaneEntry } from '../../fleet/entries.js';
+import { runsLane } from '../../fleet/groups.js';
 import { drainOrder, liveProcesses, orderCall, orderIn, type FleetMember } from '../../fleet/processes.js';
 import { readRegistry } from '../../fleet/registry.js';
 import { askProcessLane, readLeads, requireProcessViews, type LaneLead, type SteerOptions } from './fleet-state.js';
@@ -29,34 +31,36 @@ export function isOrdered({ id, instance }: FleetMember, views: readonly NodeVie
   return orderIn(views, drainOrder(id), quorum)?.token === instance;
 }
 
-/** The open lanes that fit the pattern of the process. */
-export async function lanesOf(process: FleetMember, options: SteerOptions): Promise<string[]> {
+/** The open lanes that the process runs. */
+export async function lanesOf(process: FleetMember, options: SteerOptions): Promise<LaneEntry[]> {
   const { lanes } = await readRegistry(options);
-  return [...lanes.values()].flatMap(({ name, state }) => (state === 'open' && process.runs(name) ? name : []));
+  return [...lanes.values()].filter((entry) => entry.state === 'open' && runsLane(process, entry));
 }
 
 /** Throws NO_SUCCESSOR when a lane has no process that stays, or when the process is the last one that is ready. */
 export async function requireSuccessors(
   process: FleetMember,
   staying: readonly FleetMember[],
-  lanes: readonly string[],
+  entries: readonly LaneEntry[],
   options: SteerOptions,
 ): Promise<void> {
-  const alone = lanesWithout(staying, lanes);
-  if (alone.length > 0) throw noSuccessor(`${process.id} is the only process that runs ${namesText(alone)}`, options);
+  const lanes = entries.map(({ name }) => name);
+  const alone = lanesWithout(staying, entries);
+  if (alone.length > 0)
+    throw noSuccessor(`${process.id} is the only process that runs ${namesText(alone)}`, process, options);
   // A process that is starting will be ready, and the drain waits for it.
-  if (staying.some(({ starting }) => starting)) return;
+  if (successorsAmong(staying, process, entries).some(({ starting }) => starting)) return;
   const leads = await readLeads(options, lanes);
   const isReady = (id: string): boolean =>
     leads.some(({ sequencers }) => sequencers.some((one) => one.id === id && one.alive && one.ready));
   if (isReady(process.id) && !staying.some(({ id }) => isReady(id)))
-    throw noSuccessor(`${process.id} is the last process that is ready for ${namesText(lanes)}`, options);
+    throw noSuccessor(`${process.id} is the last process that is ready for ${namesText(lanes)}`, process, options);
 }
 
 /** Resolves with the ids of the processes that stay, once no other drain can have counted on this one. */
 export async function claimDeparture(
   process: FleetMember,
-  lanes: readonly string[],
+  lanes: readonly LaneEntry[],
   options: SteerOptions,
 ): Promise<string[]> {
   const { nodes, operator, clock, random } = options;
@@ -79,22 +83,29 @@ export async function claimDeparture(
         ),
     );
     const refusal = await requireSuccessors(process, staying, lanes, options).catch((error: unknown) => error);
-    if (isNoted && refusal === undefined) return staying.map(({ id }) => id);
+    if (isNoted && refusal === undefined) return successorsAmong(staying, process, lanes).map(({ id }) => id);
     await note('');
     // An intent may still be withdrawn. Without any in the way, the refusal is final.
     if (refusal !== undefined && staying.length === others.length) throw refusal;
     await sleep(options, random.unit() * RETRY_WITHIN_MS);
   }
-  throw noSuccessor(`the processes that could take over the lanes of ${process.id} are also being drained`, options);
+  throw noSuccessor(
+    `the processes that could take over the lanes of ${process.id} are also being drained`,
+    process,
+    options,
+  );
 }
 
 /** Reads why each lane that holds up the drain has no other leader. */
 export async function stuckLanes(
   { id }: FleetMember,
-  lanes: readonly string[],
+  lanes: readonly LaneEntry[],
   options: SteerOptions,
 ): Promise<StuckLane[]> {
-  const leads = await readLeads(options, lanes);
+  const leads = await readLeads(
+    options,
+    lanes.map(({ name }) => name),
+  );
   return leads.flatMap((lead) =>
     [null, id].includes(lead.leader) ? { lane: lead.lane, why: whyStuck(id, lead) } : [],
   );
@@ -113,16 +124,33 @@ function whyStuck(id: string, { leader, held, sequencers }: LaneLead): string {
   return leader === null ? `the lane has no leader, and ${why}` : why;
 }
 
-function lanesWithout(processes: readonly FleetMember[], lanes: readonly string[]): string[] {
-  return lanes.filter((lane) => !processes.some((one) => one.runs(lane)));
+/** Leaves out the processes of other groups, unless they run one of the lanes. */
+export function successorsAmong(
+  staying: readonly FleetMember[],
+  { group }: FleetMember,
+  lanes: readonly LaneEntry[],
+): FleetMember[] {
+  return staying.filter((one) => one.group === group || lanes.some((lane) => runsLane(one, lane)));
 }
 
-function noSuccessor(message: string, { command }: SteerOptions): SeqError {
+function lanesWithout(processes: readonly FleetMember[], lanes: readonly LaneEntry[]): string[] {
+  return lanes.flatMap((lane) => (processes.some((one) => runsLane(one, lane)) ? [] : lane.name));
+}
+
+function noSuccessor(message: string, { group }: FleetMember, { command }: SteerOptions): SeqError {
   return new SeqError({
     code: 'NO_SUCCESSOR',
     message,
     why: 'a drain needs another process to take over the lanes; to stop the process anyway, send it SIGTERM',
     changed: 'nothing',
-    next: [advice('start another process for these lanes with seq run --lanes'), command],
+    next: [
+      group === undefined
+        ? advice('start another process for these lanes with seq run --lanes')
+        : advice(
+            `start another process with --group ${group}, or empty the group with`,
+            seq('lane balance', { 'across-groups': true, empty: group }),
+          ),
+      command,
+    ],
   });
 }

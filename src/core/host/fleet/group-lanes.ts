@@ -73,7 +73,8 @@ export class GroupLanes implements GroupDirectory {
     const now = ports.clock.now();
     for (const [name, until] of this.lingerUntil) if (until <= now) this.lingerUntil.delete(name);
     for (const { name, lane } of lanes.running()) {
-      const [before, after] = [this.listed.get(name), listed.get(name)];
+      const before = this.listed.get(name);
+      const after = listed.get(name);
       if (before === undefined || after === undefined || !this.runs(before)) continue;
       if (before.movingFrom === undefined) this.caughtUp.add(lane);
       if (!this.runs(after)) this.lingerUntil.set(name, now + LINGER_MS);
