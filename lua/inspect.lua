@@ -39,7 +39,7 @@ end
 
 -- A process of many lanes writes a lane's record only when it changes, under `<id>+`. The record lives as long as the
 -- one record of that very process, and takes its age from there. Each process is read once in a call.
-local PROCESS, PROCESSES, FROM_PROCESS = 'seq:_fleet:sequencer:', 'seq:_fleet:sequencers', { 'seenAtMs', 'recordTtlMs', 'draining' }
+local PROCESS, PROCESSES, FROM_PROCESS = 'seq:_fleet:sequencer:', 'seq:_fleet:sequencers', { 'seenAtMs', 'recordTtlMs', 'draining', 'cordoned' }
 local processes = {}
 local function process_of(id)
   if not processes[id] then

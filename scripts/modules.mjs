@@ -123,6 +123,7 @@ export const PUBLIC_FILES = {
   'core/host': `directory host ports start/agreed-settings start/copied-store start/held-chain start/init-guard start/ports
     start/preflight start/start-reporter`,
   'core/change': `
+    cordon/cordon
     auto-recover edit-roster members/add-lanes members/admitted-lanes members/cluster-change members/default-lane
     members/every-lane members/lane-changes members/lane-nodes members/remove-lanes operate/await-admission
     operate/bootstrap operate/change-members operate/epoch operate/free-locks operate/hold operate/readmit-damaged

@@ -65,6 +65,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['lane:pin', { args: [...LAB, 'tile-1', '--to', 'nobody'], exit: 66 }],
   ['lane:unpin', { args: [...LAB, 'tile-1'] }],
   ['lane:balance', { args: [...LAB, '--dry-run'] }],
+  ['cordon', { args: [...LAB, 'nobody', '--dry-run'], exit: 66 }],
   ['lane:drain', { args: [...LAB, 'nobody', '--dry-run'], exit: 66 }],
   ['lane:rm', { args: [...LAB, 'tile-2', '--dry-run'] }],
   ['epoch:heal', { args: [...LAB, '--dry-run'] }],

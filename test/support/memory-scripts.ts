@@ -140,6 +140,8 @@ function run(
       return announce(s, call, now);
     case 'term_log':
       return termLog(s, call);
+    case 'note_cordon':
+      return noteCordon(s, call);
     case 'report_purges':
       return reportPurges(s, call);
     case 'audit':
@@ -964,6 +966,12 @@ function readLanes(
   return accepted(s, { epoch: s.epoch as Epoch, config, mark: s.lanesMark, entries, size: s.lanes.size, last, next });
 }
 
+function noteCordon(s: MemoryNodeState, { id, mark }: Call<'note_cordon'>): Reply<'note_cordon'> {
+  const versionOf = (text = ''): number => Number(/^(\d{1,15}) /.exec(text)?.[1] ?? 0);
+  if (versionOf(mark) > versionOf(s.cordons.get(id))) s.cordons = new Map(s.cordons).set(id, mark);
+  return accepted(s, { mark: s.cordons.get(id) ?? '' });
+}
+
 function reportPurges(s: MemoryNodeState, call: Call<'report_purges'>): Reply<'report_purges'> {
   if (call.id === '') return accepted(s, { reports: [...s.purgeReports].map(([id, text]) => ({ id, text })) });
   s.purgeReports = new Map(s.purgeReports).set(call.id, call.text);
@@ -1114,8 +1122,8 @@ function presenceIn(s: MemoryNodeState, now: number): Pick<NodeView, 'sequencers
     if (id === presence.id || presence.role === 'stopping')
       sequencers.push({ ...presence, id, pttlMs: pttl(expiresAtMs, now) });
     else if (process && process.presence.extra['instance'] === presence.extra['instance']) {
-      const { seenAtMs = '', recordTtlMs = '', draining = '' } = process.presence.extra;
-      const extra = { ...presence.extra, seenAtMs, recordTtlMs, draining };
+      const { seenAtMs = '', recordTtlMs = '', draining = '', cordoned = '' } = process.presence.extra;
+      const extra = { ...presence.extra, seenAtMs, recordTtlMs, draining, cordoned };
       sequencers.push({ ...presence, id, extra, pttlMs: pttl(process.expiresAtMs, now) });
     } else {
       const last = process ? undefined : s.processes?.seen.find((one) => one.id === id);

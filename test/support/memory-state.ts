@@ -91,6 +91,7 @@ export interface MemoryNodeState {
   /** The position of each removed lane in the registry's index. */
   removals: ReadonlyMap<string, number>;
   purgeReports: ReadonlyMap<string, string>;
+  cordons: ReadonlyMap<string, string>;
   startReports: readonly { name: string; text: string; atMs: number; expiresAtMs: number }[];
   /** `seq:roster`. */
   posts: ReadonlyMap<string, { readonly digest: string; readonly text: string; readonly atMs: number }>;
@@ -124,6 +125,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     lanesMark: '',
     removals: new Map(),
     purgeReports: new Map(),
+    cordons: new Map(),
     startReports: [],
     posts: new Map(),
     founding: null,
@@ -218,6 +220,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     lanesMark: s.lanesMark,
     removals: s.removals,
     purgeReports: s.purgeReports,
+    cordons: s.cordons,
     startReports: s.startReports,
     posts: s.posts,
     founding: s.founding,

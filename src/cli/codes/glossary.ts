@@ -66,6 +66,11 @@ export const CONCEPTS: Record<string, Term[]> = {
       'docs/LANES.md',
     ),
     term(
+      'cordon, uncordon',
+      'To make a running sequencer hand over its lanes, and lead only when no other sequencer can.',
+      'seq cordon --help',
+    ),
+    term(
       'drain',
       'To hand all lanes of one `seq run --lanes` process over to the other processes, after which the ' +
         'process exits. `seq lane drain` and SIGTERM both start a drain.',

@@ -228,7 +228,7 @@ export const OPERATOR = {
     todo: ['run `seq cluster upgrade --dry-run` to see what would change', 'then run `seq cluster upgrade`'],
   },
   OLDER_SEQUENCER: {
-    meaning: 'The format level cannot be raised, because a running sequencer is too old to support the new level.',
+    meaning: 'A running sequencer is too old to support the new format level, or a cordon.',
     causes: [
       'a host has not been upgraded yet',
       'the sequencer stopped a few seconds ago, and its heartbeat has not expired yet',

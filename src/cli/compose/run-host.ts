@@ -149,6 +149,7 @@ async function runOnce(
       removals: store.removals,
       children: store.children,
       roster: store.roster,
+      cordon: store.cordon,
       makeProducer: await producersOf(settings, agreed, log, store.dir),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
       utilization: machine.utilization,

@@ -1,7 +1,7 @@
 // The one store of `seq run`: where it lies, and how its lanes are opened.
 import { resolve } from 'node:path';
 import { clusterIdOf, familyOf, generationOf } from '../../core/format/generation.js';
-import type { HostPorts, RemovalStore, RosterStore } from '../../core/host/ports.js';
+import type { CordonStore, HostPorts, RemovalStore, RosterStore } from '../../core/host/ports.js';
 import { FLEET_STORE } from '../../core/host/start/ports.js';
 import type { SeqLog } from '../../core/adapters/log/log.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
@@ -30,6 +30,7 @@ export interface RunStore {
   keepNodeList: LaneStores['keepNodeList'];
   children: NonNullable<HostPorts['children']>;
   roster: RosterStore;
+  cordon: CordonStore;
   usedBytes(): number;
   dormantLanes(): number;
   close(): Promise<void>;
@@ -122,6 +123,7 @@ export async function openRunStore(
       write: (text) => stores.writeRoster(text),
       folder: () => atHand(stores.folder(), { id: settings.id, dir }),
     },
+    cordon: { read: () => stores.readCordon(settings.id), write: (mark) => stores.writeCordon(settings.id, mark) },
     usedBytes: () => stores.usedBytes(),
     dormantLanes: () => stores.dormantLanes(),
     close: () => closeInTime(stores, dir, log),

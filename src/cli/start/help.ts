@@ -33,7 +33,7 @@ const GROUPS: [title: string, names: string[]][] = [
   ['set up', ['lab', 'context', 'config', 'cluster', 'service', 'alerts', 'dashboard', 'completion']],
   ['use', ['submit', 'query', 'lock', 'replay', 'bench', 'chaos']],
   ['observe', ['check', 'doctor', 'explain', 'stream', 'history', 'events', 'trace', 'wait']],
-  ['operate', ['node', 'lane', 'epoch', 'hold', 'resume', 'backup', 'snapshot', 'store']],
+  ['operate', ['node', 'lane', 'epoch', 'cordon', 'hold', 'resume', 'backup', 'snapshot', 'store']],
 ];
 
 const FOOTER = [

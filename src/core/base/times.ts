@@ -105,6 +105,8 @@ export const HOST_TIMES = {
   registry: { everyMs: 2 * SECOND, perLaneMs: 10, mostMs: 20 * SECOND },
   /** The least limit of a call about the registry, which is about 1 MB for 10,000 lanes. */
   registryLimitMs: SECOND,
+  /** A host reads its cordon mark this often. While cordoned, it looks as often for lanes to hand over. */
+  cordonPollMs: 500,
   /** The nodes keep an operator's order to a process this long. */
   orderKeptMs: MINUTE,
   /** After a node has changed, the registry is read this often until all nodes remember it. */

@@ -45,6 +45,8 @@ export function whyMoveWaits(
   heartbeats: readonly Presence[],
 ): string {
   const { targets, sources, neededCopies } = sidesOfMove(lane, processes);
+  if (targets.length > 0 && targets.every(({ cordoned }) => cordoned))
+    return `every process of group ${lane.group} is cordoned`;
   if (targets.length < neededCopies)
     return `group ${lane.group} has no ${targets.length === 0 ? 'running process' : 'standby'} for the lane`;
   const heartbeatOf = ({ id }: GroupMember): Presence | undefined =>

@@ -12,6 +12,7 @@ export type Assignment = Pick<LaneEntry, 'name' | 'group' | 'movingFrom' | 'plac
 
 export interface GroupMember extends Candidate {
   group?: string | undefined;
+  cordoned?: boolean;
 }
 
 export interface GroupSummary {
@@ -36,11 +37,14 @@ export function isMovingOut(lane: Assignment, group: string): boolean {
   return lane.group !== group && lane.movingFrom?.some((from) => from === group || from === ALL_GROUPS) === true;
 }
 
-/** The processes that may lead the lane, best first. Those of the lane's own group precede all others. */
+/** The processes that may lead the lane, best first. Cordoned ones come last, and then the lane's group decides. */
 export function rankProcesses<P extends GroupMember>(lane: Assignment, processes: readonly P[]): P[] {
   const running = processes.filter((one) => runsLane(one, lane));
   const isOutside = ({ group }: P): number => Number(lane.group !== undefined && group !== lane.group);
-  return placementOrder(lane.name, running, lane.place?.on).sort((a, b) => isOutside(a) - isOutside(b));
+  const isCordoned = ({ cordoned = false }: P): number => Number(cordoned);
+  return placementOrder(lane.name, running, lane.place?.on).sort(
+    (a, b) => isCordoned(a) - isCordoned(b) || isOutside(a) - isOutside(b),
+  );
 }
 
 /** Sorted by name. A group exists while it has a live process or an open lane. */

@@ -73,6 +73,7 @@ export function memberOf(record: Presence): FleetMember | null {
       capacity: count('capacity') || 1,
       priority: count('priority'),
       draining: factOf(record, 'draining') ?? false,
+      cordoned: factOf(record, 'cordoned') !== undefined,
       starting: factOf(record, 'starting') ?? false,
       remaining: { lanes: count('led'), submissions: count('submissions'), readers: count('readers') },
       // Every process holds the default lane where nobody else does.

@@ -6,6 +6,7 @@ import type { Presence } from '../protocol/types.js';
 import { FLAPPING } from '../base/flapping.js';
 import { readChildReport } from './child-report.js';
 import type { ChildReport } from '../base/child-report.js';
+import { readCordon, writeCordon, type Cordon } from './cordon.js';
 import { readCallers, readConsumers, readHttpErrors, readLinks } from './host-reports.js';
 import { readLoad, writeLoad, type PublishedLoad } from './load-summary.js';
 import { readNodeProblems, writeNodeProblems, type NodeProblem } from './node-problems.js';
@@ -46,6 +47,7 @@ const level: Fact<number> = {
 };
 const stateRecord: Fact<StateRecord> = { write: writeStateRecord, read: readStateRecord };
 const childReport: Fact<ChildReport> = { write: (value) => JSON.stringify(value), read: readChildReport };
+const cordon: Fact<Cordon> = { write: writeCordon, read: readCordon };
 const load: Fact<PublishedLoad> = { write: writeLoad, read: readLoad };
 const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
 
@@ -72,8 +74,9 @@ const WRITER = {
   /** The highest format level that the writer knows. */
   format: level,
   priority: number,
-  /** In a lane's record, `inspect` copies this fact from the record of the process. */
+  /** In a lane's record, `inspect` copies these two facts from the record of the process. */
   draining: yesOrNo,
+  cordoned: cordon,
 };
 
 /** What the adapters of a host add to the record of each of its lanes. */
@@ -203,7 +206,7 @@ const FACTS = { ...WRITER, ...HOST, ...SEQUENCER, ...LEADER, ...ENDED, ...PROCES
 /** A fact that is undefined is not written. */
 type Values<Table> = { [Name in keyof Table]?: (Table[Name] extends Fact<infer Value> ? Value : never) | undefined };
 
-export type HostFacts = Values<typeof HOST & Pick<typeof WRITER, 'host' | 'store'>>;
+export type HostFacts = Values<typeof HOST & Pick<typeof WRITER, 'host' | 'store' | 'cordoned'>>;
 export type SequencerFacts = Values<typeof WRITER & typeof HOST & typeof SEQUENCER & typeof LEADER & typeof ENDED>;
 export type ProcessFacts = Values<typeof WRITER & typeof PROCESS>;
 export type OrderFacts = Values<typeof ORDER>;

@@ -70,6 +70,7 @@ export class FleetLanes implements LaneSource {
       ...(utilization && { utilization }),
       ...(busyLanes !== undefined && { busyLanes }),
       store: ports.facts.store,
+      cordoned: () => ports.facts.cordoned,
       url: () => host.server()?.url ?? '',
       home: () => this.members(),
       processPort: (node) => node.inLane!(PROCESS_LANE),
@@ -134,6 +135,10 @@ export class FleetLanes implements LaneSource {
     return this.awaitLane(lane).then(async () => {
       while (isElecting()) await pause(ports.clock, NEW_LANE_POLL_MS);
     });
+  }
+
+  placementOrder(lane: string): readonly string[] {
+    return this.process.placementOrder(lane);
   }
 
   processUrl(id: string): string | undefined {

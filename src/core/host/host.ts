@@ -12,6 +12,8 @@ import { clearConfigurationCache } from '../protocol/configuration.js';
 import { HOST_TIMES } from '../base/times.js';
 import { announceRefusal } from './announce-refusal.js';
 import { watchChildren } from './child-census.js';
+import { CordonSync } from './cordon/cordon-sync.js';
+import { Evacuator } from './cordon/evacuator.js';
 import type { LaneDirectory } from './directory.js';
 import { EventSampler } from './events/event-sampler.js';
 import { fetchHead } from './fetch-head.js';
@@ -39,6 +41,7 @@ export class Host {
   private readonly turns: RegistryTurns;
   private readonly source: LaneSource;
   private readonly removals: RemovalFollower | undefined;
+  private readonly cordon: { sync: CordonSync; evacuator: Evacuator } | undefined;
   private readonly sampler: EventSampler;
   private readonly diskBudget: DiskBudget;
   private readonly startedAtMs: number;
@@ -102,6 +105,10 @@ export class Host {
     };
     this.roster = ports.roster && new RosterKeeper(parts, ports.roster);
     this.source = settings.lanes === '' ? new OneLane(parts) : new FleetLanes(parts);
+    this.cordon = ports.cordon && {
+      sync: new CordonSync(parts, ports.cordon),
+      evacuator: new Evacuator(parts, this.source),
+    };
     const mainLane = this.source.only ?? DEFAULT_LANE;
     this.sampler = new EventSampler({ clock, log: ports.log, mainLane, recorderOf: (name) => lanes.get(name)?.events });
   }
@@ -151,6 +158,8 @@ export class Host {
     const watched = this.source.watch(watching.signal);
     void this.removals?.run(watching.signal);
     void this.sampler.run(watching.signal);
+    void this.cordon?.sync.run(() => this.source.members(), watching.signal);
+    void this.cordon?.evacuator.run(watching.signal);
     const stopWatchingStore = this.watchStore();
     const stopCensus = this.startCensus();
     supervisor?.ready(() => this.loopAgeMs());

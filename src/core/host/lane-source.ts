@@ -23,6 +23,8 @@ export interface LaneSource extends Pick<
   endsHost(error: SeqError): boolean;
   /** Whether a lane that has run is opened again at once after this failure. Then `seat` decides. */
   reopensAfter?(error: SeqError): boolean;
+  /** In a fleet: the ids of the processes that may lead the lane, best first. */
+  placementOrder?(lane: string): readonly string[];
   log(lane: string, event: SeqEvent): void;
   /** The members of the lane that the cluster was opened for, as they are now. */
   members(): readonly NodePort[];

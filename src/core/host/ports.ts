@@ -118,6 +118,8 @@ export interface HostPorts extends LanePorts {
   children?: { hasOwn(lane: string): boolean; note(lane: string, hasChild: boolean): Promise<void> };
   /** Absent: the host takes no part in automatic recovery. */
   roster?: RosterStore;
+  /** Absent: the host cannot be cordoned. */
+  cordon?: CordonStore;
   /** Starts the HTTP server. `members`: the nodes that count now. Absent: the host has no address. */
   serve?(lanes: LaneDirectory, members: () => readonly NodePort[]): Promise<HostServer>;
   /** What the store's lanes take on the disk, without the space that can be used again. */
@@ -147,6 +149,13 @@ export interface RosterStore {
   write(text: string): Promise<void>;
   /** What is synced of every chain. */
   folder(): FolderAtHand;
+}
+
+/** The store's copy of the host's cordon mark (format/cordon.ts). */
+export interface CordonStore {
+  /** '' if there is none. */
+  read(): string;
+  write(mark: string): Promise<void>;
 }
 
 export interface HostServer {

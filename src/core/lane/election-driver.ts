@@ -58,9 +58,12 @@ export class ElectionDriver {
   }
 
   probed(seen: ProbeResult, votes: readonly Vote[]): void {
-    const { id, clock, random, schedule } = this.options;
+    const { id, clock, random, schedule, store, timing, hostFacts } = this.options;
     const { membership, eligibility, follower, role } = this.parts;
     const views = admittedViews(seen);
+    // A sequencer whose child is behind leaves a free lane to the ready ones, for as long as they may need.
+    const isLastResort = !eligibility.ready && this.readyOthers(views).length > 0;
+    const yields = hostFacts?.cordoned && this.readyOthers(views).some((one) => !factOf(one, 'cordoned'));
     this.leaveQueue();
     this.feed({
       type: 'probed',
@@ -69,7 +72,8 @@ export class ElectionDriver {
       quorum: membership.quorum,
       ready: eligibility.mayTry,
       named: views.some(({ handover }) => handover?.to === id),
-      turnMs: schedule.turnMs(views) + (eligibility.ready ? 0 : this.lastResortMs(views)),
+      turnMs: schedule.turnMs(views) + (isLastResort ? timing.ttlMs : 0),
+      yieldsAt: yields ? store.head().height : undefined,
       receiving: follower.isReceiving(seen),
       urgent: role.awaited,
       random: random.unit(),
@@ -81,13 +85,12 @@ export class ElectionDriver {
     this.feed({ type: 'stop', now: this.options.clock.now() });
   }
 
-  /** A sequencer whose child is behind leaves a free lane to the ready ones, for as long as they may need. */
-  private lastResortMs(views: readonly NodeView[]): number {
-    const { id, timing } = this.options;
+  private readyOthers(views: readonly NodeView[]): Presence[] {
+    const { id } = this.options;
     const others = views.flatMap(({ sequencers }) => sequencers).filter((one) => one.id !== id);
     const isReady = (one: Presence): boolean =>
       (one.role === 'follower' || one.role === 'promoting') && factOf(one, 'ready') === true;
-    return others.some(isReady) ? timing.ttlMs : 0;
+    return others.filter(isReady);
   }
 
   private feed(event: ElectionEvent): void {

@@ -4,7 +4,7 @@ import { factOf } from '../format/presence.js';
 import { pause } from '../nodes/pause.js';
 import { admittedViews, askMembers, type Members } from '../nodes/probe.js';
 import type { TermState } from '../protocol/term-state.js';
-import { sequencerOf, type Epoch, type NodeView } from '../protocol/types.js';
+import { sequencerOf, type Epoch, type NodeView, type Presence } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
 import { TIMES } from '../base/times.js';
 import type { ClusterState } from './follow/cluster-state.js';
@@ -20,10 +20,10 @@ export interface HandOverParts {
 }
 
 export interface HandOverOrder {
-  /** The first of these that could lead gets the lane. */
-  candidates: readonly string[];
+  /** The first of these that could lead gets the lane. A function chooses them from the lane's heartbeats. */
+  candidates: readonly string[] | ((heartbeats: readonly Presence[]) => readonly string[]);
   reason: string;
-  /** True: not while a node is being admitted or the members change, and not to a busy child. */
+  /** True: not while a node is being admitted or the members change, and not to a busy child or a cordoned host. */
   patient: boolean;
 }
 
@@ -41,13 +41,17 @@ export async function handOver(
     return kept('a membership change or re-admission is in progress');
   if (views.some(({ hold }) => hold))
     return kept('failover is paused in the lane (seq hold), so no sequencer can take over');
-  const ready = candidates.filter((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  const heartbeats = views.flatMap((view) => view.sequencers);
+  const ids = typeof candidates === 'function' ? candidates(heartbeats) : candidates;
+  const able = ids.filter((id) => views.filter((view) => showsReady(view, id)).length >= membership.quorum);
+  const uncordoned = able.filter((id) => !heartbeats.some((one) => one.id === id && factOf(one, 'cordoned')));
+  const ready = patient || uncordoned.length > 0 ? uncordoned : able;
   const to = ready.find((id) => !views.some((view) => showsBusy(view, id))) ?? (patient ? undefined : ready[0]);
-  if (to === undefined) return kept(`${candidates.join(', ') || 'another process'} is not ready to lead the lane`);
+  if (to === undefined) return kept(`${ids.join(', ') || 'another process'} is not ready to lead the lane`);
   leadership.handOver(driver, to, `handed to ${to}: ${reason}`, times.handOverMs);
   const next = await nextWriter(members, driver.state, role.stopping);
   if (next?.id !== to) return { outcome: 'unconfirmed', to };
-  const { url } = views.flatMap((view) => view.sequencers).find(({ id }) => id === to)!;
+  const { url } = heartbeats.find(({ id }) => id === to)!;
   if (role.current === 'follower' && clusterState.succeededBy({ ...next, url })) role.tellWaiters();
   return { outcome: 'moved', to };
 }

@@ -72,6 +72,7 @@ function followersAhead(views: readonly NodeView[], id: string, priority: number
   const ahead = new Set<string>();
   for (const other of views.flatMap((view) => view.sequencers)) {
     if (other.id === id || other.role === 'leader' || other.role === 'stopping' || !factOf(other, 'ready')) continue;
+    if (factOf(other, 'cordoned')) continue;
     const theirs = factOf(other, 'priority') ?? 0;
     if (theirs < priority || (theirs === priority && other.id < id)) ahead.add(other.id);
   }

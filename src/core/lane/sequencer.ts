@@ -14,7 +14,7 @@ import type {
 import type { Height } from '../protocol/types.js';
 import type { HandOver } from '../base/schedule.js';
 import type { DiskWatch } from './disk-watch.js';
-import { handOver } from './hand-over.js';
+import { handOver, type HandOverOrder } from './hand-over.js';
 import type { SequencerOptions } from './options.js';
 import { Parts } from './parts.js';
 import { giveNotice, stop } from './stop.js';
@@ -88,7 +88,7 @@ export class Sequencer implements SequencerApi {
   }
 
   /** Hands the lane to the first candidate that could lead. `patient`: not while the nodes are being changed. */
-  handOver(candidates: readonly string[], reason: string, patient: boolean): Promise<HandOver> {
+  handOver(candidates: HandOverOrder['candidates'], reason: string, patient: boolean): Promise<HandOver> {
     return handOver(this.options, this.parts, { candidates, reason, patient });
   }
 

@@ -2,7 +2,7 @@
 // and at most one effect comes out. It decides only who tries when (I9). Whether an attempt succeeds is decided by the
 // nodes and by the term (term.ts).
 import type { TermEnd, TermEndCode } from './term-codes.js';
-import type { Epoch } from './types.js';
+import type { Epoch, Height } from './types.js';
 
 /** A node that says it is free, with the epoch that it showed. */
 export interface Vote {
@@ -40,6 +40,8 @@ export interface ElectionState {
   phase: 'following' | 'queued' | 'holding' | 'stopped';
   /** Since when every probe has shown a free quorum. Turns are counted from there. */
   freeSince: number | null;
+  /** When a cordoned sequencer first found the lane free at this height. Failed attempts of others do not reset it. */
+  vacant: { height: Height; since: number } | null;
   /** The end of the pause after the last attempt. */
   notBefore: number;
   /** Of the attempt that is queued or under way. */
@@ -62,6 +64,8 @@ export type ElectionEvent = { now: number } & (
       named: boolean;
       /** How long it leaves a free lane to those that come before it. */
       turnMs: number;
+      /** Set while this sequencer is cordoned and another one is ready: the height of its store. */
+      yieldsAt?: Height | undefined;
       /** Blocks that its store lacks are on their way. */
       receiving: boolean;
       urgent: boolean;
@@ -111,6 +115,7 @@ const TURN_JITTER_MS = 2;
 export const NEW_ELECTION: ElectionState = {
   phase: 'following',
   freeSince: null,
+  vacant: null,
   notBefore: 0,
   votes: [],
   named: false,
@@ -148,9 +153,12 @@ function probed(before: ElectionState, event: EventOf<'probed'>, settings: Elect
   if (votes.length < event.quorum) return { state: { ...before, phase: 'following', freeSince: null } };
   if (!event.ready) return { state: { ...before, phase: 'following' } };
   const freeSince = before.freeSince ?? now;
-  const state: ElectionState = { ...before, phase: 'following', freeSince };
+  const vacant = vacancy(before, event);
+  const state: ElectionState = { ...before, phase: 'following', freeSince, vacant };
+  // The others get one lease. Every term begins with a block, so an unchanged height shows that none has succeeded.
+  const yieldUntil = vacant === null || named || event.yieldsAt === undefined ? 0 : vacant.since + settings.ttlMs;
   // Equally eligible followers try one after the other, so that they do not split the votes.
-  const turn = Math.max(state.notBefore, freeSince + (named ? 0 : event.turnMs));
+  const turn = Math.max(state.notBefore, yieldUntil, freeSince + (named ? 0 : event.turnMs));
   if (now < turn) return { state, effect: { type: 'probe', afterMs: turn - now + event.random * TURN_JITTER_MS } };
   // A head that the store lacks is proposed again to every node. Over a slow link that takes longer than to receive it.
   if (event.receiving && now < turn + settings.ttlMs)
@@ -159,6 +167,10 @@ function probed(before: ElectionState, event: EventOf<'probed'>, settings: Elect
     state: { ...state, phase: 'queued', votes, named },
     effect: { type: 'queue', urgent: named || event.urgent },
   };
+}
+
+function vacancy({ vacant }: ElectionState, { yieldsAt, now }: EventOf<'probed'>): ElectionState['vacant'] {
+  return yieldsAt === undefined || yieldsAt === vacant?.height ? vacant : { height: yieldsAt, since: now };
 }
 
 /** The votes may be old by now. A node that has changed since refuses the promotion. */

@@ -232,6 +232,8 @@ export type NodeCall =
   | { script: 'note_lanes'; version: string; entries: readonly LaneText[]; fills?: LanesFill }
   /** `selector`: names with spaces between them, or a cursor (lua/read_lanes.lua). Without `part`: every entry. */
   | { script: 'read_lanes'; part?: 'active' | 'named' | 'removed'; selector?: string }
+  /** Stores the cordon mark of sequencer `id` if it is newer, and returns the stored one. '' only reads. */
+  | { script: 'note_cordon'; id: string; mark: string }
   | { script: 'report_purges'; id: string; text: string }
   /** Writes the start report `name`, unless that is '', and deletes the reports in `drop`. */
   | { script: 'report_start'; name: string; text: string; ttlMs: number; drop: readonly string[] }
@@ -355,6 +357,7 @@ export interface CallResult {
     last: string;
     next: string;
   };
+  note_cordon: { mark: string };
   report_purges: { reports: { id: string; text: string }[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;

@@ -24,6 +24,8 @@ export interface NodeKeys {
   terms: string;
   /** The event log, for the timeline of `seq history`. */
   events: string;
+  /** The cordon mark of each sequencer. Those of a fleet are in the default lane. */
+  cordons: string;
   /** The reports of sequencers that cannot start. */
   start_reports: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
@@ -77,6 +79,7 @@ export function keysOf(lane: string): NodeKeys {
     history: `${prefix}child:history`,
     terms: `${prefix}leader:terms`,
     events: `${prefix}ops:events`,
+    cordons: `${prefix}ops:cordons`,
     start_reports: `${prefix}start:reports`,
     lanes: 'seq:lanes',
     lane_index: 'seq:lanes-index',

@@ -346,6 +346,12 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     ],
     parse: ([changed]) => ({ changed: whole(changed) }),
   },
+  note_cordon: {
+    keys: ['admission', 'cordons'],
+    args: ['id', 'mark'],
+    build: (call) => [call.id, call.mark],
+    parse: ([mark]) => ({ mark: text(mark) }),
+  },
   report_purges: {
     keys: ['admission', 'purges'],
     args: ['id', 'text'],
@@ -423,6 +429,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       'history',
       'terms',
       'events',
+      'cordons',
     ],
     args: [],
     build: () => [],

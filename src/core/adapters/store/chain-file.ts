@@ -125,6 +125,8 @@ export const META = {
   fleet: Buffer.from('fleet'),
   /** In the default lane: the id of the sequencer that ran on the store last (owner-record.ts). */
   owner: Buffer.from('owner'),
+  /** In the default lane: the sequencer's cordon mark (cordon-record.ts). */
+  cordon: Buffer.from('cordon'),
   /** In the default lane, while the store has a journal (journal/checkpoint.ts). */
   journal: Buffer.from('journal'),
   /** The de-duplication windows that were lowered (chain-notes.ts). */

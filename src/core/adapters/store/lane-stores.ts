@@ -44,6 +44,7 @@ import { repairHead } from './proven.js';
 import { FORMAT_VERSION, JOURNAL_FORMAT, type StoredHeader } from './records.js';
 import { RegistryRecords } from './registry-records.js';
 import { addChecksums, rebuildInvalid, rewriteCorrected } from './repair-metadata.js';
+import { readCordonRecord, writeCordonRecord } from './cordon-record.js';
 import { readRosterRecord, writeNodeList, writeRosterRecord } from './roster-record.js';
 import { migrate, type MoveWatcher } from './migrate.js';
 import { watchReaders } from './readers.js';
@@ -243,6 +244,14 @@ export class LaneStores {
 
   writeRoster(text: string): Promise<void> {
     return writeRosterRecord(laneFile(this.environment, DEFAULT_LANE), this.dir, text);
+  }
+
+  readCordon(id: string): string {
+    return readCordonRecord(this.environment, id);
+  }
+
+  writeCordon(id: string, mark: string): Promise<void> {
+    return writeCordonRecord(this.environment, this.dir, id, mark);
   }
 
   keepNodeList(record: NodeListRecord): Promise<void> {

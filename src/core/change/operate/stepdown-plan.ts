@@ -51,6 +51,8 @@ export interface StepdownPlan {
 
 export interface StepdownWish {
   to?: string;
+  /** The leader hangs, so a cordoned sequencer may be the last resort. */
+  revoke?: boolean;
   expect?: { leader?: string; epoch?: Epoch };
   /** The commands that start sequencers again, when they are known. */
   startSequencers?: () => NextStep[];
@@ -59,11 +61,11 @@ export interface StepdownWish {
 export function planStepdown(view: ClusterView, probes: readonly NodeProbe[], wish: StepdownWish): StepdownPlan {
   const leader = leaderOf(view, wish);
   refuseHeld(view);
-  const candidates = candidatesOf(view, probes, leader);
+  const candidates = applyCordons(candidatesOf(view, probes, leader), view, wish);
   const own = view.sequencers.find(({ id }) => id === leader.id);
   const to = wish.to ?? '';
   if (to === '') requireSuccessor(view, candidates, leader, wish);
-  else requireCandidate(to, candidates, leader);
+  else requireCandidate(to, candidates, leader, view);
   const readiest = candidates
     .filter((one) => one.ready)
     .sort(
@@ -131,7 +133,7 @@ function refuseHeld({ hold }: ClusterView): void {
 }
 
 /** The named one must be there and ready. */
-function requireCandidate(to: string, candidates: readonly Candidate[], leader: LeaderRow): void {
+function requireCandidate(to: string, candidates: readonly Candidate[], leader: LeaderRow, view: ClusterView): void {
   if (to === leader.id)
     throw refused(
       'CANDIDATE_NOT_READY',
@@ -156,7 +158,7 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     'CANDIDATE_NOT_READY',
     `${to} cannot take over: ${chosen.why}`,
     'the leader steps down only for a successor that is ready',
-    [seq('status', { o: 'wide' })],
+    [...uncordonSteps(view, [chosen]), seq('status', { o: 'wide' })],
   );
 }
 
@@ -179,10 +181,27 @@ function requireSuccessor(
     `no sequencer can take over from ${leader.id}` + (reasons === '' ? ' (no follower is running)' : ` (${reasons})`),
     'a stepdown would stop block production',
     [
+      ...uncordonSteps(view, candidates),
       seq('status', { o: 'wide' }),
       ...(lagging ? [seq('wait', { for: `follower=${lagging.id}`, timeout: '10m' })] : another),
     ],
   );
+}
+
+function isCordoned({ sequencers }: ClusterView, id: string): boolean {
+  return sequencers.some((one) => one.id === id && one.cordoned !== undefined);
+}
+
+/** A cordoned successor would hand the lane straight back. */
+function applyCordons(candidates: Candidate[], view: ClusterView, { revoke }: StepdownWish): Candidate[] {
+  const applied = candidates.map((one) =>
+    one.ready && isCordoned(view, one.id) ? { ...one, ready: false, why: 'it is cordoned' } : one,
+  );
+  return revoke && !applied.some(({ ready }) => ready) ? candidates : applied;
+}
+
+function uncordonSteps(view: ClusterView, candidates: readonly Candidate[]): NextStep[] {
+  return candidates.flatMap(({ id }) => (isCordoned(view, id) ? seq('cordon', id, { undo: true }) : []));
 }
 
 function candidatesOf(view: ClusterView, probes: readonly NodeProbe[], leader: LeaderRow): Candidate[] {

@@ -21,6 +21,7 @@ import { askProcessLane, processViews, requireProcess, requireProcessViews, type
 import { onlyCopyWarnings, readLaneCopies } from './only-copies.js';
 import {
   claimDeparture,
+  cordonWarnings,
   isOrdered,
   lanesOf,
   requireSuccessors,
@@ -69,6 +70,7 @@ export async function drainProcess(options: DrainOptions): Promise<Drained> {
         lanes.map(({ name }) => name),
       ),
     );
+  plan.warnings.push(...cordonWarnings(staying, lanes));
   if (options.dryRun || plan.state === 'ended') return plan;
   if (!isAsked) {
     await options.confirm(plan);

@@ -105,7 +105,7 @@ export function readLeads(options: ProcessAccess, lanes: readonly string[]): Pro
   return inTurns(lanes, AT_ONCE, async (lane) => leadOf(await findLane(options, lane)));
 }
 
-function leadOf({ lane, members }: FoundLane): LaneLead {
+export function leadOf({ lane, members }: FoundLane): LaneLead {
   const quorum = quorumOf(members.length);
   const views = admittedViews({ replies: members.map(({ reply }) => reply) });
   const heldBy = (owner: string | undefined): NodeView[] => views.filter(({ lock }) => lock && lock.owner === owner);

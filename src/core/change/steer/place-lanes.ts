@@ -83,7 +83,7 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
     return {
       name,
       from: leads[i]!.leader,
-      to: 'to' in wish && place ? place.on : (first?.id ?? null),
+      to: 'to' in wish && place ? place.on : first?.cordoned ? leads[i]!.leader : (first?.id ?? null),
       pinned: place?.pinned ?? false,
       ...(group !== undefined && { group }),
       ...(fromGroup !== undefined && { fromGroup: fromGroup === ALL_GROUPS ? null : fromGroup }),
@@ -211,6 +211,13 @@ function whyFixed({ held, leader, sequencers }: LaneLead, processes: readonly Fl
 
 /** A process that is only behind, or has not started the lane yet, is waited for. */
 function refuseUnmovable(to: FleetMember, leads: readonly LaneLead[], processes: readonly FleetMember[]): void {
+  if (to.cordoned)
+    throw refused(
+      'CANDIDATE_NOT_READY',
+      `${to.id} is cordoned`,
+      'a cordoned process leads only when no other one can',
+      [seq('cordon', to.id, { undo: true })],
+    );
   for (const lead of leads) {
     const unfit = to.draining
       ? 'that process is being drained'

@@ -57,6 +57,15 @@ export async function requireSuccessors(
     throw noSuccessor(`${process.id} is the last process that is ready for ${namesText(lanes)}`, process, options);
 }
 
+/** A cordoned process still takes a lane that nobody else runs, but its host may be about to go down. */
+export function cordonWarnings(staying: readonly FleetMember[], lanes: readonly LaneEntry[]): string[] {
+  const names = lanesWithout(
+    staying.filter(({ cordoned }) => !cordoned),
+    lanes,
+  );
+  return names.length === 0 ? [] : [`only cordoned processes remain to lead ${namesText(names)}`];
+}
+
 /** Resolves with the ids of the processes that stay, once no other drain can have counted on this one. */
 export async function claimDeparture(
   process: FleetMember,

@@ -49,6 +49,7 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
   busyLanes?: number;
   /** Where others reach it; '' when they cannot. */
   url(): string;
+  cordoned?(): ProcessFacts['cordoned'];
   /** Who waits for this process over HTTP. */
   callers(): Omit<Remaining, 'lanes'>;
   /** An operator has changed the registry: it is worth reading now. */
@@ -142,6 +143,10 @@ export class FleetProcess {
       fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urls.map(laneAt)),
       ...this.shared,
     };
+  }
+
+  placementOrder(lane: string): readonly string[] {
+    return this.known.order(lane);
   }
 
   urlOf(id: string): string | undefined {
@@ -294,6 +299,7 @@ export class FleetProcess {
       store,
       format: FORMAT_LEVEL,
       draining: this.draining.aborted,
+      cordoned: this.options.cordoned?.(),
       starting: !this.start.isOver,
       ranksBy: this.known.ranksBy,
     };

@@ -23,7 +23,7 @@ export class KnownProcesses {
   private readonly orders = new Map<string, string[]>();
   /** Cached by the views of a lane's last probe, because a resting lane asks at every beat. */
   private standby = new WeakMap<readonly NodeView[], boolean>();
-  /** When a process last came, went, or began to drain. */
+  /** When a process last came, went, began to drain, or changed its cordon. */
   changedAt = 0;
 
   constructor(private readonly id: string) {}
@@ -148,5 +148,7 @@ function groupsOf(lane: Assignment | undefined): string {
 }
 
 function stayingOf(members: readonly FleetMember[]): string[] {
-  return members.flatMap(({ id, instance, draining }) => (draining ? [] : `${id} ${instance}`));
+  return members.flatMap(({ id, instance, draining, cordoned }) =>
+    draining ? [] : `${id} ${instance}${cordoned ? ' cordoned' : ''}`,
+  );
 }

@@ -135,7 +135,8 @@ export class Mover {
     const holds = name !== DEFAULT_LANE && sequencer.holds;
     if (!holds && seat.last && now - seat.last.at > STAYED_LEASES * timing.ttlMs) seat.last = null;
     const first = holds ? known.member(known.order(name)[0] ?? id) : undefined;
-    if (first === undefined || first.id === id) {
+    // A cordoned process gets no lane, and hands its own over without waiting (cordon/evacuator.ts).
+    if (first === undefined || first.id === id || first.cordoned || known.member(id)?.cordoned) {
       seat.served = known.versionOf(name);
       return null;
     }

@@ -4,6 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
 import type { LoadSummary } from '../../base/load.js';
+import type { Cordon } from '../../format/cordon.js';
 import type { CallerRow, ConsumerRow, HttpErrorCount, NodeLink } from '../../format/host-reports.js';
 import { currentLoad } from '../../format/load-summary.js';
 import { levelKnownBy, levelOf, releasesFor } from '../../format/level.js';
@@ -29,6 +30,8 @@ export interface SequencerRow {
   /** False when the sequencer says that it could not lead. `why` is its reason. */
   ready: boolean;
   why: string;
+  /** Present while the sequencer is cordoned. It can still be `ready`, as the last resort. */
+  cordoned?: Cordon;
   host: string;
   /** The reason of a leader that keeps fewer blocks on the nodes than its configuration says. '' otherwise. */
   retentionWhy: string;
@@ -216,9 +219,11 @@ function incidentFacts(presence: Presence): Partial<SequencerRow> {
   const callers = factOf(presence, 'callers');
   const consumers = factOf(presence, 'consumers');
   const backupFailure = factOf(presence, 'backupFailure');
+  const cordoned = factOf(presence, 'cordoned');
   const cause = factOf(presence, 'failoverCause');
   return {
     ...(factOf(presence, 'outOfDescriptors') && { outOfDescriptors: true }),
+    ...(cordoned && { cordoned }),
     ...(links && { links }),
     ...(httpErrors && { httpErrors }),
     ...(callers && { callers }),

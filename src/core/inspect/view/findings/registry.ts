@@ -2,6 +2,7 @@
 import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
+import { CORDON } from './cordon.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
@@ -33,6 +34,7 @@ export const TOPICS = [
   FAILOVERS,
   LINKS,
   ERRORS,
+  CORDON,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

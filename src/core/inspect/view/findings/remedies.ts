@@ -56,7 +56,7 @@ export function cutOffFromLeader(view: Leadership, node: NodeRow): Obstruction |
     problem.kind === 'unreachable'
       ? [advice(`check the firewall, DNS and TLS between ${where} and ${node.url}`)]
       : [seq('explain', problem.code)];
-  const canFollow = view.sequencers.some((one) => one.id !== id && canLead(one));
+  const canFollow = view.sequencers.some((one) => one.id !== id && canLead(one) && !one.cordoned);
   const stepdown = canFollow ? [advice('or let another sequencer lead', seq('stepdown'))] : [];
   return { reason: describeNodeProblem(id, problem), next: [...fix, ...stepdown] };
 }
@@ -65,7 +65,7 @@ export function cutOffFromLeader(view: Leadership, node: NodeRow): Obstruction |
 export function noReadmitRemedy(view: Leadership): Obstruction | undefined {
   const leader = activeLeader(view);
   if (leader?.readmit !== false) return undefined;
-  const successor = view.sequencers.find((one) => one.readmit === true && canLead(one));
+  const successor = view.sequencers.find((one) => one.readmit === true && canLead(one) && !one.cordoned);
   return {
     reason: `${leader.id} will not re-admit it because it runs with --no-readmit`,
     next: [

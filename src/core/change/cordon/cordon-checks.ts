@@ -1,0 +1,85 @@
+// Decides whether a sequencer may be cordoned, and what a cordon still waits for. Pure.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import type { SeqError } from '../../base/errors.js';
+import { namesText } from '../../base/names-text.js';
+import { advice, inLane, seq } from '../../base/steps.js';
+import { PROCESS_LANE } from '../../format/process-lane.js';
+import type { SequencerRow } from '../../inspect/view/presence.js';
+import { refused } from '../operate/operator-change.js';
+import type { SequencerLane } from './sequencer-lanes.js';
+
+/** The lanes that need another leader than `id`. A hung process has no heartbeat, but may still have a lease. */
+export function affectedLanes(id: string, lanes: readonly SequencerLane[]): SequencerLane[] {
+  return lanes.filter(({ lane, own, leader }) => lane !== PROCESS_LANE && (own !== undefined || leader === id));
+}
+
+/** The sequencers that lead the lane or are ready to, and are not cordoned. */
+export function successorsIn(lane: SequencerLane): string[] {
+  return lane.others.flatMap((other) => (whyNoSuccessor(other, lane) === '' ? other.id : []));
+}
+
+export function isHandedOver(lane: SequencerLane): boolean {
+  return lane.committed && lane.leader !== null && successorsIn(lane).includes(lane.leader);
+}
+
+export function whyNotHandedOver(lane: SequencerLane): string {
+  if (!lane.hasQuorum) return 'fewer than a quorum of nodes responded';
+  if (lane.held) return 'failover is paused (seq hold)';
+  return successorsIn(lane).length === 0
+    ? whyNoSuccessors(lane)
+    : 'no successor has committed a block; a handover waits for a re-admission or a busy child process';
+}
+
+export function laneNames(lanes: readonly { lane: string }[]): string {
+  return namesText(lanes.map(({ lane }) => lane || 'the default lane'));
+}
+
+export function cordonRefusal(id: string, all: readonly SequencerLane[]): SeqError | undefined {
+  const lanes = affectedLanes(id, all);
+  const outdated = [...new Set(all.flatMap((lane) => ignoringIn(id, lane)))];
+  if (outdated.length > 0)
+    return refused(
+      'OLDER_SEQUENCER',
+      `${namesText(outdated)} would ignore the cordon, which needs seq 0.6.0 or later`,
+      'an older sequencer does not read cordons, and an older process of a fleet still places lanes on a cordoned one',
+      [advice(`upgrade ${namesText(outdated)}, or stop ${id} with SIGTERM, which also hands its lanes over`)],
+    );
+  const held = lanes.filter((lane) => lane.held && !isHandedOver(lane));
+  if (held[0])
+    return refused(
+      'HELD',
+      `${id} cannot hand over ${laneNames(held)}, because failover is paused (seq hold)`,
+      'while failover is paused, no sequencer can become the leader',
+      inLane(held[0].lane, [seq('resume')]),
+    );
+  const alone = lanes.filter((lane) => successorsIn(lane).length === 0);
+  if (!alone[0]) return undefined;
+  return refused(
+    'NO_SUCCESSOR',
+    `no sequencer can replace ${id} in ${laneNames(alone)} (${whyNoSuccessors(alone[0])})`,
+    'each lane needs another sequencer that is ready and not cordoned',
+    inLane(alone[0].lane, [
+      ...alone[0].others.flatMap((other) => (other.cordoned ? seq('cordon', other.id, { undo: true }) : [])),
+      seq('status', { o: 'wide' }),
+    ]),
+  );
+}
+
+/** Without a fleet, only the cordoned sequencer itself has to know about its cordon. */
+function ignoringIn(id: string, { own, others, outdated }: SequencerLane): string[] {
+  const peers = own?.lanes === 'many' ? others.filter(({ lanes }) => lanes === 'many') : [];
+  return outdated.filter((other) => other === id || peers.some((peer) => peer.id === other));
+}
+
+function whyNoSuccessors(lane: SequencerLane): string {
+  const reasons = lane.others.slice(0, 3).map((other) => `${other.id} ${whyNoSuccessor(other, lane)}`);
+  return reasons.join('; ') || 'no other sequencer is running';
+}
+
+/** '' for a possible successor. */
+function whyNoSuccessor(other: SequencerRow, { lane, leader, own, draining }: SequencerLane): string {
+  if (other.cordoned) return 'is cordoned';
+  if (draining.includes(other.id)) return 'is being drained';
+  if (lane === DEFAULT_LANE && own && !own.lanes && other.lanes) return 'accepts no items in the default lane';
+  return other.ready || other.id === leader ? '' : `is not ready: ${other.why}`;
+}

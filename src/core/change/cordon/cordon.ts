@@ -1,0 +1,209 @@
+// `seq cordon` (docs/MAINTENANCE.md): writes a sequencer's cordon mark to the nodes, and waits for the effect. The
+// sequencer hands its lanes over by itself, so an interrupted command leaves nothing half done.
+import { quorumOf } from '../../base/config.js';
+import { SeqError } from '../../base/errors.js';
+import { namesText } from '../../base/names-text.js';
+import { inLane, seq } from '../../base/steps.js';
+import { newestCordonMark, writeCordonMark, type CordonMark } from '../../format/cordon.js';
+import { askAll } from '../../nodes/ask-all.js';
+import { auditChange } from '../../nodes/audit-record.js';
+import { rejectIfDenied } from '../../nodes/denied-write.js';
+import { findLane, openFound } from '../../nodes/find-lane.js';
+import { sleep } from '../../nodes/pause.js';
+import type { NodePort } from '../../base/ports.js';
+import { refused } from '../operate/operator-change.js';
+import {
+  affectedLanes,
+  cordonRefusal,
+  isHandedOver,
+  laneNames,
+  successorsIn,
+  whyNotHandedOver,
+} from './cordon-checks.js';
+import { findSequencerLanes, readSequencerLanes, type SequencerLane, type SequencerQuery } from './sequencer-lanes.js';
+
+export interface CordonOptions extends SequencerQuery {
+  undo: boolean;
+  /** Throws when the operator does not agree. */
+  confirm(plan: CordonResult): Promise<void>;
+}
+
+export interface CordonResult {
+  id: string;
+  /** The requested state. */
+  cordoned: boolean;
+  /** False if the sequencer was in that state already. */
+  changed: boolean;
+  running: boolean;
+  /** The lanes that the sequencer led, each with its new leader. That is null in a dry run. */
+  lanes: { lane: string; to: string | null }[];
+  /** The sequencers that can take over those lanes. */
+  successors: string[];
+  dryRun: boolean;
+  warnings: string[];
+}
+
+const POLL_MS = 200;
+/** A successor that has just started, or is a few blocks behind, gets this long to become ready. */
+const READY_GRACE_MS = 3000;
+
+/** Resolves when the sequencer has confirmed the change, and each of its lanes has a successor that has committed. */
+export async function setCordon(options: CordonOptions): Promise<CordonResult> {
+  const { id, undo, dryRun } = options;
+  options.step(`finding the lanes of ${id}`);
+  const found = await findSequencerLanes(options);
+  const lanes = found.lanes.filter(({ markLane, leader }) => markLane !== undefined || leader === id);
+  const markLanes = new Set(lanes.flatMap(({ markLane }) => markLane ?? []));
+  const marks = await Promise.all(
+    [...(markLanes.size > 0 ? markLanes : [options.lane])].map((lane) => readMark(lane, options)),
+  );
+  if (lanes.length === 0 && marks.every(({ version }) => version === 0)) throw notFound(id, found.lanes);
+  const plan = planOf(undo ? lanes : await requireSuccessors(lanes, options), marks, options);
+  plan.warnings.push(...found.warnings);
+  if (dryRun) return plan;
+  if (!undo) await options.confirm(plan);
+  // Also without a change: a stopped sequencer's store may have another mark, and a new mark ends a handover's backoff.
+  for (const mark of marks) plan.warnings.push(...(await replaceMark(mark, plan, options)));
+  const leaders = await awaitEffect(lanes, options);
+  return { ...plan, lanes: plan.lanes.map(({ lane }) => ({ lane, to: leaders.get(lane) ?? null })) };
+}
+
+function planOf(lanes: readonly SequencerLane[], marks: readonly CordonMark[], options: CordonOptions): CordonResult {
+  const { id, undo, dryRun } = options;
+  const led = undo ? [] : lanes.filter(({ leader }) => leader === id);
+  const running = lanes.some(({ own }) => own !== undefined);
+  return {
+    id,
+    cordoned: !undo,
+    changed: marks.some(({ cordon }) => (cordon === undefined) !== undo) || lanes.some((lane) => isUnaware(lane, undo)),
+    running,
+    lanes: led.map(({ lane }) => ({ lane, to: null })),
+    successors: [...new Set(led.flatMap(successorsIn))].sort(),
+    dryRun,
+    warnings: running || undo ? [] : [`${id} sends no heartbeat; the cordon applies once it runs seq 0.6.0 or later`],
+  };
+}
+
+/** The sequencer is running, and its heartbeat does not show the requested state. */
+function isUnaware({ own }: SequencerLane, undo: boolean): boolean {
+  return own !== undefined && (own.cordoned === undefined) !== undo;
+}
+
+/** Returns the reading that has passed. */
+async function requireSuccessors(first: SequencerLane[], options: CordonOptions): Promise<SequencerLane[]> {
+  const { id, clock, timeoutMs } = options;
+  const endAt = clock.now() + Math.min(timeoutMs, READY_GRACE_MS);
+  for (let lanes = first; ; lanes = await reread(lanes, options)) {
+    const refusal = cordonRefusal(id, lanes);
+    if (refusal === undefined) return lanes;
+    if (refusal.code !== 'NO_SUCCESSOR' || clock.now() >= endAt) throw refusal;
+    options.step(`waiting for a sequencer that can replace ${id}`);
+  }
+}
+
+/** Pauses first, and longer for more lanes, because each lane costs the nodes time. */
+async function reread(lanes: readonly SequencerLane[], options: CordonOptions): Promise<SequencerLane[]> {
+  await sleep(options, POLL_MS + lanes.length);
+  return readSequencerLanes(
+    options,
+    lanes.map(({ lane }) => lane),
+  );
+}
+
+/** Returns the leader of each lane. */
+async function awaitEffect(lanes: SequencerLane[], options: CordonOptions): Promise<Map<string, string | null>> {
+  const { id, undo, clock, timeoutMs } = options;
+  const endAt = clock.now() + timeoutMs;
+  const affected = new Set(undo ? [] : affectedLanes(id, lanes).map(({ lane }) => lane));
+  const needsLeader = (one: SequencerLane): boolean => affected.has(one.lane) && !one.isRemoved && !isHandedOver(one);
+  const leaders = new Map<string, string | null>();
+  options.step(`waiting until ${id} confirms the change`);
+  for (let pending = lanes; pending.length > 0;) {
+    const read = await reread(pending, options);
+    for (const { lane, leader } of read) leaders.set(lane, leader);
+    pending = read.filter((one) => !one.hasQuorum || isUnaware(one, undo) || needsLeader(one));
+    const unmoved = pending.filter(needsLeader);
+    if (pending.length > 0 && clock.now() >= endAt) throw timedOut(unmoved, options);
+    if (unmoved.length > 0) options.step(`waiting for a successor in ${laneNames(unmoved)}`);
+  }
+  return leaders;
+}
+
+async function withNodes<T>(lane: string, options: CordonOptions, use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
+  const nodes = await openFound(options, await findLane(options, lane));
+  return use(nodes).finally(() => Promise.all(nodes.map((node) => node.close())));
+}
+
+function noteCordon(nodes: readonly NodePort[], mark: string, options: CordonOptions) {
+  return askAll(nodes, (node) => node.call({ script: 'note_cordon', id: options.id, mark }, options.limitMs), options);
+}
+
+async function readMark(lane: string, options: CordonOptions): Promise<CordonMark & { lane: string }> {
+  const replies = await withNodes(lane, options, (nodes) => noteCordon(nodes, '', options));
+  const texts = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.mark : []));
+  return { lane, ...newestCordonMark(texts) };
+}
+
+/** Returns warnings. */
+function replaceMark(
+  before: CordonMark & { lane: string },
+  plan: CordonResult,
+  options: CordonOptions,
+): Promise<string[]> {
+  const { id, undo, operator, clock } = options;
+  const atMs = Math.floor(clock.wall());
+  const cordon = (options.reason === '' && before.cordon) || { by: operator.by, reason: options.reason, atMs };
+  // The time outranks a mark that the nodes have lost, and that only a stopped sequencer's store still has.
+  const mark = writeCordonMark({ version: Math.max(before.version + 1, atMs), cordon: undo ? undefined : cordon });
+  return withNodes(before.lane, options, async (nodes) => {
+    options.step('writing the change to the nodes');
+    options.changing('unknown', []);
+    const replies = await noteCordon(nodes, mark, options);
+    rejectIfDenied(replies);
+    const stored = nodes.filter((_, at) => replies[at]!.outcome === 'accepted').map((node) => node.id);
+    if (stored.length < quorumOf(nodes.length))
+      throw unconfirmed(`only ${stored.length} of ${nodes.length} nodes stored the change for ${id}`, options);
+    options.changing('some', stored);
+    if (!plan.changed && (undo || cordon.reason === before.cordon?.reason)) return [];
+    const state = (isCordoned: boolean): string => `${id} is ${isCordoned ? '' : 'not '}cordoned`;
+    const outcome = undo ? `${id} is no longer cordoned` : state(true);
+    const change = { before: state(before.cordon !== undefined), after: state(!undo), outcome };
+    return auditChange({ ...options, nodes }, { what: undo ? 'cordon --undo' : 'cordon', ...change });
+  });
+}
+
+function notFound(id: string, lanes: readonly SequencerLane[]): SeqError {
+  const running = [...new Set(lanes.flatMap(({ others }) => others.map((one) => one.id)))];
+  const known = running.length > 0 ? `running: ${namesText(running)}` : 'none is running';
+  return refused(
+    'CANDIDATE_NOT_FOUND',
+    `there is no sequencer ${id.slice(0, 80)} (${known})`,
+    'no node has had a heartbeat from a sequencer with this id in the last day',
+  );
+}
+
+function unconfirmed(message: string, { command }: CordonOptions): SeqError {
+  return new SeqError({
+    code: 'OUTCOME_UNKNOWN',
+    message,
+    why: 'the change takes effect as soon as the sequencer reads it from any node',
+    changed: 'unknown',
+    next: [seq('status'), command],
+    retryable: true,
+  });
+}
+
+function timedOut(unmoved: readonly SequencerLane[], options: CordonOptions): SeqError {
+  const { id, timeoutMs, command } = options;
+  const [first] = unmoved;
+  if (first === undefined || isUnaware(first, false))
+    return unconfirmed(`${id} did not confirm the change within ${timeoutMs} ms`, options);
+  return new SeqError({
+    code: 'LANES_NOT_MOVED',
+    message: `no successor of ${id} leads ${laneNames(unmoved)} after ${timeoutMs} ms (${whyNotHandedOver(first)})`,
+    why: `${id} stays cordoned, and hands each lane over as soon as another sequencer can take it`,
+    changed: 'some',
+    next: [...inLane(first.lane, [seq('status')]), command, seq('cordon', id, { undo: true })],
+    retryable: true,
+  });
+}

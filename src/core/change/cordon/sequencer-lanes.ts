@@ -1,0 +1,94 @@
+// Finds where a sequencer runs. One id may name a process of a fleet, and a process for each of several single lanes.
+import { quorumOf } from '../../base/config.js';
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { SeqError } from '../../base/errors.js';
+import { seq } from '../../base/steps.js';
+import { isRemoved, LANES_AT_ONCE, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
+import { surveyRegistry } from '../../fleet/registry.js';
+import { levelKnownBy } from '../../format/level.js';
+import { factOf } from '../../format/presence.js';
+import { PROCESS_LANE } from '../../format/process-lane.js';
+import { absentSequencers, mergePresence, type SequencerRow } from '../../inspect/view/presence.js';
+import { findLane, memberViews, type FoundLane } from '../../nodes/find-lane.js';
+import { inTurns } from '../../nodes/in-turns.js';
+import { leadOf, type LaneLead, type SteerOptions } from '../steer/fleet-state.js';
+
+/** A release that knows this format level obeys cordons, at whatever level the cluster is. */
+const CORDON_LEVEL = 5;
+
+export interface SequencerQuery extends SteerOptions {
+  id: string;
+  /** Limits the search to the process that runs this lane. The default lane does not limit it. */
+  lane: string;
+}
+
+/** One lane, seen from the sequencer in question. PROCESS_LANE stands for its process in a fleet. */
+export interface SequencerLane extends Pick<LaneLead, 'lane' | 'leader' | 'committed' | 'held'> {
+  hasQuorum: boolean;
+  isRemoved: boolean;
+  /** The sequencer's heartbeat, if it is running. */
+  own: SequencerRow | undefined;
+  /** The other running sequencers. */
+  others: SequencerRow[];
+  /** The ids of the running sequencers whose release ignores cordons. */
+  outdated: string[];
+  draining: string[];
+  /** The lane in which the process reads its cordon mark. Undefined if the sequencer has not run here for a day. */
+  markLane: string | undefined;
+}
+
+/** Throws NO_QUORUM. */
+export async function findSequencerLanes(
+  query: SequencerQuery,
+): Promise<{ lanes: SequencerLane[]; warnings: string[] }> {
+  const home = (await readSequencerLanes(query, [query.lane]))[0]!;
+  requireReadable([home]);
+  if (query.lane !== DEFAULT_LANE && home.markLane !== DEFAULT_LANE) return { lanes: [home], warnings: [] };
+  const listed = (await surveyRegistry(query)).lanes;
+  const open = [...listed.values()].flatMap(({ name, state }) => (state === 'open' ? name : []));
+  const unlisted = await unlistedLanes(query, (lane) => listed.has(lane));
+  const lanes = await readSequencerLanes(query, [PROCESS_LANE, ...open, ...unlisted.names, DEFAULT_LANE]);
+  requireReadable(lanes);
+  return { lanes, warnings: unlisted.isPartial ? [SCAN_INCOMPLETE] : [] };
+}
+
+export function readSequencerLanes(query: SequencerQuery, lanes: readonly string[]): Promise<SequencerLane[]> {
+  return inTurns(lanes, LANES_AT_ONCE, async (lane) => sequencerLaneOf(query.id, await findLane(query, lane)));
+}
+
+function sequencerLaneOf(id: string, found: FoundLane): SequencerLane {
+  const { lane, leader, committed, held } = leadOf(found);
+  const views = memberViews(found);
+  const rows = mergePresence(views, null);
+  const running = rows.filter(({ alive, role }) => alive && role !== 'stopping');
+  const heartbeats = views.flatMap(({ sequencers }) => sequencers);
+  const current = heartbeats.filter((one) => levelKnownBy(one) >= CORDON_LEVEL);
+  const seen = [...rows, ...absentSequencers(views)].find((one) => one.id === id);
+  return {
+    lane,
+    leader,
+    committed,
+    held,
+    hasQuorum: views.length >= quorumOf(found.members.length),
+    isRemoved: isRemoved(found),
+    own: running.find((one) => one.id === id),
+    others: running.filter((one) => one.id !== id),
+    outdated: running.map((one) => one.id).filter((other) => !current.some((one) => one.id === other)),
+    draining: heartbeats.flatMap((one) => (factOf(one, 'draining') ? one.id : [])),
+    markLane: seen && (seen.lanes === 'many' || lane === PROCESS_LANE ? DEFAULT_LANE : lane),
+  };
+}
+
+function requireReadable(lanes: readonly SequencerLane[]): void {
+  const lane = lanes.find(({ hasQuorum }) => !hasQuorum)?.lane;
+  if (lane === undefined) return;
+  const isNamed = lane !== DEFAULT_LANE && lane !== PROCESS_LANE;
+  throw new SeqError({
+    code: 'NO_QUORUM',
+    message: `could not read the sequencers${isNamed ? ` of lane ${lane}` : ''} from a quorum of nodes`,
+    why: 'without a quorum, the leader and its possible successors are unknown',
+    changed: 'nothing',
+    next: [{ ...seq('status'), ...(isNamed && { lane }) }],
+    retryable: true,
+  });
+}
