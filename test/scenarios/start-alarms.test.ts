@@ -16,7 +16,8 @@ test('the nodes have trimmed blocks → RETENTION_LOST for a store that fell beh
   const stopped = sequencer.stop('STOPPED', 'a test');
   await cluster.until(() => leader.store.head().height > 20, 60_000, 'a trim');
   await stopped;
-  const [late, empty] = [cluster.start('late', store), cluster.start('empty')];
+  const late = cluster.start('late', store);
+  const empty = cluster.start('empty');
   await cluster.clock.advance(5000);
   expect(alarmCodes(late)).toContain('RETENTION_LOST');
   expect(alarmCodes(empty)).not.toContain('RETENTION_LOST');
