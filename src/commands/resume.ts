@@ -1,7 +1,9 @@
 import { ChangeCommand } from '../cli/command/change-command.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
+import { withFreezeHint } from '../cli/present/cluster/freeze.js';
 import { resumeResult } from '../cli/present/cluster/hold.js';
 import type { Result } from '../cli/present/result.js';
+import { findFrozenLanes } from '../core/change/operate/frozen-lanes.js';
 import { resumePromotion } from '../core/change/operate/hold.js';
 
 export default class Resume extends ChangeCommand {
@@ -22,6 +24,6 @@ export default class Resume extends ChangeCommand {
     const { flags } = await this.parse(Resume);
     const cluster = await this.cluster();
     const done = await resumePromotion(this.changeOptions(flags, cluster));
-    return resumeResult(done, Boolean(flags['dry-run']), this.asGiven);
+    return withFreezeHint(resumeResult(done, Boolean(flags['dry-run']), this.asGiven), await findFrozenLanes(cluster));
   }
 }

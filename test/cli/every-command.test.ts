@@ -40,6 +40,7 @@ const ONE_OF: Record<string, string[]> = {
   'lane:rm': ['tile-1'],
   'lane:move': ['tile-1'],
   'lane:pin': ['tile-1'],
+  'lane:freeze': ['--for', '1m'],
   'lane:unpin': ['tile-1'],
 };
 /** Values for what a command requires, so that only the flag under test is wrong. */

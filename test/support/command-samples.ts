@@ -63,6 +63,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['lane:ls', { args: LAB, probe: true }],
   ['lane:move', { args: [...LAB, 'tile-1', '--to', 'nobody'], exit: 66 }],
   ['lane:pin', { args: [...LAB, 'tile-1', '--to', 'nobody'], exit: 66 }],
+  ['lane:freeze', { args: [...LAB, '--for', '1m', '--dry-run'] }],
   ['lane:unpin', { args: [...LAB, 'tile-1'] }],
   ['lane:balance', { args: [...LAB, '--dry-run'] }],
   ['cordon', { args: [...LAB, 'nobody', '--dry-run'], exit: 66 }],

@@ -74,6 +74,14 @@ export const CALLERS = {
     causes: ["the query asks for too much of the application's state"],
     todo: ["query a smaller part of the application's state"],
   },
+  LANE_FROZEN: {
+    meaning: 'An operator has frozen the lane, so it refuses new items. A committed key still gets its receipt.',
+    causes: ['planned maintenance with `seq lane freeze`'],
+    todo: [
+      'wait for the Retry-After time, then send the refused items again under the same keys',
+      'an operator can end the freeze with `seq lane freeze LANE --undo`',
+    ],
+  },
   ITEM_SET_ASIDE: {
     meaning:
       'The child process that builds blocks (the exec producer) failed every time it was given this ' +

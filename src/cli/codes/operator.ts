@@ -134,6 +134,14 @@ export const OPERATOR = {
     causes: ['an operator ran `seq lane drain`', 'the process received SIGTERM'],
     todo: ['send the same request to the address in the response, or to another process'],
   },
+  FREEZE_UNCONFIRMED: {
+    meaning: 'The start or end of a freeze was not confirmed. Do not rely on either state.',
+    causes: [
+      'the freeze expired, or another operator ended it, before the accepted items were committed',
+      'the lane lost its leader, or its producer does not take the accepted items',
+    ],
+    todo: ['seq status', 'run the command again, with a longer --for or --timeout'],
+  },
   LANE_PINNED: {
     meaning: 'The lane was not moved, because it is pinned to another process.',
     causes: ['an operator ran `seq lane pin`'],

@@ -245,6 +245,7 @@ export const WORDS: Record<string, Term[]> = {
       'The random id that a Redis server gets at each start. A changed run id shows that the node has restarted.',
       'seq explain NOT_ADMITTED',
     ),
+    term('since, until', 'In `seq lane freeze`, when the freeze began and when it expires.', 'seq explain LANE_FROZEN'),
     term(
       'origin',
       'In `seq config show`, where a value comes from: a flag, an environment variable, the context, the config ' +

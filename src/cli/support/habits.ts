@@ -58,7 +58,7 @@ const COMMANDS = new Map<string, Equivalent>([
     'pause',
     {
       commands: ['hold', 'lab pause'],
-      note: 'seq hold pauses leader elections, and seq lab pause freezes a process of the lab',
+      note: 'seq hold pauses leader elections, seq lane freeze pauses submissions, and seq lab pause a lab process',
     },
   ],
   [

@@ -355,7 +355,8 @@ export type SubmitOutcome =
   /** The sequencer accepted nothing of this submission. */
   | {
       outcome: 'refused';
-      reason: 'not-leader' | 'busy' | 'too-large' | 'key-conflict' | 'stopping' | 'set-aside' | 'by-producer';
+      reason:
+        'not-leader' | 'busy' | 'too-large' | 'key-conflict' | 'stopping' | 'set-aside' | 'by-producer' | 'frozen';
       why: string;
       retryAfterMs?: number;
     }

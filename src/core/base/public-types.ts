@@ -55,6 +55,8 @@ export interface SequencerStatus {
   config?: string;
   /** `<a>-<b>`: the recoveries from generation a to generation b have lost nothing that was acknowledged. */
   lossless?: string;
+  /** Present at the leader of a frozen lane: the Unix time at which the freeze expires. */
+  frozenUntilMs?: number;
   /** Which generation the head of its store is of. A recovery ranks chains by it. */
   provenance?: { generation: number; timeUs?: string | undefined };
   inbox: { items: number; bytes: number; limitBytes: number };

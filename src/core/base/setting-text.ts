@@ -15,10 +15,10 @@ export function formatSettingValue({ unit }: NamedNumericSetting, value: number)
   return `${value / SIZE_UNITS[suffix]!}${suffix}`;
 }
 
-export function describeSettings(values: Partial<AgreedSettings>): string[] {
+export function describeSettings(values: Partial<Record<keyof AgreedSettings, unknown>>): string[] {
   return LANE_SETTINGS.flatMap((setting) => {
     const value = values[setting.name];
-    if (value === undefined) return [];
+    if (value === undefined || value === null) return [];
     const numeric = NUMERIC_SETTINGS.find(({ name }) => name === setting.name);
     return numeric
       ? `${numeric.label} ${formatSettingValue(numeric, Number(value))}`

@@ -174,6 +174,9 @@ const LEADER = {
   /** How many blocks it keeps on the nodes when that is fewer than configured, and why. */
   retention: number,
   retentionWhy: text,
+  /** The expiry of the freeze that its term enforces, and the height once all accepted items are committed (I19). */
+  frozenUntilMs: positive,
+  frozenHeight: positive,
 };
 
 /** The last record of a sequencer that ended on a failure. */

@@ -10,6 +10,7 @@ import { CommitPipeline } from './commit-pipeline.js';
 import type { DiskWatch } from './disk-watch.js';
 import type { Failure } from './fatal-error.js';
 import type { ClusterState } from './follow/cluster-state.js';
+import type { LaneFreeze } from './lead/lane-freeze.js';
 import type { LoadMeter } from './load/load-meter.js';
 import type { SequencerOptions } from './options.js';
 import type { Presences } from './presence.js';
@@ -19,6 +20,7 @@ export interface CommitsParts {
   clusterState: ClusterState;
   disk: DiskWatch;
   failure: Failure;
+  freeze: LaneFreeze;
   load: LoadMeter;
   presences: Presences;
   role: Role;
@@ -98,6 +100,7 @@ export class Commits {
     this.times.synced(block.height);
     this.parts.load.acknowledged(block.height);
     inbox.settle(block);
+    this.parts.freeze.onBlockSettled(block.height);
     this.pipeline.reached(block);
     this.parts.presences.checkSoon();
     emit({ type: 'stored', height: block.height });

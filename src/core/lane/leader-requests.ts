@@ -29,6 +29,8 @@ export interface LeaderRequestsOptions {
   membership: Membership;
   /** The term that leads or is about to lead. Null when there is none. */
   driver(): TermDriver | null;
+  /** A change is recorded after the next block, so a resting lane has to make one. */
+  endRest(): void;
   stepdown(driver: TermDriver, request: LeaderRequest): void;
 }
 
@@ -161,6 +163,7 @@ export class LeaderRequests {
     if (change.kind === 'add' && node < 0) return refused('this leader cannot connect to additional nodes');
     if (this.options.driver() !== driver || driver.state.phase !== 'leading') return refused('the term has ended');
     driver.change(change, node);
+    if (change.kind === 'set' && change.settings.freeze !== undefined) this.options.endRest();
     return isUnderWay(driver.state, change) || driver.state.ended !== null
       ? TAKEN
       : refused('the change could not start yet; retry it');

@@ -13,6 +13,7 @@ import type { Eligibility } from './follow/eligibility.js';
 import type { Follower } from './follow/follower.js';
 import type { BlockBuilder } from './lead/block-builder.js';
 import type { ChainTime } from './lead/chain-time.js';
+import type { LaneFreeze } from './lead/lane-freeze.js';
 import type { LaneSettings } from './lead/lane-settings.js';
 import type { Leadership } from './lead/leadership.js';
 import type { Membership } from './lead/membership.js';
@@ -34,6 +35,7 @@ export interface LeaderParts {
   eligibility: Eligibility;
   failure: Failure;
   follower: Follower;
+  freeze: LaneFreeze;
   laneSettings: LaneSettings;
   leadership: Leadership;
   membership: Membership;
@@ -61,6 +63,7 @@ export class Leader {
     const { inbox, schedule } = this.options;
     const { election, leadership, clusterState, role, blockBuilder } = this.parts;
     election.releaseSlot();
+    if (leadership.driver) this.parts.freeze.onTermStarted(leadership.driver);
     if (this.endsOnOtherSettings(true)) return;
     // Its claim may have found a newer configuration than the one that it was judged by.
     const barred = first ? this.barred : '';

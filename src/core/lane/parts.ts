@@ -20,6 +20,7 @@ import { linkPace } from './follow/link-pace.js';
 import { BlockBuilder } from './lead/block-builder.js';
 import { ChainTime } from './lead/chain-time.js';
 import { DamageReports } from './lead/damage-reports.js';
+import { LaneFreeze } from './lead/lane-freeze.js';
 import { LaneProducer } from './lead/lane-producer.js';
 import { LaneSettings } from './lead/lane-settings.js';
 import { Leadership } from './lead/leadership.js';
@@ -73,6 +74,7 @@ export class Parts {
   readonly follower: Follower;
   readonly leader: Leader;
   readonly laneSettings: LaneSettings;
+  readonly freeze: LaneFreeze;
   readonly retention: Retention;
   readonly requests: LeaderRequests;
   readonly blockBuilder: BlockBuilder;
@@ -119,6 +121,7 @@ export class Parts {
 
     this.leader = new Leader(options, this);
     this.laneSettings = makeLaneSettings(options, this.membership);
+    this.freeze = new LaneFreeze(options, this);
     this.retention = makeRetention(options, this.membership);
     this.requests = makeRequests(options, this.membership, this);
     this.blockBuilder = makeBlockBuilder(options, this.commits, this);
@@ -321,6 +324,7 @@ function makeRequests(options: SequencerOptions, membership: Membership, parts: 
     ...options,
     membership,
     driver: () => parts.leadership.driver,
+    endRest: () => parts.blockBuilder.endRest(),
     stepdown: (driver, { to, by, reason }) =>
       parts.leadership.handOver(driver, to, `stepdown by ${by}${reason && `: ${reason}`}`),
   });
@@ -381,6 +385,7 @@ function makeLeadership(
       if (standing === 'claimed' && why === '') parts.terms.nodeClaimed();
     },
     over: (reason) => {
+      parts.freeze.onLeadershipEnded();
       parts.role.become('follower', reason);
       parts.eligibility.ended(reason);
     },

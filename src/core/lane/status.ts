@@ -13,6 +13,7 @@ import type { DiskWatch } from './disk-watch.js';
 import type { ClusterState } from './follow/cluster-state.js';
 import type { Eligibility } from './follow/eligibility.js';
 import type { BlockBuilder } from './lead/block-builder.js';
+import type { LaneFreeze } from './lead/lane-freeze.js';
 import type { Leadership } from './lead/leadership.js';
 import type { Membership } from './lead/membership.js';
 import type { Retention } from './lead/retention.js';
@@ -33,6 +34,7 @@ export interface StatusParts {
   commits: Commits;
   disk: DiskWatch;
   eligibility: Eligibility;
+  freeze: LaneFreeze;
   leadership: Leadership;
   load: LoadMeter;
   membership: Membership;
@@ -83,6 +85,7 @@ export function statusOf(options: SequencerOptions, parts: StatusParts): Sequenc
   // Every submission reads the status, and spreads would make the literal above many times slower.
   if (keysWholeAt > height) status.keysWholeAt = keysWholeAt;
   if (term) status.fence = fenceOf(term.state);
+  if (parts.freeze.untilMs !== undefined) status.frozenUntilMs = parts.freeze.untilMs;
   if (options.lossless !== undefined) status.lossless = options.lossless;
   if (proof) status.provenance = provenanceOf({ generation: proof.recorded, height, proof });
   return status;
@@ -124,6 +127,8 @@ export function presenceOf(options: SequencerOptions, parts: StatusParts): Annou
       stranded: role === 'leader' ? undefined : parts.eligibility.stranded || undefined,
       catchUp: parts.eligibility.fetchProgress || undefined,
       firstHeight,
+      frozenUntilMs: parts.freeze.untilMs,
+      frozenHeight: parts.freeze.confirmedHeight,
       ...parts.clocks.facts(),
       ...parts.duplicates.facts(),
       ...parts.storeRepairs.facts(),

@@ -4,6 +4,7 @@
 // dedup-ms=86400000 dedup-items=1000000 max-block=1048576 | r1=ab12@redis://10.0.0.1:6379 r3=-@redis://10.0.0.3` The
 // version (epoch and turn of the term that made it) comes first, then the settings, then the members. A member is
 // `<id>=<incarnation>@<address>`. A node that was replaced, or that joined, has `#<version>` behind its address.
+import { changeFreeze } from './freeze.js';
 import { LANE_SETTINGS, type AgreedSettings, type SettingsChange } from './lane-settings.js';
 import { quorumOf } from './quorum.js';
 import { MAX_NUMBER, type Epoch } from './types.js';
@@ -46,7 +47,7 @@ const MAX_CONFIGURATION_BYTES = 16_384;
 export const MAX_TURN = 999_999;
 
 const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
-const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,256})$/;
+const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,1024})$/;
 const MEMBER = /^([^\s=@|]{1,255})=([^\s=@|]{1,512})@([^\s|#]{1,512})(?:#(\d{1,16}\.\d{1,6}))?$/;
 
 /** null: the text is empty or unreadable. An unreadable text on an admitted node is damage. */
@@ -319,11 +320,19 @@ export function withChange(
 }
 
 /** A setting that was set is no longer open. The format level never falls. */
-export function withSettings({ open = [], ...settings }: AgreedSettings, change: SettingsChange): AgreedSettings {
+export function withSettings(agreed: AgreedSettings, change: SettingsChange): AgreedSettings {
+  const { open = [], freeze: current, ...settings } = agreed;
   const left = open.filter((name) => change[name] === undefined);
-  const { level: wanted = 1, ...values } = change;
+  const { level: wanted = 1, freeze: requested, ...values } = change;
+  const freeze = changeFreeze(current, requested);
   const level = Math.max(settings.level ?? 1, wanted);
-  return { ...settings, ...values, ...(left.length > 0 && { open: left }), ...(level > 1 && { level }) };
+  return {
+    ...settings,
+    ...values,
+    ...(left.length > 0 && { open: left }),
+    ...(level > 1 && { level }),
+    ...(freeze && { freeze }),
+  };
 }
 
 function nextVersion(version: Version, epoch: Epoch): Version {

@@ -1,6 +1,7 @@
 // Every setting that the sequencers of a lane agree on, declared once (docs/PROTOCOL.md section 10). This table yields
 // the types, the stored text, the requests that a leader accepts, and the flags and messages of the numeric settings.
 import { isFenceBase, type FenceBase } from './fence.js';
+import { formatFreeze, isFreeze, parseFreeze, type Freeze } from './freeze.js';
 import { isProducerWord, producerText } from './producers.js';
 import { MAX_NUMBER } from './types.js';
 
@@ -143,6 +144,14 @@ const TABLE = {
   began: optionalText('began'),
   /** `<a>-<b>:<time>`: each recovery from a to b has read every store on its roster (fork.ts). a began at `time`. */
   losslessFrom: optionalText('lossless-from'),
+  /** While this is present, the lane accepts no new item. A request removes it with null. */
+  freeze: {
+    stored: 'freeze',
+    default: undefined,
+    parse: parseFreeze,
+    format: formatFreeze,
+    accepts: (value) => value === null || isFreeze(value),
+  } satisfies LaneSetting<Freeze | undefined>,
 };
 
 type Table = typeof TABLE;
@@ -155,7 +164,8 @@ export interface AgreedSettings extends Pick<Values, DefaultedName>, Partial<Omi
   other: Readonly<Record<string, string>>;
 }
 
-export type SettingsChange = Readonly<Partial<Pick<Values, NamesWith<{ accepts: unknown }>>>>;
+type ChangeableValues = Omit<Pick<Values, NamesWith<{ accepts: unknown }>>, 'freeze'> & { freeze: Freeze | null };
+export type SettingsChange = Readonly<Partial<ChangeableValues>>;
 export type NumericName = NamesWith<{ unit: string }>;
 export type NumericFlag = Table[NumericName]['flag'];
 export type NamedNumericSetting = NumericSetting<NumericFlag> & { name: NumericName };

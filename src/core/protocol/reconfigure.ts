@@ -38,7 +38,9 @@ export function whyNoChange(state: TermState, change: MembersChange): string | u
   if (configuration === null) return 'the leader does not know the membership';
   if (state.change?.next) return 'another change is in progress';
   const admitting = nodes.findIndex(({ admission }, node) => admission !== null && !isCandidate(state, node));
-  if (admitting >= 0) return `${settings.ids![admitting]} is being admitted, and only one node can change at a time`;
+  // A node that fails during its admission must not prolong a freeze. The renewed term resumes the admission.
+  if (admitting >= 0 && !changesFreeze(change))
+    return `${settings.ids![admitting]} is being admitted, and only one node can change at a time`;
   if (noted(state, configuration) < quorumFor(configuration)) return 'the previous change has not reached a quorum yet';
   if (change.kind !== 'remove') return undefined;
   const rest = withoutMember(configuration, change.id, configuration.version);
@@ -46,6 +48,10 @@ export function whyNoChange(state: TermState, change: MembersChange): string | u
   if (rest.members.length === 0) return `${change.id} is the last member`;
   const needed = quorumFor(rest) + change.margin;
   return left < needed ? `without ${change.id}, ${tooFewHealthy(left, needed, change.margin)}` : undefined;
+}
+
+function changesFreeze(change: MembersChange): boolean {
+  return change.kind === 'set' && change.settings.freeze !== undefined;
 }
 
 function marginOf(change: MembersChange): number {
@@ -144,6 +150,8 @@ function tooFewHealthy(healthy: number, needed: number, margin: number): string 
 }
 
 function describeChange(change: MembersChange): string {
+  if (change.kind === 'set' && changesFreeze(change))
+    return change.settings.freeze ? 'the lane is frozen' : "the lane's freeze ends";
   if (change.kind === 'set') return "the leader records the lane's settings on the nodes";
   return change.kind === 'add' ? `${change.id} joins the cluster` : `${change.id} leaves the cluster`;
 }

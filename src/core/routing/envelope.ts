@@ -98,6 +98,13 @@ const REFUSED: Record<
     retryable: true,
     next: 'send the request again after the time in Retry-After',
   },
+  frozen: {
+    status: 503,
+    code: 'LANE_FROZEN',
+    message: 'an operator has frozen the lane, so it accepts no new items',
+    retryable: true,
+    next: 'send the request again after the time in Retry-After',
+  },
   stopping: {
     status: 503,
     code: 'STOPPING',

@@ -378,8 +378,8 @@ export class Session {
 
   /** Makes later batches smaller when the inbox is full. Returns the pause that the sequencer asks for. */
   #adapt({ code }: Miss, batch: Batch, answer: HttpAnswer): number {
-    if (code !== 'BUSY' || answer.outcome !== 'answered') return 0;
-    this.#batcher.slowDown(batch);
+    if ((code !== 'BUSY' && code !== 'LANE_FROZEN') || answer.outcome !== 'answered') return 0;
+    if (code === 'BUSY') this.#batcher.slowDown(batch);
     return Math.min(1000, 1000 * Number(answer.headers['retry-after']) || 0);
   }
 

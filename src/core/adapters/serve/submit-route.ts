@@ -275,7 +275,7 @@ function answer(
   if (!batch && first) throw new HttpError(first);
   failed?.forEach((count, code) => load?.recordFailure(code, count));
   reply.header('seq-duplicates', duplicates);
-  if (first && (committed === 0 || first.code === 'BUSY')) {
+  if (first && (committed === 0 || first.code === 'BUSY' || first.code === 'LANE_FROZEN')) {
     const wait = retryAfter(first);
     if (wait !== undefined) reply.header('retry-after', wait);
   }

@@ -131,7 +131,7 @@ export function changingSettings(settings: SettingsChange): LaneUseCase<ChangeDo
 }
 
 /** One node may know a change that was given up, so a quorum must show it. */
-function isAgreed(found: FoundLane, shows: (configuration: Configuration) => boolean): boolean {
+export function isAgreed(found: FoundLane, shows: (configuration: Configuration) => boolean): boolean {
   const showing = memberViews(found).filter(({ config, admission }) => {
     const known = admission === 'admitted' ? parseConfiguration(config) : null;
     return known !== null && shows(known);

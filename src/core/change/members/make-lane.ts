@@ -10,6 +10,7 @@ import { laneLost } from '../operate/bootstrap-refusals.js';
 import type { Random } from '../../base/ports.js';
 import { memberOf, type AgreedSettings } from '../../protocol/configuration.js';
 import { nextBase } from '../../protocol/fence.js';
+import { withoutFreeze } from '../../protocol/freeze.js';
 import { beganText } from '../../protocol/provenance.js';
 import type { Roster } from '../../protocol/roster.js';
 import { genesisHash } from '../../format/block.js';
@@ -68,7 +69,7 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
   // An earlier lane of this name may have given out fences, and the epochs of this one begin again at 1.
   const timesMs = memberViews(found).map(({ timeMs }) => timeMs);
   const genesis = { height: 0, hash: genesisHash(familyOf(cluster), name) };
-  const settings = { ...options.settings };
+  const settings = withoutFreeze(options.settings);
   if (familyOf(cluster) !== clusterIdOf(cluster)) settings.fence = nextBase([settings.fence], timesMs);
   if (generationOf(cluster) > 1) settings.began = beganText(generationOf(cluster), genesis);
   const members = found.members.filter(({ id }) => !absent.includes(id));

@@ -5,6 +5,7 @@ import { clusterIdOf, familyOf, generationOf, madeAnew } from '../../format/gene
 import { runsManyLanes } from '../../format/presence.js';
 import { memberViews, type FoundLane } from '../../nodes/find-lane.js';
 import { parseConfiguration, parseSettings, settingsText, type AgreedSettings } from '../../protocol/configuration.js';
+import { withoutFreeze } from '../../protocol/freeze.js';
 import type { LaneOutcome, LaneScope } from '../members/every-lane.js';
 import type { Evidence } from './evidence.js';
 import type { KnownLanes, LaneSearch } from './known-lanes.js';
@@ -81,7 +82,7 @@ function neverWritten(
   return {
     cluster: name,
     genesis,
-    settings: settings && { ...settings, producer: lane === DEFAULT_LANE ? settings.producer : '' },
+    settings: settings && (lane === DEFAULT_LANE ? settings : { ...withoutFreeze(settings), producer: '' }),
   };
 }
 
@@ -91,7 +92,7 @@ function commonSettings(lanes: readonly LaneOutcome<LaneDecision>[]): AgreedSett
   for (const { result } of lanes) {
     const settings = result?.outcome === 'plan' ? result.plan.configuration.settings : result?.settings;
     if (settings === undefined) continue;
-    const text = settingsText({ ...chosenIn(settings), producer: '' });
+    const text = settingsText({ ...withoutFreeze(chosenIn(settings)), producer: '' });
     counts.set(text, (counts.get(text) ?? 0) + 1);
   }
   const [most] = [...counts].sort((a, b) => b[1] - a[1]);

@@ -8,6 +8,7 @@ import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } 
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { ReportedSettings } from './lane-settings.js';
+import type { ReportedFreeze } from './freeze.js';
 import type { PowerCut } from './power-cut.js';
 import type { StartFacts } from '../../format/start-report.js';
 
@@ -159,6 +160,8 @@ export interface ClusterView extends Diagnosis {
   absent: AbsentSequencer[];
   /** Null when no node shows the lane's configuration. */
   settings: ReportedSettings | null;
+  /** Undefined unless the lane is frozen. */
+  freeze?: ReportedFreeze | undefined;
   /** Whether the lane has automatic recovery turned on. */
   autoRecover: boolean;
   /** As far as this lane and the roster of stores say. */

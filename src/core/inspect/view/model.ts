@@ -13,6 +13,7 @@ import type { ClusterView, LeaderRow, SummarizeOptions } from './cluster-view.js
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './copied-node.js';
 import { membershipOf } from '../../nodes/membership.js';
+import { reportFreeze } from './freeze.js';
 import { reportSettings } from './lane-settings.js';
 import { offClocks } from './off-clocks.js';
 import { otherLeaderOf } from './other-leader.js';
@@ -116,6 +117,11 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
     sequencers,
     absent,
     settings: configuration && reportSettings(configuration.settings),
+    freeze: reportFreeze(
+      configuration?.settings.freeze,
+      own.map((a) => a.view),
+      leader,
+    ),
     autoRecover: configuration?.settings.autoRecover === true,
     powerCut: powerCutOf({
       lane: options.lane ?? DEFAULT_LANE,

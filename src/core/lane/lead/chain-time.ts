@@ -79,6 +79,11 @@ export class ChainTime {
     return Math.max(parent, Math.min(shown, most));
   }
 
+  /** The median of the nodes' clocks, without a recent leap. Undefined until a quorum has been heard. */
+  steadyTime(now: number): number | undefined {
+    return this.steady === null ? undefined : this.steady.ms + now;
+  }
+
   /** Clocks that differ from the median: this sequencer's wall clock and those of nodes. */
   wrong(wall: number, now: number): WrongClock[] {
     const median = medianClock(this.readings.values(), this.quorum());

@@ -68,6 +68,7 @@ export class Inbox {
   private peeked = 0;
   private lastPeek = { offeredAt: 0, isFull: false };
   private proposalListener: ((proposed: ProposedItems) => void) | undefined;
+  private frozenRefusal: (() => SubmitOutcome) | undefined;
   private readonly listeners: (() => void)[] = [];
 
   constructor(private readonly options: InboxOptions) {
@@ -80,6 +81,22 @@ export class Inbox {
     this.term.fence = fence;
     this.term.epoch = epoch;
     this.term.closed = null;
+  }
+
+  /** While `refusal` is set, it answers every new item. Known keys and queued items are not affected. */
+  setFreeze(refusal: (() => SubmitOutcome) | undefined): void {
+    this.frozenRefusal = refusal;
+  }
+
+  /** Refuses the items that no block holds yet, and the batches that were to follow them. */
+  refuseQueued(refusal: SubmitOutcome): void {
+    const { queue } = this;
+    this.queue = [];
+    this.queueBytes = 0;
+    this.peeked = 0;
+    this.batches.clear();
+    this.options.queueTime?.reset();
+    for (const entry of queue) this.finish(entry, refusal);
   }
 
   /** Items that no block holds yet. */
@@ -143,7 +160,7 @@ export class Inbox {
       // Once one item found no room, no later item is accepted, so that a submitter's order survives its retry.
       let full = false;
       // Decided once for the request, so that either all or none of its new items are refused.
-      let refusalOfNew = this.options.queueTime?.check(before, this.queueBytes);
+      let refusalOfNew = this.frozenRefusal?.() ?? this.options.queueTime?.check(before, this.queueBytes);
       let isWhole = this.term.closed === null;
       items.forEach((item, at) => {
         const answer: Answer = (outcome) => {
@@ -266,19 +283,13 @@ export class Inbox {
   private shut(closed: Closed): void {
     // Stopping is final. A term that ends later does not change the reason.
     if (this.term.closed?.reason !== 'stopping') this.term.closed = closed;
-    this.peeked = 0;
     this.term.epoch = 0;
-    this.batches.clear();
-    this.options.queueTime?.reset();
-    const queue = this.queue;
-    this.queue = [];
-    this.queueBytes = 0;
     // An item that has just been set aside would end the next term too. A request with further items is passed on
     // whole, so that they get their receipts.
-    const [first, second] = queue;
+    const [first, second] = this.queue;
     const aside = first && first.submission !== second?.submission ? this.checkSetAside(first.item) : undefined;
     if (aside !== undefined) this.finish(first!, aside);
-    for (const entry of queue) this.finish(entry, { outcome: 'refused', ...this.term.closed! });
+    this.refuseQueued({ outcome: 'refused', ...this.term.closed! });
     this.proposals.startTimeouts();
   }
 

@@ -122,6 +122,7 @@ export const SCHEMAS: Record<string, Schema> = {
     blocked: text('Why this sequencer could not become leader although it is ready to lead.'),
     nodes: list(object({ id: text(), state: text(), why: text() })),
     'config?': text(),
+    'frozenUntilMs?': number(),
     'lossless?': text(),
     'provenance?': PROVENANCE,
     inbox: object({ items: whole(), bytes: long(), limitBytes: long() }),

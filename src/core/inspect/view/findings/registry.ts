@@ -6,6 +6,7 @@ import { CORDON } from './cordon.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
+import { FREEZE } from './freeze.js';
 import { LEADER } from './leader.js';
 import { LINKS } from './links.js';
 import { NODES } from './nodes.js';
@@ -35,6 +36,7 @@ export const TOPICS = [
   LINKS,
   ERRORS,
   CORDON,
+  FREEZE,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

@@ -1,0 +1,76 @@
+import { Args, Flags } from '@oclif/core';
+import { ChangeCommand } from '../../cli/command/change-command.js';
+import { freezeQuestion, freezeResult } from '../../cli/present/cluster/freeze.js';
+import type { Result } from '../../cli/present/result.js';
+import { usageError } from '../../cli/support/failure.js';
+import { ACT_FLAGS, durationFlag } from '../../cli/support/flags.js';
+import { asLane } from '../../cli/support/setting-types.js';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { advice } from '../../core/base/steps.js';
+import { freezeLanes } from '../../core/change/freeze-lanes.js';
+import { scopeOf } from '../../core/change/members/cluster-change.js';
+import { laneAccess } from '../../core/fleet/lane-access.js';
+
+const MAX_FREEZE_MS = 365 * 86_400_000;
+
+export default class LaneFreeze extends ChangeCommand {
+  static override summary = 'Refuse new items for a limited time, for example during a backup';
+  static override description = [
+    "The command returns when the accepted items are committed, and prints each lane's height. No submitted item " +
+      'commits above that height until the freeze expires or is ended with --undo. Running the command again ' +
+      'replaces the expiry and the reason, without a gap.',
+    'New items get 503 LANE_FROZEN with the reason and Retry-After, and clients retry until their own timeout. A ' +
+      "committed key still gets its receipt. Reads, failovers, backups, empty blocks, timers and a producer's own " +
+      'content continue, so the chain can still grow.',
+    'A freeze needs format level 5 and a leader. --timeout (60s) limits each wait for a lane.',
+  ].join('\n');
+  static override examples = [
+    '<%= config.bin %> lane freeze orders --for 10m --reason "schema migration" --yes',
+    "<%= config.bin %> lane freeze --lanes '*' --for 30s --dry-run",
+    '<%= config.bin %> lane freeze orders --undo',
+  ];
+  static override ownTimeoutMs = 60_000;
+  static override args = { lane: Args.string({ description: 'lane to freeze; omit it for the default lane' }) };
+  static override flags = {
+    'dry-run': ACT_FLAGS['dry-run'],
+    yes: ACT_FLAGS.yes,
+    reason: Flags.string({
+      helpGroup: 'CHANGE',
+      helpValue: 'TEXT',
+      description: 'reason for the audit record; callers and seq status see its first 256 bytes',
+    }),
+    for: durationFlag({ description: 'how long new items are refused', exclusive: ['undo'] }),
+    undo: Flags.boolean({ description: 'end the freeze now' }),
+    lanes: Flags.string({
+      helpValue: 'PATTERN[,PATTERN]',
+      description: "freeze every existing lane that matches ('*' for all, including the default lane)",
+      exclusive: ['lane'],
+    }),
+  };
+  protected readonly kind = 'lane.freeze';
+
+  protected async perform(): Promise<Result> {
+    const { flags, args } = await this.parse(LaneFreeze);
+    const { lanes: pattern, for: forMs = null } = flags;
+    if (!flags.undo && (!forMs || forMs > MAX_FREEZE_MS))
+      throw usageError('a freeze needs --for with a duration above 0 and up to 365d', [
+        advice('add --for 10m to start a freeze, or --undo to end one'),
+      ]);
+    if (args.lane !== undefined && (pattern !== undefined || (flags.lane ?? args.lane) !== args.lane))
+      throw usageError('LANE cannot be combined with --lane or --lanes', [advice('give only one of them')]);
+    const lane = pattern === undefined ? args.lane : DEFAULT_LANE;
+    const cluster = await this.cluster(lane === undefined ? {} : { lane: asLane(lane, 'LANE') });
+    const { home, names, wanted } = await scopeOf(cluster, { pattern, leavesLanes: true });
+    const done = await freezeLanes({
+      ...this.changeOptions(flags, cluster),
+      ...(await laneAccess(cluster)),
+      timeoutMs: (await this.ownTimeout()).value,
+      lanes: [...names, home].filter(wanted),
+      isPattern: pattern !== undefined,
+      forMs,
+      again: this.asGiven,
+      confirm: (plan) => this.confirmed({ level: 'disruptive', ...freezeQuestion(plan, forMs!) }, flags),
+    });
+    return freezeResult(done, { forMs, dryRun: Boolean(flags['dry-run']), command: this.asGiven });
+  }
+}

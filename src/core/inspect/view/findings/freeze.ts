@@ -1,0 +1,17 @@
+// A freeze is planned maintenance, so it changes no verdict and has no alert. Pure.
+import { describeFreeze } from '../../../format/describe-freeze.js';
+import { observed, type Declarations, type Topic } from './topic.js';
+
+const FINDINGS = { LANE_FROZEN: { kind: 'notice', explanation: 'shared' } } satisfies Declarations;
+
+export const FREEZE: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts: { freeze, leader } }) => {
+    if (freeze === undefined) return [];
+    const effect =
+      freeze.remainingMs === 0 && leader === null
+        ? 'the freeze has expired, and the next leader ends it'
+        : 'new items are refused until then, or until seq lane freeze --undo';
+    return [observed('LANE_FROZEN', `${describeFreeze(freeze)}; ${effect}`, [], [])];
+  },
+};
