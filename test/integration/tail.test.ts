@@ -494,6 +494,39 @@ describe('tail: real servers, from the shell', () => {
     expect(await new Promise((resolve) => child.on('close', resolve))).toBe(130);
   });
 
+  test('tail: --since and --until include both ends, and --until ends --follow', async () => {
+    const { nodes, writer, flags } = await real(1);
+    const at = (height: number) => new Date(1000 + height).toISOString();
+    for (let height = 1; height <= 6; height++)
+      await writer.write([{ data: text(`${height}`) }], nodes, height === 6 ? 2 : 0);
+    const future = Date.now() + 86_400_000;
+    const tail = async (line: string) => {
+      const { code, stdout, stderr } = await runSeq(newHome(), [
+        'stream',
+        'tail',
+        '--raw',
+        ...line.split(' '),
+        ...flags,
+      ]);
+      return [code, stdout.replaceAll('\n', ''), stderr];
+    };
+    const rows: [line: string, code: number, printed: string, mentions: string][] = [
+      [`--since ${at(4)} --until ${at(5)}`, 0, '45', ''],
+      [`--until ${at(5)} --to 4`, 0, '34', ''],
+      ['--until 1h --follow', 0, '3456', ''],
+      [`--until ${at(2)}`, 0, '', at(3)],
+      [`--since ${at(5)} --until ${at(4)}`, 64, '', '--until'],
+      ['--until yesterday', 64, '', '--until'],
+    ];
+    for (const [line, code, printed, mentions] of rows)
+      expect(await tail(line), line).toEqual([code, printed, expect.stringContaining(mentions)]);
+    await writer.put(
+      { ...makeBlock({ height: 7, parent: writer.chain.hash, timestamp: future + 1, data: text('7') }), epoch: 1 },
+      nodes,
+    );
+    expect((await tail(`--until ${new Date(future).toISOString()} --follow`)).slice(0, 2)).toEqual([0, '3456']);
+  });
+
   test('tail: --follow | head -1, and nothing comes any more → ends with its reader', async () => {
     const { writer, flags } = await real(1);
     await writer.write([{ data: text('first') }, { data: text('second') }]);

@@ -3,6 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { CommittedBlock } from '../../src/core/base/ports.js';
 import { findTimeStart, TimeTrimmed, type TimestampSource } from '../../src/core/base/time-search.js';
 import { BlockTrimmed } from '../../src/core/base/trimmed.js';
+import { makeBlock } from '../../src/core/format/block.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
 import { readLocal, type LocalArchive } from '../../src/core/read/offline.js';
 import { tailSince, type TailOptions } from '../../src/core/read/tail.js';
@@ -119,6 +120,26 @@ describe('nodes that keep blocks 13 to 20', () => {
   });
 });
 
+test.each<[string, CopyShape[]]>([
+  ['one archive', [{}]],
+  ['an archive of another chain', [{ forksAt: 3 }, {}]],
+  ['a trimmed store, an abandoned backup and a current one', [{ first: 90 }, { head: 95, forksAt: 3 }, { head: 95 }]],
+  ['a damaged checkpoint', [{ damaged: [19] }, {}]],
+  ['an archive that stops', [{ stopsAfter: 50 }, {}]],
+])('far below the floor, %s → the committed blocks', async (_name, shapes) => {
+  const { tail, writer } = await clusterOf(200, 190);
+  const archives = async () => copiesOf(shapes.map((shape) => ({ head: 200, ...shape })));
+  const hashes: string[] = [];
+  for await (const { hash } of tail(1005, { archives })) hashes.push(hash);
+  expect(hashes).toEqual(writer.blocks.slice(4).map(({ hash }) => hash));
+});
+
+test('far below the floor, only an archive of another chain → no block', async () => {
+  const { tail } = await clusterOf(200, 190);
+  const first = tail(1005, { archives: async () => copiesOf([{ head: 200, forksAt: 3 }]) }).next();
+  await expect(first).rejects.toMatchObject({ code: 'BELOW_FLOOR' });
+});
+
 test.each([0, 3])('following %i blocks from a future time skips the blocks until then', async (head) => {
   const { nodes, writer, tail } = await clusterOf(head);
   const waits = vi.spyOn(nodes[0]!, 'tail');
@@ -141,13 +162,17 @@ test.each<[number, CopyShape[], string]>([
 
 describe.each([1, 333_333, 1_000_000])('at most 100 of a million blocks are read before block %i', (wanted) => {
   const head = 1_000_000;
-  const hashOf = (height: number) => String(height).padStart(64, '0');
+  const floorOfNodes = head - 10_000;
+  const hashOf = (height: number) => blockOf(height).hash;
+  /** A million hashes take too long, so blocks are linked only near the wanted one and between the archives. */
+  const blockOf = (height: number): CommittedBlock => {
+    const parent =
+      (Math.abs(height - wanted) < 40 && height > 1) || height === 500_001 ? hashOf(height - 1) : '0'.repeat(64);
+    return { ...makeBlock({ height, parent, timestamp: height * 10, data: new Uint8Array() }), epoch: 1 };
+  };
 
   function syntheticChain() {
-    const blockAt = vi.fn((height: number) => {
-      const links = { hash: hashOf(height), parent: hashOf(height - 1) };
-      return { height, ...links, timestamp: height * 10, epoch: 1, data: new Uint8Array() };
-    });
+    const blockAt = vi.fn(blockOf);
     function* range(from: number, to: number) {
       for (let height = from; height <= Math.min(to, head); height++) yield blockAt(height);
     }
@@ -168,20 +193,34 @@ describe.each([1, 333_333, 1_000_000])('at most 100 of a million blocks are read
     expect(chain.reads()).toBeLessThanOrEqual(100);
   });
 
-  test('on the nodes', async () => {
+  test.each([0, floorOfNodes])('online, with the floor at %i', async (floor) => {
     const chain = syntheticChain();
     const { nodes, tail } = await clusterOf(1);
     for (const node of nodes) {
       const probe = await node.call({ script: 'inspect' }, 0);
       const read = await node.read({ from: 1, to: 1, limit: 1, data: true }, 0);
       if (probe.outcome !== 'accepted' || read.outcome !== 'accepted') expect.unreachable();
-      vi.spyOn(node, 'call').mockResolvedValue({ ...probe, value: { ...probe.value, head, headHash: hashOf(head) } });
+      vi.spyOn(node, 'call').mockResolvedValue({
+        ...probe,
+        value: { ...probe.value, head, headHash: hashOf(head), floor, floorHash: hashOf(floor || 1) },
+      });
       node.read = async ({ from, to }) => {
         const entries = [...chain.range(from, to)].map((block) => ({ ...read.value.entries[0]!, ...block }));
         return { ...read, value: { ...read.value, entries } };
       };
     }
-    expect((await tail(wanted * 10 - 5).next()).value).toMatchObject({ height: wanted });
+    const archives = [0, 500_000].map((trimmed) => ({
+      name: 'a peer',
+      async *read(from: number, to: number) {
+        if (from <= trimmed) throw new BlockTrimmed(from, trimmed + 1, 'a peer');
+        // A peer is asked for the first block of a range twice.
+        chain.range(from, from).next();
+        yield* chain.range(from, trimmed ? to : Math.min(to, 600_000));
+      },
+    }));
+    expect((await tail(wanted * 10 - 5, { archives: async () => archives }).next()).value).toMatchObject({
+      height: wanted,
+    });
     expect(chain.reads()).toBeLessThanOrEqual(100);
   });
 });

@@ -12,6 +12,7 @@ import {
   type BlockSourceOptions,
 } from '../nodes/block-source.js';
 import type { Height } from '../protocol/types.js';
+import { splitAtCheckpoints } from './tail-checkpoints.js';
 
 export interface Archive extends BlockCopy {
   /** What flags call it: the sequencer's id, else its address or directory. Absent: its name. */
@@ -35,21 +36,23 @@ export async function* readArchives(
   archives: readonly Archive[],
   ranges: readonly AnchoredRange[],
   toError: (failure: BlockUnavailable) => SeqError,
-  options: BlockSourceOptions,
+  options: BlockSourceOptions & { usesCheckpoints?: boolean },
 ): AsyncGenerator<CommittedBlock> {
   const source = new BlockSource(archives, options);
   for (const range of ranges) {
     let next = range.from;
     try {
-      for await (const block of source.readAnchored({ ...range, chunkBytes: CHUNK_BYTES })) {
-        yield block;
-        next += 1;
-      }
+      for await (const part of options.usesCheckpoints ? splitAtCheckpoints(source, range, options) : [range])
+        for await (const block of source.readAnchored({ ...part, chunkBytes: CHUNK_BYTES })) {
+          yield block;
+          next += 1;
+        }
       return;
     } catch (error) {
       if (options.signal?.aborted) return;
       if (!(error instanceof BlockUnavailable)) throw error;
       if (error.wasVerified) throw interrupted(next, error);
+      if (next > range.from) throw error.trimmed ?? unavailable(next, error);
       if (range === ranges.at(-1)) throw toError(error);
     }
   }
@@ -79,6 +82,16 @@ export function belowFloor({ from, to }: AnchoredRange, failure: BlockUnavailabl
       next: [seq('stream tail', { from: to + 1 }), seq('stream tail', { from, store: blank('DIR') })],
     })
   );
+}
+
+function unavailable(next: Height, failure: BlockUnavailable): SeqError {
+  return new SeqError({
+    code: 'BELOW_FLOOR',
+    message: `the nodes have trimmed block ${failure.height}, and no other source returned it`,
+    why: failure.message,
+    changed: 'nothing',
+    next: [seq('stream tail', { from: next }), seq('stream tail', { from: next, store: blank('DIR') })],
+  });
 }
 
 /** A copy that failed may return, so the error is retryable unless the block is outside the range of every copy. */

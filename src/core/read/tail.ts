@@ -42,6 +42,8 @@ export interface TailOptions
   onWait?: (reason: string) => void;
   /** Called only for blocks that the nodes have trimmed or cannot return. */
   archives?: (view: ClusterView) => Promise<Archive[]>;
+  /** Yields archived blocks before their chain has been followed up to the nodes (tail-checkpoints.ts). */
+  usesCheckpoints?: boolean;
 }
 
 const RETRY_MS = 200;
@@ -62,7 +64,7 @@ export async function* tailBlocks(options: TailOptions): AsyncGenerator<Committe
 
 /** As `tailBlocks`, from the first block whose timestamp is at least `sinceMs`. Throws TimeTrimmed. */
 export async function* tailSince(sinceMs: number, options: Omit<TailOptions, 'from'>): AsyncGenerator<CommittedBlock> {
-  const reading = await begin({ ...options, from: 'floor' });
+  const reading = await begin({ ...options, from: 'floor', usesCheckpoints: true });
   const start = await findTimeStart(timestampsOf(reading), sinceMs);
   for await (const block of blocksOf(startingAt(start.height, reading))) if (isSince(start, block)) yield block;
 }
