@@ -44,6 +44,14 @@ export const broken = [
     by: 'acknowledged',
   },
   {
+    name: 'freeze-lost-in-failover',
+    file: 'lane/lead/lane-freeze.ts',
+    from: 'inbox.setFreeze(freeze &&',
+    to: 'if (isNextTerm) inbox.setFreeze(freeze &&',
+    args: ['--freeze', '--seeds', '12'],
+    by: 'frozen',
+  },
+  {
     name: 'trimmed-before-sync',
     file: 'lane/local-chain.ts',
     from: 'Math.min(due, synced())',

@@ -195,6 +195,9 @@ export function startFault(world: Faulty, fault: Fault): void {
           });
       });
     }
+    case 'freeze':
+      new Operator(world, `op${world.operators.length + 1}`, { verb: 'freeze', expiresAt: fault.expiresAt });
+      return;
     case 'repair':
       new Operator(world, `op${world.operators.length + 1}`, { verb: 'repair' });
       return;
@@ -603,6 +606,8 @@ function describeFault(fault: Fault): string {
       );
     case 'wipe':
       return `${fault.node} is flushed`;
+    case 'freeze':
+      return 'an operator freezes the lane';
     case 'repair':
       return 'an operator repairs';
     case 'replace':

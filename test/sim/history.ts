@@ -131,7 +131,15 @@ interface OperatorTask {
   text: string;
 }
 
+interface ConfirmedFreeze {
+  is: 'freeze';
+  t: number;
+  height: Height;
+  expiresAt: number;
+}
+
 export type Entry =
+  | ConfirmedFreeze
   | NodeOp
   | Happening
   | FaultNote

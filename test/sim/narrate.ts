@@ -45,6 +45,8 @@ function lineOf(entry: Entry, all: boolean): string {
         : '';
     case 'confirm':
       return all ? `   ${entry.who} confirms head ${entry.height} in epoch ${entry.epoch}` : '';
+    case 'freeze':
+      return `the freeze is confirmed at height ${entry.height}`;
     case 'operator-task':
       return `${entry.who} seq ${entry.verb} → ${entry.code}${entry.text ? `: ${entry.text}` : ''}`;
     case 'read':

@@ -14,6 +14,8 @@ import type { StoreBlocks } from '../../src/core/change/recovery/read-store.js';
 import { applyRepair } from '../../src/core/change/repair/repair.js';
 import { changeMembers } from '../../src/core/change/operate/change-members.js';
 import { freeLocks } from '../../src/core/change/operate/free-locks.js';
+import { confirmFreeze, nodeTimeOf, recordFreeze, type FreezeOptions } from '../../src/core/change/operate/freeze.js';
+import { findLane } from '../../src/core/nodes/find-lane.js';
 import { replaceNode } from '../../src/core/change/operate/replace-node.js';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import type { Clock, NodePort } from '../../src/core/base/ports.js';
@@ -28,6 +30,7 @@ export type Verb =
   | { verb: 'repair' }
   | { verb: 'recover' }
   | { verb: 'init' }
+  | { verb: 'freeze'; expiresAt: number }
   | { verb: 'replace'; node: string; successor: SimNode; gone: boolean }
   | { verb: 'resize'; change: 'add' | 'remove'; server: SimNode }
   | { verb: 'revoke' };
@@ -65,7 +68,7 @@ export class Operator {
    */
   private get mustFinish(): boolean {
     const { operatorTask, world } = this;
-    if (operatorTask.verb === 'repair') return false;
+    if (operatorTask.verb === 'repair' || operatorTask.verb === 'freeze') return false;
     if (operatorTask.verb !== 'replace') return true;
     if (!world.servers.isMember(operatorTask.node)) return false;
     if (world.nodes.some(({ server }) => server.state.record?.config.includes(`@${operatorTask.successor.url}#`)))
@@ -163,6 +166,8 @@ export class Operator {
         return this.repair(open, clock);
       case 'recover':
         return this.recover(open, clock);
+      case 'freeze':
+        return this.freeze(open, clock, this.operatorTask.expiresAt);
       case 'init':
         return this.init(open, clock);
       case 'replace':
@@ -366,6 +371,27 @@ export class Operator {
     });
     this.tellEverybody();
     return `${plan.before.members.join(' ')} → ${plan.after.members.join(' ')} by ${made?.version ?? '?'}`;
+  }
+
+  private async freeze(open: (cluster: string) => NodePort[], clock: Clock, expiresAt: number): Promise<string> {
+    const options: FreezeOptions = {
+      ...this.asked(open, await this.clusterShown(open), clock),
+      again: given('lane freeze'),
+      openLaneNode: async ({ cluster }, node) => {
+        const port = open(cluster).find(({ id }) => id === node.id);
+        if (port === undefined) throw refusal('NO_QUORUM', 'the members have changed');
+        return port;
+      },
+    };
+    const forMs = Math.ceil(expiresAt - clock.now());
+    if (forMs <= 0) return 'too late';
+    const found = await findLane(options, IDENTITY.lane);
+    const sinceMs = nodeTimeOf(found);
+    const freeze = { sinceMs, untilMs: sinceMs + forMs, by: this.id, reason: 'simulated' };
+    await recordFreeze(found, freeze, options);
+    const { height } = await confirmFreeze(IDENTITY.lane, freeze, options);
+    this.world.wire.history.entries.push({ is: 'freeze', t: clock.now(), height: height!, expiresAt });
+    return `frozen at height ${height}`;
   }
 
   /** Some time later, the configured node list of every sequencer is corrected. */

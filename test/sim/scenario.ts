@@ -59,6 +59,8 @@ export type FaultKind =
   | { kind: 'wipe'; node: string }
   /** An operator runs `seq repair apply` and accepts its plan. The command may be killed at any call, or paused. */
   | { kind: 'repair' }
+  /** An operator runs `seq lane freeze`. */
+  | { kind: 'freeze'; expiresAt: number }
   /**
    * An operator runs `seq node replace`: another server takes the node's place. `gone`: the old server has died for
    * good and is not asked.

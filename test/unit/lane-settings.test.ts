@@ -25,9 +25,18 @@ function requested(settings: object): unknown {
 test.each([
   REQUIRED,
   `${REQUIRED} producer=batch:seq/items/1 open=dedup-ms,max-block format=3 fence=17@5 auto-recover=on lossless=1-2 ` +
-    'began=2:9:ab lossless-from=1-2:5 of-a-newer-release=x',
+    'began=2:9:ab lossless-from=1-2:5 freeze=5:9:ann%40ops:a%20b of-a-newer-release=x',
 ])('stored text is written back unchanged: %s', (text) => {
   expect(settingsText(parseSettings(text)!)).toBe(text);
+});
+
+test.each([
+  ['a | format=2 : 100% @x', 'a | format=2 : 100% @x'],
+  ['two\nlines\ud800', 'two lines '],
+  ['語'.repeat(5000), '語'.repeat(85)],
+])('the reason of a freeze survives the stored text, case %#', (reason, stored) => {
+  const freeze = { sinceMs: 1e14, untilMs: 2e14, by: reason, reason };
+  expect(parseSettings(settingsText(withSettings(DEFAULT_AGREED, { freeze })))?.freeze?.reason).toBe(stored);
 });
 
 test('a first configuration without chosen values → the text that every release writes', () => {
@@ -49,9 +58,15 @@ test.each(NUMERIC_SETTINGS)('--$flag: a value in range goes from the flag to the
   }
 });
 
-test.each([{ ofNewerRelease: 1 }, { fence: '5' }, { producer: 'two words' }, { autoRecover: 'on' }, { level: 99 }])(
-  'a request that also has %j → refused as a whole',
-  (more) => expect(requested({ dedupItems: 5, ...more })).toBeNull(),
+test.each([
+  { ofNewerRelease: 1 },
+  { fence: '5' },
+  { producer: 'two words' },
+  { autoRecover: 'on' },
+  { level: 99 },
+  { freeze: { untilMs: 5 } },
+])('a request that also has %j → refused as a whole', (more) =>
+  expect(requested({ dedupItems: 5, ...more })).toBeNull(),
 );
 
 test.each(['run', 'cluster init', 'cluster set'])('%s with a value out of range → its own help is next', (command) => {

@@ -4,6 +4,7 @@ import { acknowledged } from './acknowledged.js';
 import { identicalNodes, links, liveness } from './converged.js';
 import { epochs } from './epochs.js';
 import { fencing } from './fencing.js';
+import { frozen } from './frozen.js';
 import { linearizable } from './linearizable.js';
 import { oneBlockPerHeight } from './one-block-per-height.js';
 import { reads } from './reads.js';
@@ -14,6 +15,7 @@ const CHECKERS: readonly Checker[] = [
   fencing,
   epochs,
   acknowledged,
+  frozen,
   reads,
   linearizable,
   links,
