@@ -39,6 +39,7 @@ export interface Range {
   /** Infinity for a live feed. */
   to: Height;
   idleMs: number;
+  readsRemoved: boolean;
   signal: AbortSignal | undefined;
 }
 
@@ -260,6 +261,7 @@ function rangeOf(options: unknown, afterExample: string) {
     sinceMs: after ? undefined : sinceMs,
     to: to ?? Infinity,
     idleMs: Math.min(idleMs, LONGEST_TIMER_MS),
+    readsRemoved: fields['removed'] === true,
     signal: signalOf(options),
   };
 }

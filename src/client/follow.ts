@@ -1,12 +1,11 @@
 // Reads blocks from any reachable sequencer, each height once and each linked to the one before. When a feed ends or
 // hangs, the client opens another one after the last block, and its first block must link to that block. So a sequencer
 // of another chain is detected at its first block, and none of its blocks reaches the caller.
-import { advice } from '../core/base/steps.js';
 import { findTimeStart, isSince, type TimeStart } from '../core/base/time-search.js';
 import { BlockTrimmed } from '../core/base/trimmed.js';
 import { cursorLost, MOST_AHEAD } from '../core/format/cursor.js';
 import { genesisHash } from '../core/format/block.js';
-import { EXIT, SeqError } from '../core/base/errors.js';
+import { SeqError } from '../core/base/errors.js';
 import { familyOf } from '../core/format/generation.js';
 import type { SequencerError } from '../core/base/http-answer.js';
 import { fetchFromPeer } from '../core/nodes/peer-feed.js';
@@ -18,6 +17,8 @@ import { onAbort } from '../core/submit/on-abort.js';
 import { whyNobody, type Sequencers } from '../core/submit/sequencers.js';
 import type { Range } from './arguments.js';
 import { withClientAdvice } from './errors.js';
+import { aboveHead, notForReading } from './follow-errors.js';
+import { followRemoved } from './follow-removed.js';
 import type { Heads } from './head.js';
 import { Patience, noSequencer } from './retry.js';
 import { remoteTimestamps } from './since.js';
@@ -66,6 +67,8 @@ async function* readFeeds(
   while (!signal.aborted && at.height < range.to) {
     const answers = await sequencers.ask(signal);
     const hopeless = sequencers.hopeless(answers);
+    if (hopeless?.code === 'LANE_REMOVED' && range.readsRemoved)
+      return yield* followRemoved({ sequencers, giveUpMs }, { ...range, after: at }, signal);
     if (hopeless) throw new SeqError({ ...hopeless, changed: 'nothing' });
     const source = sourceOf(answers, at.height, lacking, failed);
     // Only a confirmed head proves that a block does not exist: the sequencers that answer may lag.
@@ -166,28 +169,4 @@ function sourceOf(
   const leads = ({ status }: Up) => Number(status.role === 'leader');
   const rank = ({ url, status }: Up) => (url === failed ? 0 : 2) + (status.height > height ? 1 : 0);
   return able.sort((a, b) => rank(b) - rank(a) || leads(b) - leads(a) || b.status.height - a.status.height)[0];
-}
-
-function aboveHead({ seen, after }: Range, head: Height): SeqError {
-  return new SeqError({
-    code: 'NO_BLOCK',
-    message:
-      `${seen > 0 ? `after refers to block ${seen}` : `from is ${after.height + 1}`}, but the newest ` +
-      `block is at height ${head}`,
-    why:
-      'the start position may belong to another cluster or lane, or a cluster recovery may have ' +
-      'discarded its block',
-    changed: 'nothing',
-    next: [
-      advice('compare the start position with the result of head()'),
-      advice('when resuming from a saved position, set `cluster` and `lane` to the chain that it came from'),
-    ],
-    retryable: seen === 0,
-  });
-}
-
-function notForReading(url: string, { message, why }: SequencerError): SeqError {
-  const said = `${message} (${why})`;
-  const parts = { message: `${url} rejected the token`, why: said, next: [] };
-  return new SeqError({ code: 'TOKEN_SCOPE', exit: EXIT.denied, changed: 'nothing', ...parts });
 }

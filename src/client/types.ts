@@ -118,6 +118,8 @@ export interface FollowOptions extends CallOptions {
   to?: Height;
   /** A sequencer that sends nothing for this long is left for another one, ms. Default 30,000. */
   idleMs?: number;
+  /** If the lane is removed, reads on to its final block and then ends, instead of rejecting with LANE_REMOVED. */
+  removed?: boolean;
 }
 
 export interface FollowItemsOptions extends CallOptions {
@@ -134,6 +136,8 @@ export interface FollowItemsOptions extends CallOptions {
   to?: Height;
   /** As in `FollowOptions`. */
   idleMs?: number;
+  /** As in `FollowOptions`. */
+  removed?: boolean;
 }
 
 /** One item of the chain. */

@@ -1,6 +1,7 @@
 // A process serves the blocks of lanes that it no longer runs, with a real server and real processes.
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
+import { SequencerClient, type FollowItemsOptions } from '../../src/index.js';
 import { fetch } from '../support/openapi.js';
 import { until } from '../support/patience.js';
 import { startRedis } from '../support/redis-server.js';
@@ -54,7 +55,15 @@ test('a lane changes hands, is removed and is purged → its blocks are reachabl
   expect((await read(`${a.lane}/blocks?from=1`, REPLICATION)).shown).toEqual(['LANE_NOT_FOUND']);
   expect((await read(`${a.lane}/items?removed=true`)).shown).toEqual(['LANE_NOT_FOUND']);
 
-  await remove();
+  const client = new SequencerClient({ urls: [a, b].map(({ lane }) => new URL(lane).origin), lane: 'm-1' });
+  onTestFinished(() => client.close());
+  const follow = async (options: FollowItemsOptions) => {
+    const keys = [];
+    for await (const { key } of client.followItems(options)) keys.push(key);
+    return keys;
+  };
+  const [followed] = await Promise.all([follow({ removed: true }), remove()]);
+  expect(followed).toEqual([...items, 'last']);
   const all = await read(`${b.lane}/items?removed=true`);
   expect(all.shown).toEqual([...items, 'last']);
   expect(Number(all.final)).toBeGreaterThanOrEqual(all.lines.at(-1).height);
@@ -64,8 +73,15 @@ test('a lane changes hands, is removed and is purged → its blocks are reachabl
   expect((await read(`${a.lane}/${rest}&removed=true`)).shown).toEqual(['h', 'STATE_NOT_READY']);
   const resumed = { accept: 'text/event-stream', 'last-event-id': all.lines.at(-1).cursor };
   expect((await read(`${b.lane}/items?removed=true`, resumed)).status).toBe(204);
+  expect(await follow({ after: all.lines[6].cursor, removed: true })).toEqual(['h', 'last']);
+  expect(await follow({ after: all.lines.at(-1).cursor, removed: true })).toEqual([]);
+  await expect(follow({ after: { height: 9999, index: 0 }, removed: true })).rejects.toMatchObject({
+    code: 'NO_BLOCK',
+  });
+  await expect(follow({})).rejects.toMatchObject({ code: 'LANE_REMOVED' });
 
   await remove('--purge');
+  await expect(follow({ removed: true })).rejects.toMatchObject({ code: 'LANE_REMOVED' });
   for (const { lane } of [a, b]) {
     expect((await read(`${lane}/items?removed=true`)).status).toBe(404);
     expect((await read(`${lane}/blocks?from=1&to=2`, REPLICATION)).status).toBe(404);

@@ -31,16 +31,19 @@ export interface PeerRange {
   gateway?: Gateway | undefined;
   /** The reader is a sequencer or a backup. The peer keeps feeds free for those. */
   isReplication?: boolean | undefined;
+  /** Also reads a removed lane. `chain` is the expected `CLUSTER/LANE`. */
+  removed?: { chain: string | undefined };
   signal: AbortSignal;
   /** The longest time in which nothing arrives. */
   idleMs?: number;
   /** Called with the peer's error when it refuses or ends the feed, before the error is thrown. */
   onRefusal?(error: SequencerError): void;
-  /** Called when the feed has begun, which may be long before its first block. */
-  onOpen?(): void;
+  /** Called when the feed has begun, which may be long before its first block. Only a removed lane ends. */
+  onOpen?(finalHeight?: Height): void;
 }
 
 export const REPLICATION_HEADER = 'seq-replication';
+export const FINAL_HEIGHT_HEADER = 'seq-final-height';
 
 const MAX_OTHER_BYTES = 64 * 1024;
 const MAX_LINE_BYTES = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
@@ -201,7 +204,9 @@ function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: Res
 
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {
   const { url, token, tls, gateway, signal, idleMs = 10_000 } = range;
-  const path = `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`;
+  let path = `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`;
+  if (range.removed) path += '&removed=true';
+  if (range.removed?.chain) path += `&chain=${encodeURIComponent(range.removed.chain)}`;
   const headers: Record<string, string> = range.isReplication ? { [REPLICATION_HEADER]: '1' } : {};
   const stream = new HttpStream({ url, path, token, tls, gateway, headers, idleMs, signal });
   try {
@@ -211,7 +216,8 @@ async function* feedLines(range: PeerRange, from: Height, to: Height | undefined
     let lines = 0;
     /** Every line of a feed is an object. A page from a proxy or another server is not read line by line. */
     let isFeed = response.status === 200;
-    if (isFeed) range.onOpen?.();
+    const finalHeight = response.headers[FINAL_HEIGHT_HEADER];
+    if (isFeed) range.onOpen?.(finalHeight ? Number(finalHeight) : undefined);
     for (let chunk = await stream.read(); chunk; chunk = await stream.read()) {
       isFeed &&= lines > 0 || size > 0 || chunk[0] === 0x7b;
       let at = 0;
