@@ -119,7 +119,7 @@ export const PUBLIC_FILES = {
     fatal-error follow/bring-up follow/catch-up follow/disk-budget
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
     older-blocks options own-presence require-on-chain sequencer terms/replicated-log`,
-  'core/routing': 'envelope leader-port read-index submission-routing',
+  'core/routing': 'envelope forwarded-answer leader-port read-index relay-routing submission-routing',
   'core/host': `directory host ports start/agreed-settings start/copied-store start/held-chain start/init-guard start/ports
     start/preflight start/start-reporter`,
   'core/change': `

@@ -3,7 +3,7 @@ import type { HostLog } from '../../core/base/log.js';
 import { readStoreAddresses } from '../../core/host/start/copied-store.js';
 import type { StartPorts } from '../../core/host/start/ports.js';
 import { AddressScope } from '../../core/nodes/address-scope.js';
-import { askStatus } from '../../core/nodes/sequencer-client.js';
+import { askStoreStatus } from '../../core/nodes/sequencer-client.js';
 import { addressOf } from '../cluster/address.js';
 import { asRemembered, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import { openCluster, openNode, type Cluster } from './open-cluster.js';
@@ -58,7 +58,7 @@ export async function startPorts(
     readStore: await machine.storeReader(),
     askPeer(url, limitMs, onHang) {
       const { token, outgoing: tls } = files;
-      return askStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);
+      return askStoreStatus(url, { ...(token !== undefined && { token }), tls, onHang }, limitMs);
     },
   };
 }

@@ -2,7 +2,7 @@
 // so one that fails does not hold up the others.
 import { callRoute } from '../nodes/call-route.js';
 import { digestOfSnapshot, heightOfSnapshot } from '../format/snapshot.js';
-import { askStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
+import { askStoreStatus, type SequencerAccess } from '../nodes/sequencer-client.js';
 import type { Height } from '../protocol/types.js';
 
 const ASK_MS = 3000;
@@ -44,7 +44,7 @@ export async function takeSnapshots(order: SnapshotOrder): Promise<SnapshotOutco
 }
 
 async function laneAddressesAt(url: string, { access, wanted, signal }: SnapshotOrder): Promise<string[]> {
-  const answer = await askStatus(url, access, ASK_MS, signal);
+  const answer = await askStoreStatus(url, access, ASK_MS, signal);
   if (answer.answered || answer.code !== 'LANE_NOT_FOUND' || access.lane) return [answer.url];
   const reply = await callRoute('listLanes', { url, ...access, timeoutMs: ASK_MS, signal });
   if (reply.outcome !== 'accepted') return [url];
@@ -53,7 +53,7 @@ async function laneAddressesAt(url: string, { access, wanted, signal }: Snapshot
 }
 
 async function takeAt(url: string, { access, signal }: SnapshotOrder): Promise<SnapshotOutcome> {
-  const asked = await askStatus(url, access, ASK_MS, signal);
+  const asked = await askStoreStatus(url, access, ASK_MS, signal);
   if (!asked.answered) {
     const error = { code: asked.code ?? 'NO_SEQUENCER', why: asked.why };
     return { url, sequencer: null, lane: null, snapshot: null, error };

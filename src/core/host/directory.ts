@@ -96,6 +96,8 @@ export interface LaneDirectory {
   failedLanes?(): string[];
   /** False until the process has read which lanes there are, and while it has none and cannot read the list. */
   isListed(): boolean;
+  /** A fleet's latest reading of the registry. */
+  entries?(): Lanes | undefined;
   /** Whether `seq lane rm` has closed or removed the lane. */
   isClosed(lane: string): boolean;
   /** The address that another process of this fleet has announced. */

@@ -103,6 +103,10 @@ export class FleetLanes implements LaneSource {
     return this.process.draining;
   }
 
+  entries(): Lanes | undefined {
+    return this.listed ?? undefined;
+  }
+
   isListed(): boolean {
     return this.knowsLanes;
   }

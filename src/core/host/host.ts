@@ -317,6 +317,7 @@ export class Host {
       groups: source.groups,
       awaitLane: async (name) => source.awaitLane?.(name),
       awaitFirstLeader: (name) => source.awaitFirstLeader?.(name),
+      entries: () => source.entries?.(),
       isListed: () => source.isListed(),
       isClosed: (name) => source.isClosed(name),
       processUrl: (other) => source.processUrl?.(other),

@@ -13,7 +13,15 @@ import type { RegistryTurns } from './registry-turns.js';
 
 export interface LaneSource extends Pick<
   LaneDirectory,
-  'isListed' | 'isClosed' | 'processUrl' | 'draining' | 'admin' | 'groups' | 'awaitLane' | 'awaitFirstLeader'
+  | 'entries'
+  | 'isListed'
+  | 'isClosed'
+  | 'processUrl'
+  | 'draining'
+  | 'admin'
+  | 'groups'
+  | 'awaitLane'
+  | 'awaitFirstLeader'
 > {
   /** The lane that is known from the start. It is opened before the host listens. */
   readonly only?: string;

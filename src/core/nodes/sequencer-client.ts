@@ -4,6 +4,7 @@ import { TOO_MANY_REQUESTS, type Gateway } from '../base/gateway.js';
 import type { ClientTls, HttpCall } from '../base/http-call.js';
 import type { Agents } from '../base/http-pool.js';
 import { callRoute } from './call-route.js';
+import { REPLICATION_HEADER } from './peer-feed.js';
 import type { RemoteStatus } from './sequencer-routes.js';
 
 export type { RemoteStatus };
@@ -43,7 +44,7 @@ export const LANE_ADDRESS = /\/lanes\/[^/]+\/?$/;
 /** The `url` of the answer is the address to go on with: that of the lane, where `url` is that of its process. */
 export async function askStatus(
   url: string,
-  access: SequencerAccess & Pick<HttpCall, 'onHang' | 'onStep'> & { onLaneAddress?: (url: string) => void },
+  access: SequencerAccess & Pick<HttpCall, 'onHang' | 'onStep' | 'headers'> & { onLaneAddress?: (url: string) => void },
   limitMs: number,
   signal?: AbortSignal,
 ): Promise<StatusAnswer> {
@@ -62,6 +63,10 @@ export async function askStatus(
   }
   return { url, answered: false, why: `it answered ${reply.response.status} ${code}`, code };
 }
+
+/** As `askStatus`, for a caller that needs this process's own copy. A lane that it only relays is LANE_NOT_FOUND. */
+export const askStoreStatus: typeof askStatus = (url, access, timeoutMs, signal) =>
+  askStatus(url, { ...access, headers: { [REPLICATION_HEADER]: '1' } }, timeoutMs, signal);
 
 /** Whether this sequencer remembers an item with the key. Undefined when it does not say. */
 export async function askKey(

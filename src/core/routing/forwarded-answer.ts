@@ -36,10 +36,11 @@ export function readForwarded(answer: Answered, leader: { id: string; url: strin
   // Another sequencer that took the items in is their leader by now.
   if (by !== undefined && by !== leader.id && answer.status === 503)
     return { outcome: 'refused', refusal: otherAddress(leader, String(by)) };
-  const error = [421, 503].includes(answer.status) ? sequencerErrorOf(parseObject(answer.body)) : undefined;
+  const error = [404, 421, 503].includes(answer.status) ? sequencerErrorOf(parseObject(answer.body)) : undefined;
   if (error?.code === 'WRONG_CLUSTER')
     return { outcome: 'refused', refusal: otherAddress(leader, 'a sequencer of a different chain') };
-  const code = NOT_TAKEN.find((one) => one === error?.code);
+  // The leader has restarted, or the lane has left its group.
+  const code = error?.code === 'LANE_NOT_FOUND' ? 'NOT_LEADER' : NOT_TAKEN.find((one) => one === error?.code);
   return error && code
     ? { outcome: 'refused', refusal: unavailable(code, error.message, error.why, 500) }
     : { outcome: 'final' };
@@ -57,6 +58,17 @@ function isWhole(body: Buffer, items: number): boolean {
 
 function isReceiptOrError(line: Record<string, unknown> | undefined): boolean {
   return Number.isSafeInteger(line?.['height']) || sequencerErrorOf(line) !== undefined;
+}
+
+/** For a 401 or 403 from `leader` to the sequencer `self`. */
+export function forwardDenied(status: number, leader: string, self: string): HttpError {
+  const { failure } = unavailable(
+    'FORWARD_DENIED',
+    `the leader ${leader} refused the ${status === 401 ? 'token' : 'certificate'} of ${self}`,
+    'all sequencers of a cluster need the same --http-token-file, and certificates signed by the same --http-client-ca',
+  );
+  const next = [`send the same request to ${leader}`, `give ${self} and ${leader} the same token and CA files`];
+  return new HttpError({ ...failure, next });
 }
 
 function otherAddress({ id, url }: { id: string; url: string }, who: string, said = ''): HttpError {

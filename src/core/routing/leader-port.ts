@@ -3,6 +3,8 @@ import type { HttpAnswer } from '../base/http-answer.js';
 
 /** Marks a request of a sequencer. It ends a loop of two sequencers that each take the other for the leader. */
 export const HOP_HEADER = 'seq-hop';
+/** Marks a request that a process of another group has relayed. Its value is the cluster's id. */
+export const RELAY_HEADER = 'seq-relay';
 /** Every answer of a sequencer carries its id in this header. */
 export const ID_HEADER = 'seq-id';
 

@@ -4,7 +4,7 @@ import { SeqError } from '../../base/errors.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
 import { familyOf, generationOf } from '../../format/generation.js';
 import { callRoute } from '../../nodes/call-route.js';
-import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
+import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 import { HELD_LANE } from '../../format/process-lane.js';
 import { peerArchive } from '../../read/tail-peer.js';
 import { peerSnapshots } from '../snapshot/peer.js';
@@ -33,7 +33,7 @@ export async function peerSource(address: string, access: SequencerAccess, signa
 }
 
 async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal): Promise<SourceChain | string> {
-  const answer = await askStatus(url, access, LIMIT_MS, signal);
+  const answer = await askStoreStatus(url, access, LIMIT_MS, signal);
   if (!answer.answered) return answer.why;
   const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
   if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'the sequencer reports an invalid lane name';

@@ -3,9 +3,10 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import { parseCursor, type Cursor } from '../../format/cursor.js';
 import type { LaneDirectory } from '../../host/directory.js';
-import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
+import { FINAL_HEIGHT_HEADER, REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, malformed, stopping } from '../../routing/envelope.js';
+import { RELAY_HEADER } from '../../routing/leader-port.js';
 import type { CallerMeter } from './callers/caller-meter.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions, type FeedSource } from './feed.js';
 import { findFeedStart, parseSince, skipBefore } from './feed-since.js';
@@ -18,7 +19,7 @@ import type { ReadIndex } from '../../routing/read-index.js';
 import type { Pace } from './pace.js';
 import { heightOf, rangeFacts } from './read-routes.js';
 import { EVENT_STREAM, JSON_TYPE } from './routes.js';
-import { FINAL_HEIGHT_HEADER, findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
+import { findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
   /** Who answers this request. Throws for a lane that does not run here. */
@@ -108,17 +109,28 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
           range.to = Math.max(lane.sequencer.status().height, range.after?.height ?? 0);
         await serve(lane, reply, itemFeed(framing, range.after, range.to), range, options);
       } catch (error) {
-        // An EventSource gives up for good at an error status, and loses its token when it follows a redirect. It
-        // connects again when a feed ends.
-        const failure = failureFrom(error);
-        const isFollowed = failure.location !== undefined && request.headers.authorization === undefined;
-        if (framing !== AS_EVENTS || !failure.retryable || isFollowed) throw error;
-        if (failure.status >= 400) options.callers.countError(request, failure.code);
-        const form = itemFeed(framing, undefined, Infinity);
-        await reply.headers(feedHeaders(form)).send(`${form.opening}${form.failed(failure)}`);
+        await sendItemFeedError(reply, error, options.callers);
       }
     },
   });
+}
+
+/**
+ * Rethrows the error, unless the reader needs it as an event. An EventSource gives up for good at an error status, and
+ * loses its token when it follows a redirect. It connects again when a feed ends.
+ */
+export async function sendItemFeedError(reply: FastifyReply, error: unknown, callers: CallerMeter): Promise<void> {
+  const { request } = reply;
+  const failure = failureFrom(error);
+  const isFollowed = failure.location !== undefined && request.headers.authorization === undefined;
+  if (framingOf(request) !== AS_EVENTS || !failure.retryable || isFollowed || RELAY_HEADER in request.headers)
+    throw error;
+  if (failure.status >= 400) callers.countError(request, failure.code);
+  const form = itemFeed(AS_EVENTS, undefined, Infinity);
+  await reply
+    .code(200)
+    .headers(feedHeaders(form))
+    .send(`${form.opening}${form.failed(failure)}`);
 }
 
 function framingOf({ headers: { accept = '' } }: FastifyRequest): Framing {

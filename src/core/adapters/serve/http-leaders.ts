@@ -1,11 +1,13 @@
-// Implements LeaderPort over HTTP. Requests that are safe to repeat share keep-alive connections. Any other submission
-// has its own connection, so that "not sent" is certain.
+// Implements LeaderPort over HTTP, and carries relayed requests. Those that are safe to repeat share keep-alive
+// connections. Any other submission has its own connection, so that "not sent" is certain.
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limitsByOrigin } from '../../base/growing-limit.js';
 import type { HttpAnswer } from '../../base/http-answer.js';
-import { transferMs } from '../../base/http-call.js';
+import { httpCall, transferMs, type HttpCall } from '../../base/http-call.js';
 import { Agents } from '../../base/http-pool.js';
 import { sendToRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
+import { CLIENT_ROUTES } from '../../nodes/sequencer-routes.js';
 import { HOP_HEADER, type ForwardRequest, type HeadRequest, type LeaderPort } from '../../routing/leader-port.js';
 
 /** Connections on which the reads of all lanes ask one leader for its head. */
@@ -14,39 +16,58 @@ const HEAD_CONNECTIONS = 64;
 const MIN_KEEP_ALIVE_TIMEOUT_MS = 1000;
 const EXPECTATION_FAILED = 417;
 
+type Sending = Omit<ForwardRequest, 'chain' | 'headers' | 'body'> & Pick<HttpCall, 'body'>;
+type Message = Pick<HttpCall, 'method' | 'path' | 'headers' | 'maxReplyBytes'>;
+
 export class HttpLeaders implements LeaderPort {
   private readonly headPool = new Agents({}, HEAD_CONNECTIONS);
   /** The callers' own connections bound it. A limit here would make one lane wait for the blocks of another. */
   private readonly submitPool = new Agents({}, Infinity);
   private readonly keepAliveTimeoutOf = limitsByOrigin(MIN_KEEP_ALIVE_TIMEOUT_MS);
   private readonly connectTimeoutOf;
+  private endOfTurn: Promise<undefined> | undefined;
 
   /** `access` is called for each request, so that a rotated token or certificate is used at once. */
   constructor(
-    private readonly access: () => Pick<SequencerAccess, 'token' | 'tls'>,
+    readonly access: () => Pick<SequencerAccess, 'token' | 'tls'>,
     minConnectMs: number,
   ) {
     this.connectTimeoutOf = limitsByOrigin(minConnectMs);
   }
 
-  async forward(request: ForwardRequest): Promise<HttpAnswer> {
-    const { url, chain, body, headers, timeoutMs, signal, isPooled } = request;
+  forward(request: ForwardRequest): Promise<HttpAnswer> {
+    const { method, path, maxReplyBytes } = CLIENT_ROUTES.submit;
+    const headers = { [HOP_HEADER]: '1', ...request.headers };
+    const query = `?chain=${encodeURIComponent(request.chain)}`;
+    return this.send(request, { method, path: path + query, headers, maxReplyBytes });
+  }
+
+  /** Sends a request once. The outcome `not-sent` is certain. */
+  async send(request: Sending, message: Message): Promise<HttpAnswer> {
+    // The requests of one turn of the event loop leave together, so that an eager leader puts them into one block.
+    await (this.endOfTurn ??= nextTurn().then(() => (this.endOfTurn = undefined)));
+    const { url, body, timeoutMs, signal, isPooled } = request;
+    const { method, path, headers, maxReplyBytes } = message;
+    const { token, tls } = this.access();
     const keepAliveTimeout = this.keepAliveTimeoutOf(url);
     const reusedMs = keepAliveTimeout.ms;
     const connectTimeout = this.connectTimeoutOf(url);
     const connectMs = connectTimeout.ms;
     const beganAt = performance.now();
     let isConnected = false;
-    const answer = await sendToRoute('submit', {
-      ...this.access(),
+    const answer = await httpCall({
+      token,
+      tls,
       url,
-      query: { chain },
+      method,
+      path,
+      maxReplyBytes,
       body,
       // `100 Continue` shows that the connection is alive, long before the block is committed.
-      headers: { ...headers, [HOP_HEADER]: '1', ...(isPooled && { expect: '100-continue' }) },
+      headers: isPooled ? { expect: '100-continue', ...headers } : headers,
       agents: isPooled ? this.submitPool : undefined,
       reusedMs,
-      timeoutMs: timeoutMs + transferMs(body.length),
+      limitMs: timeoutMs + transferMs(body?.length ?? 0),
       connectMs,
       sliding: true,
       signal,
@@ -63,7 +84,9 @@ export class HttpLeaders implements LeaderPort {
     }
     for (const timeout of [connectTimeout, keepAliveTimeout]) timeout.answeredAfter(performance.now() - beganAt);
     // A proxy in front of the leader has refused the Expect header.
-    return isPooled && answer.status === EXPECTATION_FAILED ? this.forward({ ...request, isPooled: false }) : answer;
+    return isPooled && answer.status === EXPECTATION_FAILED
+      ? this.send({ ...request, isPooled: false }, message)
+      : answer;
   }
 
   async head({ url, chain, timeoutMs, previousMs, signal }: HeadRequest): Promise<HttpAnswer> {
@@ -86,6 +109,13 @@ export class HttpLeaders implements LeaderPort {
     if (answer.outcome === 'answered') connectTimeout.answeredAfter(performance.now() - beganAt);
     else if (answer.timedOut) connectTimeout.missed(connectMs);
     return answer;
+  }
+
+  /** Whether the process at this address responds at all. */
+  async isAlive(url: string, timeoutMs: number): Promise<boolean> {
+    const call = { ...this.access(), url, headers: { [HOP_HEADER]: '1' }, agents: this.submitPool };
+    const answer = await sendToRoute('isLive', { ...call, timeoutMs, sliding: true });
+    return answer.outcome === 'answered' && answer.status < 500;
   }
 
   close(): void {

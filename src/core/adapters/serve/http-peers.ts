@@ -2,7 +2,7 @@
 import type { PeerPort } from '../../base/peer-port.js';
 import { TIMES } from '../../base/times.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
-import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
+import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 
 /** `access` is called for each request, so that a rotated token or certificate is used at once. */
 export function httpPeers(access: () => Pick<SequencerAccess, 'token' | 'tls'>): PeerPort {
@@ -10,7 +10,7 @@ export function httpPeers(access: () => Pick<SequencerAccess, 'token' | 'tls'>):
     blocks: (url, from, to, signal) =>
       fetchFromPeer({ url, after: { height: from - 1, hash: null }, to, signal, isReplication: true, ...access() }),
     async lowestHeights(url, signal) {
-      const answer = await askStatus(url, access(), TIMES.peerStatusMs, signal);
+      const answer = await askStoreStatus(url, access(), TIMES.peerStatusMs, signal);
       if (!answer.answered) throw new Error(answer.why);
       const { firstHeight = 1, keysFrom = 1 } = answer.status;
       return { firstHeight, keysFrom };

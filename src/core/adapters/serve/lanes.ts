@@ -8,7 +8,9 @@ import type { SequencerApi } from '../../base/ports.js';
 import { stepLine } from '../../base/step-lines.js';
 import { seq } from '../../base/steps.js';
 import { HELD_LANE } from '../../format/process-lane.js';
-import { HttpError } from '../../routing/envelope.js';
+import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
+import { HttpError, malformed, unavailable } from '../../routing/envelope.js';
+import { RELAY_HEADER } from '../../routing/leader-port.js';
 import { refuseMoved } from './moved.js';
 
 const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;
@@ -46,18 +48,30 @@ export function laneOf(directory: LaneDirectory) {
         retryable: false,
       });
     // A fleet only holds the default lane: it can be read, and takes no items.
-    const api = name === DEFAULT_LANE && request.method === 'POST' && !directory.only ? undefined : directory.get(name);
+    const isHeld = name === DEFAULT_LANE && request.method === 'POST' && !directory.only;
+    // A relay tries its next target, instead of waiting for a copy that is arriving or leaving.
+    const isInTransit = RELAY_HEADER in request.headers && directory.groups?.servesLocally(name) === false;
+    const api = isHeld || isInTransit ? undefined : directory.get(name);
     if (api !== undefined && name !== DEFAULT_LANE && directory.draining?.aborted) refuseMoved(request, api);
     if (api !== undefined) return api;
+    // A catch-up must not wait for this store.
+    if (!(REPLICATION_HEADER in request.headers) && directory.failedLanes?.().includes(name)) throw laneFailed(name);
     throw new HttpError({
       status: 404,
       code: 'LANE_NOT_FOUND',
       message: `lane ${lane} does not run here`,
-      why: 'the lane is not assigned to this process by --lanes, or has not been started yet',
+      why: 'the lane is not assigned to this process by --lanes and --group, or has not been started yet',
       next: ['GET /v1/lanes lists the running lanes', stepLine(seq('status', { lane })).text],
       retryable: true,
     });
   };
+}
+
+function laneFailed(lane: string): HttpError {
+  const why = 'the process keeps trying to start the lane, and its log has the cause, such as a damaged store';
+  const { failure } = unavailable('STATE_NOT_READY', `lane ${lane} has failed in this process`, why);
+  const next = ['send the request to another process', stepLine(seq('status', { lane })).text];
+  return new HttpError({ ...failure, next });
 }
 
 /** A fleet announces no address for the default lane, because it takes no items there. It still answers reads. */
@@ -90,8 +104,20 @@ export function lanesRoute(app: FastifyInstance, directory: LaneDirectory, reada
       }),
       // A part of them would pass for all that the store has.
       stored: fits === undefined ? storedRows(directory) : undefined,
+      cluster: (request.query as { scope?: unknown }).scope === 'cluster' ? clusterRows(directory, fits) : undefined,
     };
   });
+}
+
+function clusterRows(directory: LaneDirectory, fits: ReturnType<ReadableLanes>): object[] {
+  if (directory.only) throw malformed('this process runs one lane', 'only a process with --lanes lists all lanes');
+  const entries = directory.isListed() ? directory.entries?.() : undefined;
+  if (entries === undefined)
+    throw unavailable('STATE_NOT_READY', 'the list of lanes is unknown', 'this process has not read the lane registry');
+  return [...entries.values()]
+    .filter(({ name, state }) => state === 'open' && (fits?.(name) ?? true))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ name, group = null, movingFrom }) => ({ lane: name, group, movingFrom }));
 }
 
 export function storedRows(directory: LaneDirectory): object[] | undefined {

@@ -15,7 +15,10 @@ function hasMoved({ id, role, leader }: SequencerStatus): boolean {
 }
 
 /** For a lane that has moved. `path`: below `/v1` of the lane. */
-export function movedFailure({ id, lane, leader: seen }: SequencerStatus, path: string): HttpFailure {
+export function movedFailure(
+  { id, lane, leader: seen }: Pick<SequencerStatus, 'id' | 'lane' | 'leader'>,
+  path: string,
+): HttpFailure {
   const leader = seen!;
   const location = `${leader.url.replace(/\/+$/, '')}/v1${path}`;
   return {
@@ -30,9 +33,14 @@ export function movedFailure({ id, lane, leader: seen }: SequencerStatus, path: 
   };
 }
 
+/** The request's path below `/v1` of its lane, if a draining process redirects it. */
+export function redirectedPath({ url }: FastifyRequest): string | undefined {
+  return SENT_ON.exec(url)?.[1];
+}
+
 /** Throws for a lane that has moved. A sequencer that forwards finds the leader by itself. */
 export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
-  const path = SENT_ON.exec(request.url)?.[1];
+  const path = redirectedPath(request);
   if (path === undefined || request.headers[HOP_HEADER] !== undefined) return;
   const status = api.status();
   if (hasMoved(status)) throw new HttpError(movedFailure(status, path));

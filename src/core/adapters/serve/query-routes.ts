@@ -8,7 +8,7 @@ import { parseCursor } from '../../format/cursor.js';
 import { syntaxFaultOf } from '../../format/json-syntax.js';
 import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
-import type { BodyReader } from './body.js';
+import type { BodyLane, BodyReader } from './body.js';
 import { HttpError, malformed, type HttpFailure } from '../../routing/envelope.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { ReadIndex } from '../../routing/read-index.js';
@@ -35,7 +35,7 @@ interface LaneReads {
   index: ReadIndex;
 }
 
-const BODY_LIMITS = { maxBodyBytes: 1024 * 1024, maxHeldBytes: 16 * 1024 * 1024 };
+export const QUERY_BODY_LIMITS: BodyLane['limits'] = { maxBodyBytes: 1024 * 1024, maxHeldBytes: 16 * 1024 * 1024 };
 /** Common JSON parsers throw beyond these, and a child's own error handling begins only after its parser. */
 const MOST_DEPTH = 60;
 const MOST_DIGITS = 1000;
@@ -111,7 +111,7 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
 
   app.post(`${prefix}/query`, (request, reply) =>
     counted(request, ({ machine }, lane) =>
-      bodies.hold(request.raw, { lane: lane.lane, limits: BODY_LIMITS }, async (body) => {
+      bodies.hold(request.raw, { lane: lane.lane, limits: QUERY_BODY_LIMITS }, async (body) => {
         // A slow body may have outlived its token.
         options.authorize(request);
         const json = queryOf(body);

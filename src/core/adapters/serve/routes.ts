@@ -318,7 +318,9 @@ export const ROUTES: readonly Route[] = [
     needs: 'read',
     kind: 'costly',
     summary: 'List the named lanes that this process runs',
+    parameters: { '?scope': { type: 'string', enum: ['cluster'], description: 'Also list the lanes of all groups.' } },
     answers: ok('The lanes that the token may read.', 'Lanes'),
+    errors: [400, 503],
   },
   {
     id: 'addLane',

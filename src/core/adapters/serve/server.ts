@@ -45,6 +45,7 @@ import type { MetricsOptions, ProcessMetrics } from './metrics/process-metrics.j
 import { queryRoutes } from './query-routes.js';
 import { readRoutes } from './read-routes.js';
 import { RecentSubmissions } from './recent-submissions.js';
+import { relayOtherGroups } from './relay/dispatch.js';
 import { healthRoutes } from './health-routes.js';
 import type { HttpToken } from './tokens.js';
 import { Shares } from './shares.js';
@@ -221,6 +222,20 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   });
   // Every feed listens to these.
   setMaxListeners(0, closing.signal);
+  relayOtherGroups(app, {
+    directory,
+    leaders,
+    authorize,
+    callers,
+    limitsFor,
+    bounds,
+    bodyPace,
+    queryBodies,
+    submissions,
+    reads,
+    feeds,
+    closing: closing.signal,
+  });
   for (const one of [
     { prefix: '/v1', apiOf: () => directory.only ?? laneNeeded() },
     { prefix: LANE_PREFIX, apiOf: laneOf(directory) },

@@ -8,10 +8,9 @@ import type { LaneDirectory, StoredLane } from '../../host/directory.js';
 import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { failureFrom, HttpError, malformed, unavailable } from '../../routing/envelope.js';
+import { RELAY_HEADER } from '../../routing/leader-port.js';
 import type { FeedSource } from './feed.js';
 import { laneInPath } from './lanes.js';
-
-export const FINAL_HEIGHT_HEADER = 'seq-final-height';
 
 /**
  * Undefined if the request is for a running lane, or gets the usual 404. The copy of a lane that still exists may be
@@ -32,7 +31,13 @@ export async function findStoredLane(
     if (!(error instanceof SeqError)) throw error;
     throw unavailable(error.code, error.message, error.why);
   });
+  // A relay asks the next process instead.
+  if (stored && RELAY_HEADER in request.headers && lacksFinalBlock(stored)) throw incomplete(stored);
   return isCatchUp || hasEnded(stored?.entry) ? stored : undefined;
+}
+
+export function lacksFinalBlock({ entry, height }: StoredLane): boolean {
+  return height < (entry?.finalBlock?.height ?? 0);
 }
 
 export function storedSource(stored: StoredLane): FeedSource {

@@ -5,6 +5,7 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { decodeBlockData, keyProblem } from '../../format/items.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { malformed } from '../../routing/envelope.js';
+import { RELAY_HEADER } from '../../routing/leader-port.js';
 import { heightOf } from './read-routes.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import type { ReadableLanes } from './lanes.js';
@@ -21,12 +22,13 @@ export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent, readab
   app.get<{ Querystring: Record<string, string> }>(`${prefix}/trace`, async (request): Promise<TraceAnswer> => {
     const api = apiOf(request as FastifyRequest);
     const { id, lane, role } = api.status();
+    const mayBeTenant = readable(request as FastifyRequest) !== undefined || RELAY_HEADER in request.headers;
     return {
       id,
       lane,
       role,
       nowMs: Date.now(),
-      rememberedSinceMs: readable(request as FastifyRequest) ? recent.sinceMsOf(lane) : recent.sinceMs,
+      rememberedSinceMs: mayBeTenant ? recent.sinceMsOf(lane) : recent.sinceMs,
       ...trace(api, wantedOf(request.query), recent),
     };
   });

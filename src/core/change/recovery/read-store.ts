@@ -10,7 +10,7 @@ import { BlockTrimmed } from '../../base/trimmed.js';
 import { blockHash } from '../../format/block.js';
 import { parseProvenance } from '../../format/roster-text.js';
 import { fetchFromPeer } from '../../nodes/peer-feed.js';
-import { askStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
+import { askStoreStatus, type SequencerAccess } from '../../nodes/sequencer-client.js';
 import type { Provenance } from '../../protocol/provenance.js';
 import type { Hash } from '../../protocol/types.js';
 import { linkOf, topOf, type Link, type Retention, type StoreEvidence } from './evidence.js';
@@ -86,7 +86,7 @@ export async function storeEvidence(
   options: StoreReading,
 ): Promise<StoreEvidence | null> {
   const { http: access = {}, signal, lane = DEFAULT_LANE } = options;
-  const answer = await askStatus(url, access, HTTP_MS, signal);
+  const answer = await askStoreStatus(url, access, HTTP_MS, signal);
   // A process of many lanes answers for each of them under a path of its own.
   if (!answer.answered && answer.code === 'LANE_NOT_FOUND' && !url.endsWith(`/lanes/${lane}`))
     return lane === DEFAULT_LANE
@@ -138,7 +138,7 @@ async function fetchIntactBlocks(
     const onRefusal = ({ code }: SequencerError): void => void (isDamaged = code === 'STORE_DAMAGED');
     const after = { height: next - 1, hash: null };
     try {
-      for await (const block of fetchFromPeer({ url, after, to, signal, onRefusal, ...http }))
+      for await (const block of fetchFromPeer({ url, after, to, signal, onRefusal, isReplication: true, ...http }))
         blocks.set(next++, block);
     } catch (error) {
       if (!isDamaged) throw error;

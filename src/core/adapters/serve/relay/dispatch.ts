@@ -1,0 +1,92 @@
+// Decides whether a process with `--group` serves a request itself or relays it (docs/HTTP.md, "Groups"). It wraps the
+// handlers, so the access checks come first. A request from another sequencer is never relayed, which bounds the hops.
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { isErrorCode } from '../../../base/error-codes.js';
+import { parseObject, sequencerErrorOf } from '../../../base/http-answer.js';
+import { clusterIdOf } from '../../../format/generation.js';
+import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
+import { REPLICATION_HEADER } from '../../../nodes/peer-feed.js';
+import { unavailable } from '../../../routing/envelope.js';
+import { HOP_HEADER, RELAY_HEADER } from '../../../routing/leader-port.js';
+import { sendItemFeedError } from '../feed-routes.js';
+import { laneInPath } from '../lanes.js';
+import { LANE_PREFIX, routeAt } from '../routes.js';
+import { findStoredLane, lacksFinalBlock } from '../stored-feed.js';
+import { Relay, type RelayCall, type RelayOptions } from './relay.js';
+
+/** Call it before the routes are added. */
+export function relayOtherGroups(app: FastifyInstance, options: RelayOptions): void {
+  const { directory } = options;
+  const { groups } = directory;
+  if (directory.only === undefined) rejectOtherClusters(app, directory);
+  if (groups === undefined) return;
+  const relay = new Relay(groups, options);
+  app.addHook('onClose', () => relay.close());
+
+  /** An incomplete copy, such as the one that a move left behind, is served only if no process has a better one. */
+  async function serveRemoved(call: RelayCall, serveLocally: () => unknown): Promise<unknown> {
+    const stored = await findStoredLane(call.request, directory);
+    if (stored === undefined) {
+      const isAlone = groups!.processes().filter((one) => one.runs(call.lane)).length < 2;
+      return isAlone ? serveLocally() : relay.serve(call);
+    }
+    if (!lacksFinalBlock(stored)) return serveLocally();
+    return relay.serve(call).then((body) => (call.reply.statusCode < 400 ? body : serveLocally()), serveLocally);
+  }
+
+  app.addHook('onRoute', (added) => {
+    const route = routeAt([added.method].flat()[0]!, added.url);
+    // Snapshots describe this store.
+    if (!route?.ofLane || !added.url.startsWith(LANE_PREFIX) || route.path.startsWith('/snapshots')) return;
+    const { handler } = added;
+    added.handler = (request, reply) => {
+      const serveLocally = (): unknown => handler.call(app, request, reply);
+      const lane = laneInPath(request);
+      if (!lane || isForThisStore(request) || !groups.matches(lane)) return serveLocally();
+      const isRemoved = directory.isClosed(lane);
+      const wantsRemoved = route.kind === 'feed' && (request.query as { removed?: unknown }).removed === 'true';
+      if (isRemoved ? !wantsRemoved : !runsElsewhere(lane, directory, groups)) return serveLocally();
+      if (route.id === 'submitAfter')
+        throw unavailable('NOT_LEADER', 'this process only relays the lane', 'only the leader can order two batches');
+      const call = { request, reply, route, lane, isRemoved };
+      const served = isRemoved ? serveRemoved(call, serveLocally) : relay.serve(call);
+      return route.id === 'followItems' ? withItemFeedErrors(served, reply, options) : served;
+    };
+  });
+}
+
+/** A process of another cluster may have taken the address of a target. */
+function rejectOtherClusters(app: FastifyInstance, directory: LaneDirectory): void {
+  const { id, cluster } = directory.status();
+  app.addHook('onRequest', ({ headers: { [RELAY_HEADER]: expected } }, _reply, done) => {
+    if (expected === undefined || expected === clusterIdOf(cluster)) return done();
+    const why = 'a process of the lane advertises an address that leads here; correct its --advertise';
+    done(unavailable('LEADER_ADDRESS', `the request was relayed to ${id}, which belongs to another cluster`, why));
+  });
+}
+
+function isForThisStore({ headers }: FastifyRequest): boolean {
+  return RELAY_HEADER in headers || HOP_HEADER in headers || REPLICATION_HEADER in headers;
+}
+
+/** Also true for a lane of this group that has failed here. */
+function runsElsewhere(lane: string, directory: LaneDirectory, groups: GroupDirectory): boolean {
+  if (!groups.servesLocally(lane)) return groups.entries().has(lane);
+  return directory.get(lane) === undefined && groups.runners(lane).length > 0;
+}
+
+/** The target reports an error to a relay as a status, but the reader may need it as an event. */
+async function withItemFeedErrors(
+  served: Promise<unknown>,
+  reply: FastifyReply,
+  { callers }: RelayOptions,
+): Promise<unknown> {
+  try {
+    const body = await served;
+    const error = reply.statusCode === 503 && Buffer.isBuffer(body) ? sequencerErrorOf(parseObject(body)) : undefined;
+    if (error === undefined || !isErrorCode(error.code)) return body;
+    throw unavailable(error.code, error.message, error.why, 1000 * Number(reply.getHeader('retry-after') ?? 1));
+  } catch (error) {
+    return sendItemFeedError(reply, error, callers);
+  }
+}

@@ -1,0 +1,231 @@
+// Serves one request through a process that runs its lane. Relayed requests count against the same limits on waiting
+// submissions, reads and feeds as local ones.
+import { setMaxListeners } from 'node:events';
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { MAX_BLOCK_BYTES } from '../../../base/config.js';
+import { HttpStream } from '../../../base/http-stream.js';
+import { clusterIdOf } from '../../../format/generation.js';
+import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
+import { CLIENT_ROUTES, type RouteName } from '../../../nodes/sequencer-routes.js';
+import { systemClock } from '../../../nodes/system-clock.js';
+import { HttpError, stopping, unavailable } from '../../../routing/envelope.js';
+import { relayRequest, type RelayRequest, type RelayTarget } from '../../../routing/relay-routing.js';
+import { BodyReader } from '../body.js';
+import type { CallerMeter } from '../callers/caller-meter.js';
+import type { FeedSlots } from '../feed-slots.js';
+import type { HttpLeaders } from '../http-leaders.js';
+import type { HttpLimits } from '../limits.js';
+import { movedFailure, redirectedPath } from '../moved.js';
+import type { Pace } from '../pace.js';
+import { QUERY_BODY_LIMITS } from '../query-routes.js';
+import type { Route } from '../routes.js';
+import type { Shares } from '../shares.js';
+import { describeSubmission } from '../submission-request.js';
+import { Liveness } from './liveness.js';
+import { copyHead, leaderOf, toOutgoing, toRelayStatus } from './message.js';
+import { copyStream, openStream } from './stream.js';
+import { RelayTargets } from './targets.js';
+
+interface Quota {
+  shares: Shares;
+  mostOfLane: number;
+}
+
+export interface RelayOptions {
+  directory: LaneDirectory;
+  leaders: HttpLeaders;
+  callers: CallerMeter;
+  authorize(request: FastifyRequest): void;
+  limitsFor(maxBlockBytes: number): HttpLimits;
+  bounds: { submitMs: number; holdMs: number; stallMs: number; heartbeatMs: number };
+  bodyPace: Pace;
+  queryBodies: BodyReader;
+  submissions: Quota & { answeredAt: number };
+  reads: Quota;
+  feeds: FeedSlots;
+  closing: AbortSignal;
+}
+
+export interface RelayCall {
+  request: FastifyRequest;
+  reply: FastifyReply;
+  route: Route;
+  lane: string;
+  isRemoved: boolean;
+}
+
+/** The target may use all of `submitMs`, and then wait for the results. */
+const TIMEOUT_FACTOR = 1.5;
+/** A feed of blocks has no heartbeat, so only the probes of `Liveness` end the wait. This is the longest timer. */
+const NO_IDLE_TIMEOUT_MS = 2 ** 31 - 1;
+
+export class Relay {
+  readonly #liveness: Liveness;
+  readonly #targets: RelayTargets;
+  /** Apart from the local lanes' memory, because only the target knows the lane's block size. */
+  readonly #bodies: BodyReader;
+  readonly #limits: HttpLimits;
+  readonly #id: string;
+  readonly #clusterId: string;
+
+  constructor(
+    groups: GroupDirectory,
+    private readonly options: RelayOptions,
+  ) {
+    const { id, cluster } = options.directory.status();
+    this.#id = id;
+    this.#clusterId = clusterIdOf(cluster);
+    this.#liveness = new Liveness((url, timeoutMs) => options.leaders.isAlive(url, timeoutMs));
+    this.#targets = new RelayTargets(id, groups, this.#liveness);
+    this.#bodies = new BodyReader(options.bodyPace);
+    this.#limits = options.limitsFor(MAX_BLOCK_BYTES);
+  }
+
+  /** Resolves with the body to send, or with undefined after a stream. */
+  async serve(call: RelayCall): Promise<unknown> {
+    const { directory, submissions, reads, queryBodies, bodyPace } = this.options;
+    const { request, route, lane } = call;
+    const moved = directory.draining?.aborted ? this.#movedError(call) : undefined;
+    if (moved) throw moved;
+    if (route.kind === 'feed') return this.#serveFeed(call);
+    if (route.id === 'getBlock') return withinQuota(reads, lane, () => this.#stream(call));
+    // Clients probe the status while their other requests wait, so a flood of those must not refuse it.
+    if (route.id === 'getStatus') return withinQuota(reads, `${lane}/status`, () => this.#exchange(call));
+    if (route.method === 'GET') return withinQuota(reads, lane, () => this.#exchange(call));
+    if (route.id === 'query')
+      return withinQuota(reads, lane, () =>
+        queryBodies.hold(request.raw, { lane, limits: QUERY_BODY_LIMITS }, (body) => this.#exchange(call, body)),
+      );
+    return this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
+      const submission = await describeSubmission(request, body, this.#limits, bodyPace);
+      this.options.callers.countItems(request, lane, submission.items);
+      const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
+      submissions.answeredAt = performance.now();
+      return answer;
+    });
+  }
+
+  close(): void {
+    this.#liveness.close();
+  }
+
+  async #exchange(call: RelayCall, body?: Buffer, submission?: RelayRequest['submission']): Promise<unknown> {
+    const { directory, leaders, bounds } = this.options;
+    const { request, reply, route, lane } = call;
+    // A slow body may have outlived its token.
+    if (body) this.options.authorize(request);
+    const { path, headers } = toOutgoing(request, route, lane, this.#clusterId);
+    const { method, maxReplyBytes } = CLIENT_ROUTES[route.id as RouteName];
+    const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
+    const relayed = await this.#route(call, submission, async (target, isPooled) => {
+      const attempt = new AbortController();
+      const onClose = (): void => attempt.abort('the client disconnected');
+      let isRepeatable = true;
+      const onConnected = (): void => void (isRepeatable = submission?.isKeyed ?? true);
+      const unwatch = this.#targets.watch(target, attempt, () => (isRepeatable ? this.#targetsOf(call) : []));
+      reply.raw.once('close', onClose);
+      const sending = { url: target.url, body, timeoutMs, isPooled, signal: attempt.signal, onConnected };
+      const answer = await leaders.send(sending, { method, path, headers, maxReplyBytes });
+      reply.raw.off('close', onClose);
+      unwatch(answer.outcome === 'answered');
+      return answer;
+    });
+    copyHead(reply, route, relayed);
+    if (relayed.answer.status !== 200) return relayed.answer.body;
+    if (submission || route.id === 'getHead') this.#targets.recordLeader(lane, leaderOf(relayed));
+    return route.id === 'getStatus' ? toRelayStatus(relayed, directory.status()) : relayed.answer.body;
+  }
+
+  async #serveFeed(call: RelayCall): Promise<unknown> {
+    const { feeds } = this.options;
+    // A relayed feed needs two sockets.
+    const freeSlot = feeds.take('consumer', call.lane, { ...this.#limits, maxFeeds: this.#limits.maxFeeds >> 1 || 1 });
+    feeds.open += 1;
+    return this.#stream(call).finally(() => {
+      feeds.open -= 1;
+      freeSlot();
+    });
+  }
+
+  async #stream(call: RelayCall): Promise<unknown> {
+    const { directory, leaders, bounds, closing } = this.options;
+    const { request, reply, route, lane } = call;
+    if (closing.aborted) throw stopping();
+    const outgoing = { ...toOutgoing(request, route, lane, this.#clusterId), idleMs: NO_IDLE_TIMEOUT_MS };
+    const draining = route.kind === 'feed' ? directory.draining : undefined;
+    let attempt = new AbortController();
+    let stream: HttpStream | undefined;
+    const stop = (): void => attempt.abort(stopping());
+    const drain = (): void => {
+      const { failure } = this.#movedError(call) ?? stopping();
+      attempt.abort(new HttpError({ ...failure, next: ['continue after the last line at another process'] }));
+    };
+    reply.raw.once('close', stop);
+    closing.addEventListener('abort', stop);
+    if (draining) setMaxListeners(0, draining);
+    draining?.addEventListener('abort', drain);
+    try {
+      const relayed = await this.#route(call, undefined, (target) => {
+        attempt.abort();
+        attempt = new AbortController();
+        const { signal } = attempt;
+        const unwatch = this.#targets.watch(target, attempt, () => (reply.sent ? [] : this.#targetsOf(call)));
+        signal.addEventListener('abort', () => unwatch(false));
+        return openStream((stream = new HttpStream({ ...outgoing, ...leaders.access(), url: target.url, signal })));
+      });
+      copyHead(reply, route, relayed);
+      if (relayed.answer.status !== 200 || request.method === 'HEAD') return relayed.answer.body;
+      const authorize = (): void => this.options.authorize(request);
+      return await copyStream(stream!, reply, { ...bounds, call: attempt, authorize });
+    } finally {
+      attempt.abort();
+      closing.removeEventListener('abort', stop);
+      draining?.removeEventListener('abort', drain);
+    }
+  }
+
+  #route(
+    call: RelayCall,
+    submission: RelayRequest['submission'],
+    send: RelayRequest['send'],
+  ): ReturnType<typeof relayRequest> {
+    const { bounds, closing } = this.options;
+    const { request, route, lane, isRemoved } = call;
+    const endAt = performance.now() + bounds.submitMs;
+    // A client waits only briefly for a status.
+    const holdMs = isRemoved || route.id === 'getStatus' ? 0 : bounds.holdMs;
+    const targets = (): RelayTarget[] => this.#targetsOf(call);
+    const isAbandoned = (): boolean => request.raw.socket.destroyed || closing.aborted || performance.now() >= endAt;
+    const selfId = this.#id;
+    return relayRequest({ selfId, lane, submission, isRemoved, holdMs, targets, send, isAbandoned }, systemClock);
+  }
+
+  #targetsOf({ lane, isRemoved }: RelayCall): RelayTarget[] {
+    return isRemoved ? this.#targets.ofRemovedLane(lane) : this.#targets.ofOpenLane(lane);
+  }
+
+  /** A caller that has only this address needs another one before the drained process exits. */
+  #movedError(call: RelayCall): HttpError | undefined {
+    const { request, lane } = call;
+    const path = redirectedPath(request);
+    const target = this.#targetsOf(call).find(({ id }) => id !== this.#id);
+    if (path === undefined || target === undefined) return undefined;
+    const leader = { id: target.id, epoch: 0, url: `${target.url.replace(/\/+$/, '')}/lanes/${lane}` };
+    return new HttpError(movedFailure({ id: this.#id, lane, leader }, path));
+  }
+}
+
+async function withinQuota<T>({ shares, mostOfLane }: Quota, lane: string, run: () => Promise<T>): Promise<T> {
+  if (!shares.hasRoom(lane, 1, mostOfLane))
+    throw unavailable(
+      'BUSY',
+      'too many relayed requests are waiting',
+      'pending requests use all HTTP connections that this process allows for the lane',
+    );
+  shares.add(lane, 1);
+  try {
+    return await run();
+  } finally {
+    shares.add(lane, -1);
+  }
+}
