@@ -55,8 +55,9 @@ export default class Chaos extends SeqCommand {
       description: 'the faults to inject (default: all); "none" runs only clients and readers',
     }),
     nodes: positiveFlag({ description: 'number of Redis servers (default: 3)' }),
-    sequencers: positiveFlag({ description: 'number of sequencers (default: 3)' }),
+    sequencers: positiveFlag({ description: 'number of sequencers (default: 3, or 2 per group)' }),
     lanes: positiveFlag({ description: 'number of lanes that every sequencer runs; each lane is checked' }),
+    groups: positiveFlag({ dependsOn: ['lanes'], description: 'number of groups between which the lanes are moved' }),
     ttl: durationFlag({ description: 'duration of the leader lease (default: 500ms, or 3s with --lanes)' }),
     tls: Flags.boolean({ description: 'sequencers reach the nodes over TLS (needs openssl)' }),
     producer: Flags.option({
@@ -90,7 +91,12 @@ export default class Chaos extends SeqCommand {
         [seq('chaos', { lanes: flags.lanes })],
       );
     const autoRecover = flags['auto-recover'] === true;
-    const faults = flags.faults === undefined ? defaultFaults(autoRecover) : faultsOf(flags.faults);
+    const { groups = 0, sequencers = 2 * groups || 3 } = flags;
+    const faults = flags.faults === undefined ? defaultFaults({ autoRecover, groups }) : faultsOf(flags.faults);
+    if (sequencers < 2 * groups || (groups === 0 && faults.includes('move-lanes')))
+      throw usageError('moving lanes needs --groups, and at least two sequencers for each group', [
+        seq('chaos', { lanes: flags.lanes ?? 10, groups: groups || 2 }),
+      ]);
     if (!autoRecover && faults.includes('power-cut'))
       throw usageError('the fault power-cut needs --auto-recover; without it the cluster would wait for an operator', [
         seq('chaos', { 'auto-recover': true, faults: faults.join(',') }),
@@ -108,7 +114,8 @@ export default class Chaos extends SeqCommand {
         ttlMs,
         durationMs: flags.duration ?? 60_000,
         nodes: flags.nodes ?? 3,
-        sequencers: flags.sequencers ?? 3,
+        sequencers,
+        groups,
         nodeTimeoutMs: flags['node-timeout'] ?? Math.floor(ttlMs * 0.4),
         tls: flags.tls === true,
         producer: flags.producer ?? 'batch',

@@ -18,6 +18,8 @@ export interface LabSettings {
   eager: boolean;
   /** Every sequencer runs this many lanes, tile-0001 and so on. Absent: the sequencers run the default lane. */
   lanes?: number;
+  /** With `lanes`, the sequencers are divided in their order into this many groups. */
+  groups?: number;
 }
 
 export const DEFAULT_SETTINGS: LabSettings = {
@@ -63,6 +65,10 @@ export function sequencerNames(count: number): string[] {
 
 export function laneNames(count: number): string[] {
   return Array.from({ length: count }, (_, index) => `tile-${String(index + 1).padStart(4, '0')}`);
+}
+
+export function groupNames(count: number): string[] {
+  return Array.from({ length: count }, (_, index) => `group-${index + 1}`);
 }
 
 /** Throws SeqError (78) for settings that cannot work. */
@@ -142,6 +148,10 @@ export function sequencerSpec(plan: SequencerPlan): ProcessSpec {
     args.push('--peer', urlOf(peer));
   if (settings.eager) args.push('--eager');
   if (settings.lanes !== undefined) args.push('--lanes', LAB_LANES);
+  if (settings.groups !== undefined) {
+    const index = sequencerNames(settings.sequencers).indexOf(place.name);
+    args.push('--group', groupNames(settings.groups)[Math.floor((index * settings.groups) / settings.sequencers)]!);
+  }
   args.push(...(plan.extraArgs ?? []));
   return {
     name: place.name,

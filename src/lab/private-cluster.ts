@@ -93,6 +93,7 @@ export class PrivateCluster {
     const { nodes, sequencers, persist, ttlMs, blockTimeMs, eager } = { ...DEFAULT_SETTINGS, ...options };
     this.settings = { nodes, sequencers, persist, ttlMs, blockTimeMs, eager };
     if (options.lanes !== undefined) this.settings.lanes = options.lanes;
+    if (options.groups !== undefined) this.settings.groups = options.groups;
     checkSettings(this.settings);
     this.keepDirectory = options.directory !== undefined;
     this.directory = options.directory ?? mkdtempSync(join(tmpdir(), 'seq-cluster-'));
@@ -376,10 +377,11 @@ export class PrivateCluster {
   }
 
   /** Runs a command of this program against these nodes. Returns the `data` of its envelope. */
-  ask(args: readonly string[], limitMs = 20_000): Promise<unknown> {
+  ask(args: readonly string[], limitMs = 20_000, signal?: AbortSignal): Promise<unknown> {
     return askSelf([...args, ...this.nodes.flatMap(({ name }) => ['--node', `${name}=${this.wayTo(name)}`])], {
       env: this.environment(),
       limitMs,
+      signal,
     });
   }
 

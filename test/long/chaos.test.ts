@@ -1,5 +1,5 @@
 // Chaos for minutes, with a seed of this commit: plain; five nodes with TLS and children; a fleet of 100 lanes;
-// state machines with results and reads.
+// groups with moves and power cuts; state machines with results and reads.
 import { expect, test } from 'vitest';
 import { runChaosCommand, seedOfCommit } from '../support/chaos.js';
 
@@ -7,6 +7,7 @@ test.each([
   ['10m', '3', []],
   ['2m', '5', ['--tls', '--producer', 'exec', '--ttl', '1s']],
   ['5m', '3', ['--lanes', '100']],
+  ['5m', '3', ['--lanes', '10', '--groups', '2', '--apply', '--auto-recover']],
   ['3m', '3', ['--apply', '--ttl', '1s']],
 ])(
   'chaos: %s of every fault, %s nodes %j → no anomaly',

@@ -8,6 +8,7 @@ const MOST_SHOWN = 20;
 
 export function chaosResult(report: ChaosReport, kept: string | null): Result {
   const { anomalies, counts, faults, healing } = report;
+  const placement = report.groups > 0 ? `in ${report.groups} groups` : `${counts.moves} moves by placement`;
   const injected = faults.reduce((sum, fault) => sum + fault.injected, 0);
   const verdict =
     anomalies.length === 0
@@ -35,7 +36,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     ],
     ['blocks', counts.blocks],
     ['terms', counts.terms],
-    ...(report.lanes === 0 ? [] : [['lanes', `${report.lanes}, ${counts.moves} moves by placement`] as [string, Cell]]),
+    ...(report.lanes === 0 ? [] : [['lanes', `${report.lanes}, ${placement}`] as [string, Cell]]),
     ['re-admissions', counts.readmissions],
     [
       'items',
@@ -117,11 +118,12 @@ function again(report: ChaosReport): NextStep {
     ttl: `${report.ttlMs}ms`,
     'node-timeout': `${report.nodeTimeoutMs}ms`,
     lanes: report.lanes > 0 && report.lanes,
+    groups: report.groups > 0 && report.groups,
     tls: report.tls,
     producer: report.exec && 'exec',
     apply: report.apply,
     'auto-recover': report.autoRecover,
-    faults: faults !== defaultFaults(report.autoRecover).join(',') && (faults || 'none'),
+    faults: faults !== defaultFaults(report).join(',') && (faults || 'none'),
   });
 }
 

@@ -113,6 +113,11 @@ export async function askStatus({ name, url }: Asked, record: Recorder, signal: 
   const from = record.now();
   const body = await getJson(url, 'getStatus', ASK_LIMIT_MS, signal);
   if (body === undefined) return null;
+  if ('relayedFrom' in body) {
+    // The height is that of another store, and this sequencer could not end a stall.
+    record.answeredAt.delete(name);
+    return Number(body['height']);
+  }
   const status = { ...headOf(body), role: String(body['role']), leaseMs: Number(body['leaseMs']) };
   record.status({ is: 'status', from, t: record.now(), who: name, ...status });
   record.reported(name, `${status.role}${body['why'] ? `: ${String(body['why'])}` : ''}`);

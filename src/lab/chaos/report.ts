@@ -30,6 +30,7 @@ export interface ChaosReport {
   autoRecover: boolean;
   /** 0: the default lane alone. */
   lanes: number;
+  groups: number;
   rounds: number;
   faults: FaultCount[];
   counts: {
@@ -79,7 +80,9 @@ export async function readLogs(cluster: PrivateCluster, lanes: readonly Lane[]):
   const alarms = new Map<string, ChaosReport['alarms'][number]>();
   for (const { name } of cluster.sequencers) {
     const facts = await readLogFacts(name, cluster.logFile(name), cluster.settings.ttlMs);
-    for (const { lane, entry } of facts.entries) records.get(lane)?.add(entry);
+    // A log does not tell a move between groups from one by placement, and only the latter must wait.
+    const entries = facts.entries.filter(({ entry }) => entry.is !== 'move' || cluster.settings.groups === undefined);
+    for (const { lane, entry } of entries) records.get(lane)?.add(entry);
     for (const [code, { count, first }] of facts.alarms) {
       const known = alarms.get(code);
       alarms.set(code, { code, count: count + (known?.count ?? 0), first: known?.first ?? `${name}: ${first}` });

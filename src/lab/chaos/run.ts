@@ -51,6 +51,8 @@ export interface ChaosOptions {
   autoRecover: boolean;
   /** The number of lanes that every sequencer runs. 0: the default lane alone. */
   lanes: number;
+  /** The number of groups that share the lanes, or 0. */
+  groups: number;
   signal: AbortSignal;
   report(line: string): void;
   /** Opens the nodes, given as `ID=URL`, without proxies. The returned value closes them. */
@@ -106,6 +108,7 @@ export async function runChaos(options: ChaosOptions): Promise<ChaosReport> {
       blockTimeMs: blockTimeOf(options),
       eager: new Prng(seed, 'eager').chance(0.5),
       ...(options.lanes > 0 && { lanes: options.lanes }),
+      ...(options.groups > 0 && { groups: options.groups }),
       autoRecover: options.autoRecover,
       proxies: true,
       detours: true,
@@ -260,6 +263,7 @@ class Run {
         record.leader !== null && cluster.state(record.leader.name) === 'running' ? record.leader.name : null,
       big: this.big,
       exec: options.producer === 'exec' || options.apply,
+      signal: options.signal,
       ...tools,
     };
     for (const fault of options.faults) this.counts.set(fault, { fault, injected: 0, skipped: 0, why: '' });
@@ -588,6 +592,7 @@ class Run {
       apply: options.apply,
       autoRecover: options.autoRecover,
       lanes: options.lanes,
+      groups: options.groups,
       rounds: this.roundsDone,
       faults: [...this.counts.values()],
       counts: { ...countsOf(histories), readmissions: this.readmissions },

@@ -9,6 +9,7 @@ import type { TcpProxy } from '../../tcp-proxy.js';
 import { command, openControl } from './control.js';
 import { DEPLOYMENT_FAULTS } from './deployment.js';
 import { MEMBER_FAULTS } from './members.js';
+import { MOVE_LANES } from './move-lanes.js';
 import { POWER_CUT } from './power-cut.js';
 import { RESIZE } from './resize.js';
 import type { IntactNodes } from '../intact-nodes.js';
@@ -335,11 +336,14 @@ export const FAULTS: readonly Fault[] = [
     },
   },
   POWER_CUT,
+  MOVE_LANES,
 ];
 
 /** The faults of a run without `--faults`. */
-export function defaultFaults(autoRecover: boolean): string[] {
-  return FAULTS.filter((fault) => autoRecover || fault !== POWER_CUT).map(({ name }) => name);
+export function defaultFaults({ autoRecover, groups }: { autoRecover: boolean; groups: number }): string[] {
+  const isPossible = (fault: Fault): boolean =>
+    (autoRecover || fault !== POWER_CUT) && (groups > 0 || fault !== MOVE_LANES);
+  return FAULTS.filter(isPossible).map(({ name }) => name);
 }
 
 /**

@@ -26,6 +26,8 @@ export interface Setting {
   logPipes: ReadonlyMap<string, LogPipe>;
   /** Children make the blocks. */
   exec: boolean;
+  /** Aborted when the run is interrupted. */
+  signal: AbortSignal;
 }
 
 /** A fault in effect. `heal` ends it. It is always called once, perhaps before its time has come. */
