@@ -1,6 +1,6 @@
-// What does overload do to a lane, to its neighbour and to throughput? `--only` takes `load`, `load 10x`, `failover`,
-// `throughput`, or one row such as `throughput slow eager`. BENCH_SECONDS sets the length of a load or of one round of
-// throughput, and BENCH_ITEMS the size of the submitted file.
+// What does overload do to a lane, to its neighbour and to throughput? `--only` takes `load`, `load 10x`, `hot lanes`,
+// `failover`, `throughput`, or one row such as `throughput slow eager`. BENCH_SECONDS sets the length of a load or of
+// one round of throughput, and BENCH_ITEMS the size of the submitted file.
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,6 +17,7 @@ const TICK_MS = 50;
 /** A result within this time counts as normal latency. */
 const NORMAL_MS = 100;
 const CALLERS = 8;
+const HOT_LANES = 8;
 
 /** It waits instead of spinning, so that it takes no CPU time from the sequencers. */
 const CHILD = `const say = (message) => process.stdout.write(JSON.stringify(message) + '\\n');
@@ -32,6 +33,7 @@ require('readline').createInterface({ input: process.stdin }).on('line', (line) 
 const childFlags = (itemMs: number): string[] => ['--apply', '--', process.execPath, '-e', CHILD, String(itemMs)];
 
 interface Reply {
+  url: string;
   /** `ok`, or the code of the error or of the missing result. */
   outcome: string;
   epoch: number | undefined;
@@ -46,7 +48,7 @@ async function post(url: string, items: number): Promise<Reply> {
   const text = await (await fetch(url, { ...request, body: '{"data":"x"}\n'.repeat(items) })).text();
   const { error, resultCode, epoch } = JSON.parse(text.slice(text.trimEnd().lastIndexOf('\n') + 1));
   const at = performance.now();
-  return { outcome: error?.code ?? resultCode ?? 'ok', epoch, ms: at - sentAt, at };
+  return { url, outcome: error?.code ?? resultCode ?? 'ok', epoch, ms: at - sentAt, at };
 }
 
 async function withBuild(options: Partial<BuildOptions>, measure: (build: Build) => Promise<void>): Promise<void> {
@@ -54,24 +56,24 @@ async function withBuild(options: Partial<BuildOptions>, measure: (build: Build)
   await measure(build).finally(() => build.stop());
 }
 
-async function openLoop(on: Measuring, times: number, { urls, leaderPid }: Build): Promise<void> {
+async function openLoop(on: Measuring, times: number, { urls, leaderPid }: Build, hotLanes = 1): Promise<void> {
   const seconds = Number(process.env['BENCH_SECONDS'] ?? on.pick(60, 10));
   const items = (times * TICK_MS) / ITEM_MS;
-  const busyUrl = `${urls[0]}/v1/lanes/lane-0/submit`;
-  const quietUrl = `${urls[0]}/v1/lanes/lane-1/submit?wait=result`;
-  for (const url of [busyUrl, quietUrl]) while ((await post(url, 1)).outcome !== 'ok') await sleep(TICK_MS);
+  const busyUrls = Array.from({ length: hotLanes }, (_, at) => `${urls[0]}/v1/lanes/lane-${at}/submit`);
+  const quietUrl = `${urls[0]}/v1/lanes/lane-${hotLanes}/submit?wait=result`;
+  for (const url of [...busyUrls, quietUrl]) while ((await post(url, 1)).outcome !== 'ok') await sleep(TICK_MS);
   const sent = { busy: [] as Promise<Reply>[], quiet: [] as Promise<Reply>[] };
   const rssMb: number[] = [];
   const startedAt = performance.now();
   for (let tick = 1; tick * TICK_MS <= seconds * 1000; tick++) {
-    sent.busy.push(post(busyUrl, items));
+    sent.busy.push(post(busyUrls[tick % hotLanes]!, items));
     if (tick % 5 === 0) sent.quiet.push(post(quietUrl, 1));
     rssMb.push(usage(leaderPid).rssMb);
     await sleep(Math.max(0, startedAt + tick * TICK_MS - performance.now()));
   }
   const endedAt = performance.now();
   let probe: Reply;
-  do probe = await sleep(TICK_MS).then(() => post(`${busyUrl}?wait=result`, 1));
+  do probe = await sleep(TICK_MS).then(() => post(`${busyUrls[0]}?wait=result`, 1));
   while (probe.outcome !== 'ok' || probe.ms > NORMAL_MS);
 
   const [busy, quiet] = await Promise.all([Promise.all(sent.busy), Promise.all(sent.quiet)]);
@@ -82,7 +84,7 @@ async function openLoop(on: Measuring, times: number, { urls, leaderPid }: Build
       replies.map(({ ms }) => ms),
       0.99,
     );
-  const lostTerms = (replies: Reply[]): number => new Set(replies.flatMap(({ epoch }) => epoch ?? [])).size - 1;
+  const terms = new Set([...busy, ...quiet].flatMap(({ url, epoch }) => (epoch ? `${url} ${epoch}` : [])));
   const failures = [...busy.filter(({ outcome }) => outcome !== 'BUSY'), ...quiet].filter(
     (one) => one.outcome !== 'ok',
   );
@@ -91,11 +93,12 @@ async function openLoop(on: Measuring, times: number, { urls, leaderPid }: Build
     ['p99 of receipts', p99(served), 'ms', atMost(4000)],
     ['p99 of results in the quiet lane', p99(quiet), 'ms', atMost(1000)],
     ['failures, except BUSY in the busy lane', failures.length, '', atMost(0)],
-    ['terms lost', lostTerms(busy) + lostTerms(quiet), '', atMost(0)],
+    ['terms lost', terms.size - hotLanes - 1, '', atMost(0)],
     ['memory at the end over half-way', rssMb.at(-1)! / rssMb[rssMb.length >> 1]!, '×', atMost(1.1)],
     ['from the end of the load to normal latency', probe.at - endedAt, 'ms', atMost(5000)],
   ] as const;
-  for (const [what, value, unit, goal] of rows) on.figure({ what: `${times}× load: ${what}`, value, unit, goal });
+  const name = `${times}× load${hotLanes > 1 ? ` on ${hotLanes} lanes of ${urls.length} processes` : ''}`;
+  for (const [what, value, unit, goal] of rows) on.figure({ what: `${name}: ${what}`, value, unit, goal });
 }
 
 async function submitThroughFailover(on: Measuring, { urls, home, pids, command }: Build): Promise<void> {
@@ -166,6 +169,8 @@ export const bench: Bench = {
     const flags = ['--eager', '--max-queue-time', '2s', ...childFlags(ITEM_MS)];
     for (const times of [2, 10])
       if (on.wants(`load ${times}x`)) await withBuild({ lanes: 2, flags }, (build) => openLoop(on, times, build));
+    if (on.wants('hot lanes'))
+      await withBuild({ lanes: HOT_LANES + 1, processes: 2, flags }, (build) => openLoop(on, 2, build, HOT_LANES));
     if (on.wants('failover'))
       await withBuild({ flags: childFlags(ITEM_MS) }, (build) => submitThroughFailover(on, build));
     for (const child of ['slow', 'fast', 'none'])

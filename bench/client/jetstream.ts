@@ -15,7 +15,10 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
   const names = Array.from({ length: streamCount }, (_, at) => (at === 0 ? STREAM : `${STREAM}-${at}`));
   const route = ({ peerPort }: Member) => `nats://127.0.0.1:${peerPort}`;
   const open = ({ clientPort }: Member) => connect({ servers: `127.0.0.1:${clientPort}`, reconnect: false });
-  const { ready: leaders, stop } = await startMembers({
+  const {
+    ready: { leaders, members },
+    stop,
+  } = await startMembers({
     program,
     argsOf: (member, all) => [
       '--name',
@@ -48,7 +51,7 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
             return all.filter((member) => member.name === cluster?.leader);
           }),
         );
-        return found.every(({ length }) => length === 1) ? found.flat() : undefined;
+        return found.every(({ length }) => length === 1) ? { leaders: found.flat(), members: all } : undefined;
       } finally {
         await connection.close();
       }
@@ -63,10 +66,10 @@ export async function startJetStream(program: string, streamCount = 1): Promise<
     name: 'JetStream',
     // Its batch is asynchronous publishing: all messages go out, then all acknowledgements are awaited.
     caller: (items) => (items === 1 ? one : () => Promise.all(Array.from({ length: items }, one))),
-    connect: (callers) =>
+    connect: (callers, placement) =>
       Promise.all(
         Array.from({ length: callers }, async (_, at) => {
-          const connection = await open(leaders[at % streamCount]!);
+          const connection = await open(placement ? members[at % members.length]! : leaders[at % streamCount]!);
           const own = connection.jetstream({ timeout: ANSWER_LIMIT_MS });
           const send = () => own.publish(names[at % streamCount]!, DATA, { msgID: nextKey() }).then(() => 1);
           return { send, close: () => void connection.close() };

@@ -18,9 +18,9 @@ export interface Product {
 export interface Connectable extends Product {
   /**
    * Returns callers of single items. Each has its own client object and its own connection to its leader. They take
-   * the product's lanes or streams in turn.
+   * the product's lanes or streams in turn. With `spread`, they also take its servers in turn, whoever leads.
    */
-  connect(callers: number): Promise<Client[]>;
+  connect(callers: number, placement?: 'spread'): Promise<Client[]>;
 }
 
 export async function using<P extends Pick<Product, 'stop'>, T>(

@@ -12,10 +12,10 @@ import { startEtcdPeer } from './etcd.js';
 import { startJetStream } from './jetstream.js';
 import { using, WARM_CALLS } from './product.js';
 
-const CALLERS = 64;
+export const CALLERS = 64;
 const TOLERANCE = 0.4;
 /** Idle lanes make blocks and renew leases. With the default timing, that would take CPU time from the peer's turns. */
-const FLEET_TIMING = { blockTime: '5s', flags: ['--eager', '--ttl', '15s'] };
+export const FLEET_TIMING = { blockTime: '5s', flags: ['--eager', '--ttl', '15s'] };
 
 /** `persist` is the setting of seq's Redis servers that matches the peer's durability. */
 const PEERS = {

@@ -20,6 +20,7 @@ const ORDER = [
   'applications',
   'overload',
   'forwarding',
+  'scale-out',
   'replicas',
   'replay',
   'commit',

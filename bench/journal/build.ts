@@ -131,9 +131,9 @@ export async function startBuild(options: BuildOptions): Promise<Build> {
         return client.submit({ key: nextKey(), data: DATA });
       };
     },
-    connect: async (count) =>
-      targetsOf(count).map(({ url, ...lane }) => {
-        const client = new SequencerClient({ urls: [url], ...lane });
+    connect: async (count, placement) =>
+      targetsOf(count).map(({ url, ...lane }, at) => {
+        const client = new SequencerClient({ urls: [placement ? urls[at % urls.length]! : url], ...lane });
         return { send: () => client.submit({ key: nextKey(), data: DATA }).then(() => 1), close: () => client.close() };
       }),
     connectRaw(count) {

@@ -1,0 +1,62 @@
+// Grows a fleet from one group to three and back, as docs/SCALE-OUT.md does. Each lane has a caller that never retries.
+import { setTimeout as sleep } from 'node:timers/promises';
+import { TALLY } from '../../src/lab/plan.js';
+import { using } from '../client/product.js';
+import { atMost, type Measuring } from '../harness/words.js';
+import { LANES, startBalancedFleet, submit, type BalancedFleet } from './balanced-fleet.js';
+
+const CALL_PAUSE_MS = 500;
+/** Longer than the old group keeps running a lane that has moved. */
+const SETTLE_MS = 4000;
+
+async function measure(on: Measuring, { cluster, url, running, growTo, command }: BalancedFleet): Promise<void> {
+  const over = new AbortController();
+  const failures: string[] = [];
+  let longestMs = 0;
+  const callers = LANES.map(async (lane, at) => {
+    const keys = ['first'];
+    await sleep((at * CALL_PAUSE_MS) / LANES.length);
+    for (; !over.signal.aborted; await sleep(CALL_PAUSE_MS)) {
+      const sentAt = performance.now();
+      keys.push(`k${keys.length}`);
+      const failure = await submit(url, lane, keys.at(-1)!, 'x');
+      longestMs = Math.max(longestMs, performance.now() - sentAt);
+      if (failure !== '') failures.push(`${lane}: ${failure}`);
+    }
+    return { lane, keys };
+  });
+  const stop = (name: string): Promise<boolean> => cluster.kill(name, 'SIGTERM', 60_000);
+  const steps = {
+    'start two groups': () => growTo(3),
+    'balance over three groups': () => command('lane', 'balance', '--across-groups'),
+    'empty two groups': () => command('lane', 'balance', '--across-groups', '--empty', 'group-2,group-3'),
+    'stop two groups': () => Promise.all(running().slice(2).map(stop)),
+  };
+  try {
+    for (const [step, run] of Object.entries(steps)) {
+      const startedAt = performance.now();
+      longestMs = 0;
+      await run();
+      on.figure({ what: `${step}: duration`, value: performance.now() - startedAt, unit: 'ms' });
+      await sleep(SETTLE_MS);
+      on.figure({ what: `${step}: longest wait for a result`, value: longestMs, unit: 'ms', goal: atMost(1000) });
+    }
+  } finally {
+    over.abort();
+  }
+  let calls = 0;
+  let wrongLanes = 0;
+  for (const { lane, keys } of await Promise.all(callers)) {
+    const feed = await fetch(`${url}/v1/lanes/${lane}/items`, { headers: { accept: 'application/json' } });
+    const items = (await feed.json()) as { key: string }[];
+    calls += keys.length - 1;
+    if (items.map(({ key }) => key).join() !== keys.join()) wrongLanes += 1;
+  }
+  for (const failure of failures.slice(0, 5)) on.note(failure);
+  on.figure({ what: `failed calls of ${calls}`, value: failures.length, unit: '', goal: atMost(0) });
+  on.figure({ what: 'lanes with missing, repeated or reordered items', value: wrongLanes, unit: '', goal: atMost(0) });
+}
+
+export function measureGrowth(on: Measuring, haproxy: string): Promise<void> {
+  return using(startBalancedFleet(haproxy, 1, [TALLY]), (fleet) => measure(on, fleet));
+}
