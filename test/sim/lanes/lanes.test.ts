@@ -1,8 +1,9 @@
 // Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
 // is the search, and broken.test.ts shows that it finds a broken rule.
 import { expect, test } from 'vitest';
+import { stepNote } from './groups.js';
 import { WAITED } from './lost-store.js';
-import { drawAutoFleet, drawFleet } from './plan.js';
+import { drawAutoFleet, drawFleet, drawGroupFleet } from './plan.js';
 import { runFleet } from './world.js';
 
 // 66, 7260: the last record of a dead process reached some nodes late or never, and its successor took it for alive.
@@ -42,6 +43,17 @@ test.each([
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
     const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : [])).join('\n');
     expect(notes).toMatch(new RegExp(`is ${how}.*${WAITED}.*${end}`, 's'));
+  },
+);
+
+test.each([0, 1, 2, 3, 4, 5, 6, 7].map((seed) => [seed, seed % 2 === 0 ? '' : ' --auto-recover'] as const))(
+  'npm run sim -- --lanes --groups --seed %i%s → the fault strikes at its step of a move, and no anomaly',
+  async (seed, flag) => {
+    const plan = drawGroupFleet(seed, flag !== '');
+    const { lanes } = await runFleet(plan);
+    expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+    const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : []));
+    expect(notes).toContain(stepNote(plan.moves![0]!));
   },
 );
 

@@ -42,15 +42,28 @@ export interface LostStore {
   returns: boolean;
 }
 
+const MOVE_STEPS = ['recorded', 'copying', 'handed over', 'finished'] as const;
+
+/** The fault's lane moves to another group, and the fault strikes at `step` (groups.ts). */
+export interface GroupMove {
+  afterMs: number;
+  step: (typeof MOVE_STEPS)[number];
+  fault: FleetFault;
+  /** The operator moves the lane back at that step. */
+  isReversed: boolean;
+}
+
 export interface FleetPlan {
   seed: number;
   nodes: number;
   timing: Timing;
   retainBlocks: number;
-  processes: { id: string; capacity: number; startAt: number }[];
+  processes: { id: string; capacity: number; startAt: number; group?: string }[];
   /** `thinkMs`: the mean pause of its client. null: it has none, and rests. */
   lanes: { name: string; addedAt: number; thinkMs: number | null }[];
   faults: FleetFault[];
+  /** In a fleet with groups. They follow each other, after all lanes have been assigned. */
+  moves?: GroupMove[];
   healAt: number;
   /** For so long the run goes on when all is in order. No lane may move then. */
   calmMs: number;
@@ -121,6 +134,37 @@ export function drawAutoFleet(seed: number): FleetPlan {
   }
   const auto = { ...plan, faults, healAt: Math.max(plan.healAt, at), autoRecover: true };
   return withLostStore(auto);
+}
+
+/** Two or three groups of two. In eight consecutive seeds, the first move has a kill and a power cut at each step. */
+export function drawGroupFleet(seed: number, autoRecover: boolean): FleetPlan {
+  const plan = drawFleet(seed);
+  const prng = new Prng(seed, 'groups');
+  const processes = [...'abcdef'.slice(0, prng.pick([4, 4, 6]))].map((letter, at) => ({
+    id: `seq-${letter}`,
+    capacity: 1,
+    group: `g${at >> 1}`,
+    // The later groups start empty.
+    startAt: at < 2 ? 0 : 5000,
+  }));
+  const lanes = plan.lanes.slice(0, 2).map((lane, at) => ({ ...lane, addedAt: 0, ...(at === 0 && { thinkMs: 300 }) }));
+  const moves = Array.from({ length: prng.int(1, 3) }, (_, at): GroupMove => {
+    const first = (seed >> 2) % 2 === 0 ? 'kill' : 'power';
+    return {
+      afterMs: at === 0 ? 6000 : prng.int(0, 4000),
+      step: at === 0 ? MOVE_STEPS[seed % MOVE_STEPS.length]! : prng.pick(MOVE_STEPS),
+      isReversed: prng.chance(0.3),
+      fault: {
+        kind: at === 0 ? first : prng.pick(['kill', 'drain', 'pause', 'isolate', 'restart', 'noise'] as const),
+        at,
+        forMs: prng.int(10, plan.timing.ttlMs),
+        process: prng.int(0, processes.length - 1),
+        node: prng.int(0, plan.nodes - 1),
+        lane: at === 0 ? 0 : prng.int(0, 1),
+      },
+    };
+  });
+  return { ...plan, processes, lanes, moves, faults: [], healAt: 10_000 + 8000 * moves.length, autoRecover };
 }
 
 /** In a quarter of the seeds the last power cut takes a store, too. */

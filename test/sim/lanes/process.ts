@@ -151,6 +151,7 @@ export class FleetHost {
       adoptNodes: false,
       retention: { retainBlocks, retainBytes: 1 << 20 },
       capacity: processes[this.index]!.capacity,
+      group: processes[this.index]!.group,
       // A simulation has too few lanes for the default.
       busyLanes: seed % 2 === 0 ? 16 : 1,
     });
@@ -171,6 +172,7 @@ export class FleetHost {
         return { ...storeIn(life, seat.store), keepSettings };
       },
       ...(fleet.plan.autoRecover && this.rosterDisk.ports(life)),
+      ...(fleet.plan.moves && { keepRegistry: this.rosterDisk.ports(life).keepRegistry }),
       serve: serverAt(`http://${id}`),
       utilization: () => (clock.now() < calmAt ? 1 : 0),
       log: this.log(life),

@@ -68,7 +68,7 @@ function requestOf(fleet: SimFleet, hosts: readonly FleetHost[], life: OneLife, 
 }
 
 /** It shows no process's address: a recovery would call that over a real network. The stores are at hand instead. */
-function portOf(fleet: SimFleet, life: OneLife, identity: ClusterIdentity, id: string): NodePort {
+export function portOf(fleet: SimFleet, life: OneLife, identity: ClusterIdentity, id: string): NodePort {
   const { wire, nodes } = [fleet.shared, ...fleet.lanes].find(({ name }) => name === identity.lane)!;
   const node = nodes.find((one) => one.id === id)!;
   const link = new Link('operator', node);
@@ -94,7 +94,7 @@ function folderOf({ id, seats, rosterDisk }: FleetHost, { registry, plan }: SimF
   const entries = [...registry.values()].map((entry) => ({ name: entry.name, text: entryText(entry) }));
   return {
     lanes: held.map(({ lane }) => lane.name),
-    registry: { cluster: seats.at(-1)!.cluster, entries },
+    registry: plan.moves ? rosterDisk.registry : { cluster: seats.at(-1)!.cluster, entries },
     roster: rosterDisk.text,
     chainOf: (lane) => {
       const seat = held.find((one) => one.lane.name === lane);

@@ -10,7 +10,7 @@ import type { FleetHost, SimFleet } from './process.js';
 export class RosterDisk {
   text: string | undefined;
   private isCopy = false;
-  private registry: RegistryCopy | undefined;
+  registry: RegistryCopy | undefined;
 
   constructor(
     private readonly fleet: SimFleet,
@@ -23,7 +23,7 @@ export class RosterDisk {
     return () => void Object.assign(this, saved);
   }
 
-  ports(life: OneLife): Pick<HostPorts, 'roster' | 'keepRegistry'> {
+  ports(life: OneLife): Required<Pick<HostPorts, 'roster' | 'keepRegistry'>> {
     const { clock } = this.fleet;
     const synced = (keep: () => void): Promise<void> =>
       new Promise((resolve) => {

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { anomalyLines, narrate } from '../narrate.js';
 import { WAITED } from './lost-store.js';
 import { balancedTo } from './moves.js';
-import { drawAutoFleet, drawFleet, type FleetPlan } from './plan.js';
+import { drawAutoFleet, drawFleet, drawGroupFleet, type FleetPlan } from './plan.js';
 import { runFleet } from './world.js';
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -12,6 +12,7 @@ const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const { values: args } = parseArgs({
   options: {
     lanes: flag,
+    groups: flag,
     seed: text,
     seeds: text,
     seconds: text,
@@ -26,7 +27,8 @@ const seconds = Number(args.seconds ?? Infinity);
 const seeds = Number(args.seeds ?? (seconds === Infinity ? 1 : Infinity));
 if (!Number.isSafeInteger(first) || !(seeds > 0) || !(seconds > 0)) {
   say(
-    'usage: npm run sim -- --lanes [--auto-recover] [--seed S] [--seeds N] [--seconds T] [--keep-going|--first] [--all]',
+    'usage: npm run sim -- --lanes [--groups] [--auto-recover] [--seed S] [--seeds N]' +
+      ' [--seconds T] [--keep-going|--first] [--all]',
   );
   process.exit(64);
 }
@@ -70,7 +72,8 @@ let stop = false;
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => (stop = true));
 for (let seed = first; sum.seeds < seeds && !stop && performance.now() < seconds * 1000; seed++) {
   if (sum.seeds > 0 && sum.seeds % 500 === 0) tellSum();
-  const plan = (args['auto-recover'] ? drawAutoFleet : drawFleet)(seed);
+  const isAuto = args['auto-recover'] === true;
+  const plan = args.groups ? drawGroupFleet(seed, isAuto) : (isAuto ? drawAutoFleet : drawFleet)(seed);
   const { lanes, simulatedMs } = await runFleet(plan);
   sum.seeds++;
   sum.lanes += lanes.length;

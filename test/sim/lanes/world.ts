@@ -9,6 +9,7 @@ import { Prng } from '../random.js';
 import { SimClock } from '../sim-clock.js';
 import { finalState, missing, textOf } from '../world.js';
 import { list, startFault } from './faults.js';
+import { entryOnNodes, moveBetweenGroups } from './groups.js';
 import { makeLane } from './lane.js';
 import { helpWithoutMember } from './lost-store.js';
 import { moves } from './moves.js';
@@ -35,11 +36,13 @@ export async function runFleet(plan: FleetPlan): Promise<FleetResult> {
     const clients = plan.lanes.map((_, at) => useLane(fleet, at));
     for (const fault of plan.faults)
       clock.after(fault.at, () => clock.after(Math.min(fault.forMs, plan.healAt - fault.at), startFault(fleet, fault)));
+    let isMoving = plan.moves !== undefined;
+    if (isMoving) clock.after(1000, () => void moveBetweenGroups(fleet, plan.moves!).then(() => (isMoving = false)));
     await clock.runUntil(plan.healAt);
     fleet.note('everything is healed');
     for (const client of clients.flat()) client.stopped = true;
     if (plan.autoRecover) helpWithoutMember(fleet);
-    const steadyAt = await settle(fleet, clients);
+    const steadyAt = await settle(fleet, clients, () => isMoving);
     await clock.runUntil(clock.now() + plan.calmMs);
     await new Promise((resolve) => setImmediate(resolve)); // unhandled rejections are reported now
     const lanes = fleet.lanes.map(({ name, nodes, wire: { history } }, at) => {
@@ -73,6 +76,12 @@ function makeFleet(plan: FleetPlan): SimFleet {
 
 const seatsOf = ({ processes }: SimFleet, lane: number) => processes.map(({ seats }) => seats[lane]!);
 
+/** The seats in the group to which the operator has assigned the lane. */
+function runnersOf(fleet: SimFleet, lane: number): ReturnType<typeof seatsOf> {
+  const group = fleet.registry.get(fleet.lanes[lane]!.name)?.group;
+  return seatsOf(fleet, lane).filter((_, at) => group === undefined || fleet.plan.processes[at]!.group === group);
+}
+
 /** Lists the lane at its time. A lane that does not rest gets a client and a reader then. */
 function useLane(fleet: SimFleet, at: number): Client[] {
   const { clock, plan } = fleet;
@@ -90,7 +99,7 @@ function useLane(fleet: SimFleet, at: number): Client[] {
 }
 
 /** Runs until all lanes are in order at one moment, or the bound has passed. Returns when the fleet was steady. */
-async function settle(fleet: SimFleet, clients: readonly Client[][]): Promise<number> {
+async function settle(fleet: SimFleet, clients: readonly Client[][], isMoving: () => boolean): Promise<number> {
   const { clock, plan, lanes } = fleet;
   const end = plan.healAt + fleet.shared.wire.history.boundMs;
   const until = async (holds: () => boolean): Promise<void> => {
@@ -98,15 +107,19 @@ async function settle(fleet: SimFleet, clients: readonly Client[][]): Promise<nu
   };
   // A drain, and a sync that a slow disk has begun, outlast the healing.
   await clock.runUntil(clock.now() + CHECK_MS);
-  await until(() =>
-    fleet.processes.every(
-      ({ stays, seats }) => stays && seats.every(({ up, store }) => up && store.syncedHeight() === store.head().height),
-    ),
+  await until(
+    () =>
+      !isMoving() &&
+      fleet.processes.every(({ stays }) => stays) &&
+      lanes.every((_, at) =>
+        runnersOf(fleet, at).every(({ up, store }) => up && store.syncedHeight() === store.head().height),
+      ),
   );
+  if (isMoving()) fleet.trouble('operator', 'a move between groups has not finished');
   await clock.runUntil(clock.now() + REGISTRY_POLL_MS + plan.timing.ttlMs);
   const steadyAt = clock.now();
   const open = (at: number): string =>
-    missing(lanes[at]!.nodes, seatsOf(fleet, at), clients[at] ?? [], plan.retainBlocks, []) || unsettled(fleet, at);
+    missing(lanes[at]!.nodes, runnersOf(fleet, at), clients[at] ?? [], plan.retainBlocks, []) || unsettled(fleet, at);
   await until(() => lanes.every((_, at) => open(at) === ''));
   for (const [at, { wire }] of lanes.entries()) {
     wire.history.missing = open(at);
@@ -118,11 +131,18 @@ async function settle(fleet: SimFleet, clients: readonly Client[][]): Promise<nu
 /** What a lane of a fleet still lacks when it is in order as a cluster, or ''. */
 function unsettled(fleet: SimFleet, at: number): string {
   const { name } = fleet.lanes[at]!;
-  const all = fleet.plan.processes.map((one) => ({ ...one, priority: 0, draining: false, runs: () => true }));
+  const runners = runnersOf(fleet, at);
+  const { group, movingFrom } = entryOnNodes(fleet, name) ?? {};
+  if (group !== fleet.registry.get(name)?.group || movingFrom) return `the registry has the lane in group ${group}`;
+  const outsider = seatsOf(fleet, at).find((seat) => seat.up && !runners.includes(seat));
+  if (outsider) return `${outsider.id} runs the lane of another group`;
+  const all = fleet.plan.processes
+    .filter((one) => runners.some(({ id }) => id === one.id))
+    .map((one) => ({ ...one, priority: 0, draining: false, runs: () => true }));
   const first = placementOrder(name, all, fleet.registry.get(name)?.place?.on)[0]!;
-  const leader = seatsOf(fleet, at).find(({ sequencer }) => sequencer?.status().role === 'leader')!;
+  const leader = runners.find(({ sequencer }) => sequencer?.status().role === 'leader')!;
   // No further block comes that would bring a follower of a resting lane up.
-  const behind = seatsOf(fleet, at).find(({ store }) => store.head().height < leader.store.head().height);
+  const behind = runners.find(({ store }) => store.head().height < leader.store.head().height);
   if (behind) return `${behind.id} lacks the newest block`;
   // The default lane is only held. It is never moved.
   return leader.id === first.id || name === '' ? '' : `${leader.id} leads, and ${first.id} comes first`;
