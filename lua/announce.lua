@@ -8,7 +8,7 @@
 -- A presence record says nothing about leadership. The script works on a node that is not admitted, and on one of an
 -- earlier generation. The reply has the server's memory use (0 = no limit, or not known), so that a leader can shrink
 -- the retained range in time. It also has the server's clock, so that a leader's block time follows the nodes' clocks.
--- docs/PROTOCOL.md sections 2 and 6.
+-- A `ttl_ms` of 0 deletes the record and its entry. docs/PROTOCOL.md sections 2 and 6.
 local admission_key, sequencers_key, sequencer_key, history_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local cluster, node_id, ttl_ms, id, history = ARGV[1], ARGV[2], ARGV[3], ARGV[4], ARGV[5]
 
@@ -20,7 +20,7 @@ local cluster, node_id, ttl_ms, id, history = ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 local DAY_MS, KEPT = 86400000, 64
 
 local ttl = whole(ttl_ms)
-if not ttl or ttl == 0 then return bad('ttl_ms') end
+if not ttl then return bad('ttl_ms') end
 if id == '' then return bad('id') end
 if #ARGV < 7 or #ARGV % 2 ~= 1 or #ARGV > 257 then return bad('pairs') end
 
@@ -55,7 +55,8 @@ if type(first) == 'table' then return first end
 must('HSET', sequencer_key, unpack(ARGV, 6))
 must('PEXPIRE', sequencer_key, ttl_ms)
 if history ~= '' then must('SET', history_key, history) end
-must('ZADD', sequencers_key, string.format('%d', now), id)
+-- The score 0 makes the next command remove the id, because the ACL rule has no ZREM.
+must('ZADD', sequencers_key, string.format('%d', ttl == 0 and 0 or now), id)
 must('ZREMRANGEBYSCORE', sequencers_key, '-inf', string.format('(%d', now - DAY_MS))
 must('ZREMRANGEBYRANK', sequencers_key, 0, -(KEPT + 1))
 return { 'accepted', incarnation, used, string.format('%d', bytes('maxmemory')), string.format('%d', now) }

@@ -776,6 +776,8 @@ describe.each(KINDS)('contract on %s', (kind) => {
     ]);
     await play([[{ script: 'announce', presence: { ...presence, id: 'gone+' }, ttlMs: TTL }, 'accepted']]);
     expect((await view()).absent).toMatchObject([{ id: 'gone', lanes: 'many' }]);
+    await play([[{ script: 'announce', presence: { ...presence, id: 'gone+' }, ttlMs: 0 }, 'accepted']]);
+    expect((await view()).absent ?? []).toEqual([]);
   });
 
   test('read: ranges, limits, both directions, without payload', async () => {

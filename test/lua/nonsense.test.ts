@@ -151,7 +151,6 @@ const ZERO_IS_NONSENSE = [
   'set_hold ttl',
   'extend_lock ttl',
   'request_leader ttl',
-  'announce ttl',
   'audit maxRecords',
 ];
 

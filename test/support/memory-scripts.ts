@@ -906,6 +906,10 @@ function announce(s: MemoryNodeState, call: Call<'announce'>, now: number): Repl
   );
   if (call.history) s.history = call.history;
   s.seen = [...s.seen.filter((one) => one.id !== call.presence.id), { id: call.presence.id, atMs: Math.floor(now) }];
+  if (call.ttlMs === 0) {
+    s.sequencers = s.sequencers.filter((one) => one !== mine);
+    s.seen = s.seen.slice(0, -1);
+  }
   return accepted(s, { usedMemory: 0, maxMemory: 0, timeMs: Math.floor(now) });
 }
 

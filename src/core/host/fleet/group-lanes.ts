@@ -12,6 +12,7 @@ import { pause } from '../../nodes/pause.js';
 import type { GroupDirectory } from '../directory.js';
 import type { HostedLane } from '../hosted-lane.js';
 import type { HostParts } from '../lane-source.js';
+import { FormerSequencers } from './former-sequencers.js';
 import type { KnownProcesses } from './known-processes.js';
 
 /** A lane that has moved away runs this much longer, so that its open calls can finish. */
@@ -28,12 +29,15 @@ export class GroupLanes implements GroupDirectory {
   private hasWarned = false;
   private readonly lingerUntil = new Map<string, number>();
   private readonly caughtUp = new WeakSet<HostedLane>();
+  private readonly former: FormerSequencers;
 
   constructor(
     readonly name: string,
     readonly matches: (lane: string) => boolean,
     private readonly parts: GroupParts,
-  ) {}
+  ) {
+    this.former = new FormerSequencers(parts.ports.clock);
+  }
 
   entries(): Lanes {
     return this.listed;
@@ -77,6 +81,7 @@ export class GroupLanes implements GroupDirectory {
       const after = listed.get(name);
       if (before === undefined || after === undefined || !this.runs(before)) continue;
       if (before.movingFrom === undefined) this.caughtUp.add(lane);
+      if (after.group !== this.name || after.state !== 'open') this.former.unwatch(name);
       if (!this.runs(after)) this.lingerUntil.set(name, now + LINGER_MS);
     }
     this.listed = listed;
@@ -90,9 +95,10 @@ export class GroupLanes implements GroupDirectory {
         ({ name, state, group, movingFrom }) =>
           movingFrom !== undefined && state === 'open' && group === this.name && lanes.get(name)?.sequencer.holds,
       );
-      if (arriving.length > 0) await this.finishMoves(arriving, over);
+      const busyLanes = arriving.length + this.former.lanes;
+      if (busyLanes > 0) await this.finishMoves(arriving, over);
       if ([...this.lingerUntil.values()].some((until) => until <= ports.clock.now())) turns.soon();
-      await pause(ports.clock, MOVE_POLL.minMs + arriving.length * MOVE_POLL.perLaneMs, over);
+      await pause(ports.clock, MOVE_POLL.minMs + busyLanes * MOVE_POLL.perLaneMs, over);
     }
   }
 
@@ -104,6 +110,7 @@ export class GroupLanes implements GroupDirectory {
     const { settings, ports, turns } = this.parts;
     const home = this.parts.home();
     try {
+      await this.former.forgetStopped(home);
       const names = arriving.map(({ name }) => name);
       const leads = await readLeads(home, names);
       const complete = arriving.filter((entry, at) => {
@@ -111,7 +118,13 @@ export class GroupLanes implements GroupDirectory {
         return leader === settings.id && committed && whyMoveWaits(entry, this.processes(), heartbeats) === '';
       });
       if (complete.length === 0 || over.aborted) return;
-      await changeLanes(home, await readRegistry(home, { part: 'named', names }), complete.map(finishMove), []);
+      const finished = complete.map(finishMove);
+      for (const entry of finished)
+        this.former.watch(
+          entry.name,
+          this.processes().flatMap((one) => (runsLane(one, entry) ? one.id : [])),
+        );
+      await changeLanes(home, await readRegistry(home, { part: 'named', names }), finished, []);
       turns.soon();
     } catch (error) {
       if (over.aborted) return;

@@ -1,0 +1,52 @@
+// Deletes the old group's heartbeats from a lane that has moved. The nodes would remember them for a day, and `status`
+// would ask the operator to restart sequencers that no longer run the lane.
+import type { Clock } from '../../base/ports.js';
+import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
+import { orderCall } from '../../fleet/processes.js';
+import { runsManyLanes } from '../../format/presence.js';
+import { BY_PROCESS } from '../../format/process-lane.js';
+import { askAll } from '../../nodes/ask-all.js';
+import { findLane, memberViews, openFound, type LaneAccess } from '../../nodes/find-lane.js';
+import { inTurns } from '../../nodes/in-turns.js';
+
+/** How long a move's new leader waits for the old group to stop the lane. */
+const STOP_TIMEOUT_MS = 30_000;
+
+export class FormerSequencers {
+  private readonly moved = new Map<string, { staying: readonly string[]; until: number }>();
+
+  constructor(private readonly clock: Clock) {}
+
+  get lanes(): number {
+    return this.moved.size;
+  }
+
+  /** `staying` are the ids of the processes that keep running the lane. */
+  watch(lane: string, staying: readonly string[]): void {
+    this.moved.set(lane, { staying, until: this.clock.now() + STOP_TIMEOUT_MS });
+  }
+
+  unwatch(lane: string): void {
+    this.moved.delete(lane);
+  }
+
+  async forgetStopped(access: LaneAccess): Promise<void> {
+    await inTurns([...this.moved], LANES_AT_ONCE, async ([lane, { staying, until }]) => {
+      if (this.clock.now() > until) return this.unwatch(lane);
+      const found = await findLane(access, lane);
+      const views = memberViews(found);
+      const present = views.flatMap(({ sequencers }) => sequencers.filter(runsManyLanes));
+      const absent = views.flatMap((view) => view.absent ?? []).filter(({ lanes }) => lanes === 'many');
+      const former = [...new Set([...present, ...absent].map(({ id }) => id))].filter((id) => !staying.includes(id));
+      if (former.length === 0 && views.length === found.members.length) return this.unwatch(lane);
+      const stopped = former.filter((id) => !present.some((one) => one.id === id && one.role !== 'stopping'));
+      if (stopped.length === 0) return;
+      const nodes = await openFound(access, found);
+      for (const id of stopped) {
+        const call = { ...orderCall(id + BY_PROCESS, '', ''), ttlMs: 0 };
+        await askAll(nodes, (node) => node.call(call, access.limitMs), access);
+      }
+      await Promise.all(nodes.map((node) => node.close()));
+    });
+  }
+}
