@@ -64,6 +64,8 @@ export interface ChainState {
   snapshot?: RecordedSnapshot | undefined;
   /** 'yes' stays for good: the writer that has the child need not be the one that writes. */
   child?: 'yes' | 'no' | 'unknown' | undefined;
+  /** The groups whose stores have been its source. ALL_GROUPS stands for a later source without a known group. */
+  groups?: string[] | undefined;
 }
 
 export const NO_CHAIN: ChainState = {
@@ -124,6 +126,7 @@ export function mergeStates(older: ChainState, newer: ChainState): ChainState {
     windows: mergeWindows(older.windows, newer.windows),
     snapshot: higher(older.snapshot, newer.snapshot, ({ turn, id }) => [turn, Number.parseInt(id, 10)]),
     child: older.child === 'yes' ? 'yes' : (newer.child ?? older.child),
+    groups: newer.groups ? [...new Set([...(older.groups ?? []), ...newer.groups])].sort() : older.groups,
   };
 }
 

@@ -31,6 +31,7 @@ import {
   type BackedChain,
   type NotedChain,
 } from './holdings.js';
+import { lanesSavedBeforeMove } from './moved-lanes.js';
 import { rangeAt, within, type Range } from './ranges.js';
 import { headersAt } from './read.js';
 import { lanesLeftBehind } from './recoveries.js';
@@ -281,6 +282,12 @@ export function doubtsOf(catalog: Catalog, { isWanted }: Pick<RestoreWish, 'isWa
     doubts.push(
       `the backup of ${someOf(behind.map(laneName))} has not been updated since a cluster recovery, so ` +
         'it may hold blocks that the recovery discarded',
+    );
+  const moved = lanesSavedBeforeMove(catalog).filter(isWanted);
+  if (moved.length > 0)
+    doubts.push(
+      `the backup has only an old copy of ${someOf(moved.map(laneName))}, from before a move to another group; ` +
+        'back up every group to the same target',
     );
   if (catalog.clusters.length > 1)
     doubts.push(

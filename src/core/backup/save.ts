@@ -3,7 +3,9 @@
 import { SeqError } from '../base/errors.js';
 import { namesText } from '../base/names-text.js';
 import type { Clock } from '../base/ports.js';
-import { parseEntry } from '../fleet/entries.js';
+import { entriesOf, parseEntry } from '../fleet/entries.js';
+import { ALL_GROUPS } from '../fleet/groups.js';
+import { groupOfStore, runsElsewhere } from '../fleet/old-copies.js';
 import type { Height } from '../protocol/types.js';
 import { eachAhead } from './ahead.js';
 import { isNewerNote } from './chain-state.js';
@@ -101,7 +103,7 @@ export class BackupWriter {
       const { draft, isSurveyed, warnings } = await this.lookout.look(target, source);
       warnings.push(...describeUndeleted(draft, source, sourceAtMs));
       const round = new Round(draft, source, watcher);
-      const onlyGaps = this.isFresh(draft, round.sound());
+      const onlyGaps = this.isFresh(draft, round.current());
       this.roundsAlone = draft.catalog.log?.newest === this.newestRound ? this.roundsAlone + 1 : 0;
       const isShared = onlyGaps || (this.options.takesTurns === true && this.roundsAlone < ROUNDS_UNTIL_ALONE);
       await round.compare(this.left);
@@ -155,6 +157,8 @@ function leftOf({ source, chain }: Pair): Left {
 
 class Round {
   private pairs: Pair[];
+  private readonly group: string | undefined;
+  private readonly oldCopies: ReadonlySet<Pair>;
   private readonly failures = new Map<Pair, SeqError>();
   private readonly added = new Map<Pair, { addedBlocks: number; addedBytes: number }>();
   private readonly snapshots: AddedSnapshot[] = [];
@@ -168,11 +172,21 @@ class Round {
     this.pairs = source.chains
       .filter(({ note }) => !draft.catalog.tombstones.isPurged(chainFolder(note)))
       .map((one) => ({ source: one, chain: draft.chain(chainFolder(one.note)) }));
+    this.group = groupOfStore(source.registry);
+    const listed = this.group === undefined ? undefined : entriesOf(source.registry!.entries);
+    this.oldCopies = new Set(
+      this.pairs.filter((pair) => runsElsewhere(listed?.get(pair.source.note.lane), this.group)),
+    );
     for (const pair of this.pairs) if (pair.source.unreadable) this.fail(pair, pair.source.unreadable);
   }
 
   sound(): Pair[] {
     return this.pairs.filter((pair) => !this.failures.has(pair));
+  }
+
+  /** Without the lanes that have moved away. Their new group's writers do not save this store's other lanes. */
+  current(): Pair[] {
+    return this.sound().filter((pair) => !this.oldCopies.has(pair));
   }
 
   /** A chain that is as an earlier round left it, and has no gap to fill, was compared then. */
@@ -206,6 +220,7 @@ class Round {
       this.warnOfLoss(pair, left.get(pair.chain.folder)?.last ?? 0);
       if (mayContinue(pair)) draft.note(pair.source);
       noteChild(draft, pair, { addsBlocks: lacking[at]! > 0 });
+      noteGroup(draft, pair, this.group);
     }
     for (const pair of this.sound()) {
       const added = { addedBlocks: 0, addedBytes: 0 };
@@ -294,7 +309,11 @@ class Round {
 
   private fail(pair: Pair, error: unknown): void {
     if (!(error instanceof SeqError) || !OF_ONE_CHAIN.includes(error.code)) throw error;
-    if (this.isPurgedInSource(pair)) this.pairs = this.pairs.filter((other) => other !== pair);
+    // Nothing repairs an old copy, so its failure would stop every later round and prune.
+    const isOld = this.oldCopies.has(pair);
+    if (isOld)
+      this.warnings.push(`skipped the old copy of ${laneName(pair.chain.lane)}, which has moved away: ${error.why}`);
+    if (isOld || this.isPurgedInSource(pair)) this.pairs = this.pairs.filter((other) => other !== pair);
     else if (!this.failures.has(pair)) this.failures.set(pair, error);
   }
 
@@ -318,6 +337,11 @@ function mayContinue({ source, chain }: Pair): boolean {
 function savedTo(pair: Pair): Height {
   const [gap] = lackingOf(pair, { onlyGaps: false });
   return gap ? Math.min(gap.from - 1, headOf(pair.chain)) : pair.source.head;
+}
+
+function noteGroup(draft: Draft, { chain }: Pair, group: string = ALL_GROUPS): void {
+  const isNoted = chain.groups?.includes(group) ?? group === ALL_GROUPS;
+  if (!isNoted && draft.catalog.log) draft.update(chain, { groups: [group] });
 }
 
 function noteChild(draft: Draft, { source, chain }: Pair, { addsBlocks }: { addsBlocks: boolean }): void {

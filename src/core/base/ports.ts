@@ -176,7 +176,7 @@ export interface DamagedBlock {
 export interface RegistryCopy {
   cluster: string;
   entries: LaneText[];
-  /** How far the store has copied the removed entries of each node. Only the host interprets it. */
+  /** How far the store has copied the removed entries of each node, and the store's group, as JSON. */
   cursor?: string | undefined;
 }
 

@@ -83,7 +83,7 @@ export class Host {
         if (++this.droppedLanes % DROPS_PER_CACHE_CLEAR === 0) clearConfigurationCache();
       },
     });
-    const stored = new StoredRegistry(ports);
+    const stored = new StoredRegistry(ports, settings.group);
     const store = ports.removals;
     const hasCopy = store?.registryBlob() !== undefined;
     const isNeeded = (): boolean =>

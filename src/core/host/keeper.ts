@@ -5,6 +5,7 @@ import { SeqError } from '../base/errors.js';
 import type { ChainStore, Clock, RegistryCopy } from '../base/ports.js';
 import { HOST_TIMES } from '../base/times.js';
 import { parseEntry } from '../fleet/entries.js';
+import { groupOfStore, runsElsewhere } from '../fleet/old-copies.js';
 import type { HostFacts } from '../format/presence.js';
 import type { Height } from '../protocol/types.js';
 import { planCuts, type Bound, type Cut } from './keep-plan.js';
@@ -182,9 +183,13 @@ export class Keeper {
   private describeDormant(): string {
     if (this.options.dormantLanes() === 0) return '';
     const { lanes = [], registry } = this.options.folder?.() ?? {};
-    const held = new Set(lanes);
-    const holdsRemoved = registry?.entries.some((one) => held.has(one.name) && parseEntry(one)?.state === 'removed');
-    return holdsRemoved
+    const names = new Set(lanes);
+    const held = registry?.entries.flatMap((one) => (names.has(one.name) && parseEntry(one)) || []) ?? [];
+    const group = groupOfStore(registry);
+    // This comes first, because a purge of such a lane would delete it in its new group too.
+    if (held.some((entry) => entry.state === 'open' && runsElsewhere(entry, group)))
+      return '; the store also holds old copies of lanes that other groups run, which stay until the store is replaced';
+    return held.some(({ state }) => state === 'removed')
       ? '; the store also holds removed lanes, which count towards --keep until seq lane rm --purge deletes them'
       : '; the store also holds lanes that this process does not run, which are never trimmed';
   }

@@ -9,6 +9,7 @@ import { PROCESS_LANE } from '../../format/process-lane.js';
 import { entriesOf, hasEnded, judgeLanes, mergeLanes, type Lanes } from '../../fleet/entries.js';
 import type { LaneAccess, NodeAt } from '../../nodes/find-lane.js';
 import { scanNodes } from '../../fleet/lanes-held.js';
+import { runsElsewhere } from '../../fleet/old-copies.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import type { RegistryNodes } from '../../fleet/registry.js';
 import { clusterIdOf } from '../../format/generation.js';
@@ -214,7 +215,10 @@ async function lanesOf(url: string, { http, signal }: LaneSearch): Promise<Proce
 
 /** Gives each store of a fleet the heads that its process has shown, unless it has posted them. */
 export function withStoredHeads(known: readonly KnownStore[] = [], lanes: KnownLanes, home: string): KnownStore[] {
-  return known.map((store) => {
+  return known.map((found) => {
+    const runs = (lane: string): boolean =>
+      found.fits!(lane) && !runsElsewhere(lanes.registry('').get(lane), found.group);
+    const store = found.group === undefined ? found : { ...found, fits: runs };
     const url = store.url.replace(/\/+$/, '');
     const heads = lanes.stored.get(url);
     if (store.posted !== undefined || heads === undefined) return store;

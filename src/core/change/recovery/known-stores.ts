@@ -23,6 +23,7 @@ export interface KnownStore {
   posted?: { lanes: readonly string[]; heads: ReadonlyMap<string, Head> } | undefined;
   /** For a process of a fleet: whether its pattern fits this lane. */
   fits?: ((lane: string) => boolean) | undefined;
+  group?: string | undefined;
   retention?: Retention | undefined;
   /** It runs on this machine, and was opened for reading. */
   folder?: FolderAtHand | undefined;
@@ -41,8 +42,9 @@ export async function knownStores(access: LaneAccess, seen: Posts, readHere: Rea
     const posted = heads && { lanes: lost, heads };
     return [{ id, seat: { ...seat, isRunning: isLive }, url: runs?.url ?? '', retention: runs, posted, folder }];
   });
-  const processes = liveProcesses(memberViews(await findLane(access, PROCESS_LANE))).flatMap(({ record, runs }) =>
-    isKnown(record, posting) ? [] : { ...announcedStore(record, readHere), fits: runs },
+  const processes = liveProcesses(memberViews(await findLane(access, PROCESS_LANE))).flatMap(
+    ({ record, runs, group }) =>
+      isKnown(record, posting) ? [] : { ...announcedStore(record, readHere), fits: runs, group },
   );
   return [...posting, ...processes];
 }

@@ -36,6 +36,7 @@ import { chosenIn, clusterAfter, emptyChainOf } from './empty-chain.js';
 import type { Evidence } from './evidence.js';
 import type { RecoveryPlan } from './plan.js';
 import { lostTogether, withoutDefaultLane } from './next-steps.js';
+import { rejectOldCopy } from './old-copy.js';
 import { withProbe, type LaneProbe, type LaneToProbe, type ProbeOptions } from './probe.js';
 import { carryOut, handToLeader } from './recover.js';
 import { isRegistryForgotten, relistLanes, relistLateLane } from './relist.js';
@@ -304,7 +305,10 @@ async function laneOptions(
         request.vouched?.lanes.includes(found.lane) === false ||
         (found.lane !== request.home && wasRemoved(found, knownLanes, request))
           ? null
-          : withProbe(sought(found, emptyChainOf(found, others, request, knownLanes)), probing, planOf),
+          : withProbe(sought(found, emptyChainOf(found, others, request, knownLanes)), probing, (probe) => {
+              rejectOldCopy(knownLanes.registry(request.cluster).get(found.lane), probe, probing);
+              return planOf(probe);
+            }),
       make: (found, planned) => {
         const plan = planned.result?.outcome === 'plan' ? planned.result.plan : undefined;
         const asPlanned = { ...sought(found, plan?.assumed), share: plan?.share };

@@ -45,7 +45,10 @@ export class StoredRegistry {
   private writing: Promise<unknown> = Promise.resolve();
   private saved: Lanes | null = null;
 
-  constructor(private readonly ports: Ports) {
+  constructor(
+    private readonly ports: Ports,
+    private readonly group?: string,
+  ) {
     const { identity, agreed } = ports.cluster;
     const found = ports.removals ? ports.removals.registryBlob() : ports.roster?.folder().registry;
     const copy = clusterIdOf(found?.cluster ?? '') === clusterIdOf(identity.cluster) ? found : undefined;
@@ -154,7 +157,9 @@ export class StoredRegistry {
     const copy: RegistryCopy = {
       cluster,
       entries: [...kept.values()].map((entry) => ({ name: entry.name, text: entryText(entry) })),
-      ...(this.usesTombstones && { cursor: JSON.stringify({ ...progress, withheld: [...this.withheld] }) }),
+      ...(this.usesTombstones && {
+        cursor: JSON.stringify({ ...progress, withheld: [...this.withheld], group: this.group }),
+      }),
     };
     await this.ports.keepRegistry?.(copy, [...tombstones.values()]);
     this.lanes = kept;

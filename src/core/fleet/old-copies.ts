@@ -1,0 +1,16 @@
+// A store keeps the chain of a lane that has moved to another group. Such an old copy is valid as far as it goes, but
+// a backup or a recovery must not take it for the whole lane. Pure.
+import { parseObject } from '../base/http-answer.js';
+import type { RegistryCopy } from '../base/ports.js';
+import { runsLane, type Assignment } from './groups.js';
+
+/** The `--group` with which a store last ran. The host records it with its copy of the registry. */
+export function groupOfStore(registry: RegistryCopy | undefined): string | undefined {
+  const group = parseObject(Buffer.from(registry?.cursor ?? '{}'))?.['group'];
+  return typeof group === 'string' ? group : undefined;
+}
+
+/** Whether the lane continues without the stores of this group. */
+export function runsElsewhere(lane: Assignment | undefined, group: string | undefined): boolean {
+  return lane !== undefined && !runsLane({ group, runs: () => true }, lane);
+}
