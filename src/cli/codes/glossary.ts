@@ -61,7 +61,7 @@ export const CONCEPTS: Record<string, Term[]> = {
     ),
     term(
       'fleet',
-      'A group of `seq run --lanes` processes. Each process runs many lanes: it leads some of them, ' +
+      'A set of `seq run --lanes` processes. Each process runs many lanes: it leads some of them, ' +
         'and is a follower in the rest.',
       'docs/LANES.md',
     ),
@@ -69,6 +69,11 @@ export const CONCEPTS: Record<string, Term[]> = {
       'cordon, uncordon',
       'To make a running sequencer hand over its lanes, and lead only when no other sequencer can.',
       'seq cordon --help',
+    ),
+    term(
+      'group',
+      'The processes of a fleet that have the same `--group`, usually two. One group stores and executes each lane.',
+      'docs/LANES.md',
     ),
     term(
       'drain',
