@@ -9,14 +9,12 @@ import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
 import type { Result } from '../cli/present/result.js';
-import { diagnoseLanes, ofLanes } from '../core/inspect/report/doctor-lanes.js';
+import { retentionFindings, statusFindings } from '../core/inspect/report/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
 import type { NodePort } from '../core/base/ports.js';
-import { readLane } from '../core/inspect/survey/survey.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
-import { withServiceFindings } from '../core/inspect/view/service.js';
 
 export default class Doctor extends SeqCommand {
   static override summary = 'Check the Redis servers and the sequencers for risky settings, and print the fixes';
@@ -55,31 +53,30 @@ export default class Doctor extends SeqCommand {
     const { flags } = await this.parse(Doctor);
     const scope = await (flags.acl ? this.scopeIfNamed() : this.scope(flags.lanes));
     if (scope === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? DEFAULT_LANE));
-    const { cluster, listed } = scope;
+    const { cluster } = scope;
     this.step('checking every node');
     // A node that hangs had its first try when the cluster was opened. It now costs at most two more limits (a pause
     // for its connection, and the second try), which leaves time for the other lanes and for the report.
     const limitMs = Math.min(Math.max(2000, 10 * cluster.nodeTimeoutMs), 0.2 * (await this.setting('timeout')).value);
-    const reading = { limitMs, known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
-    const { view, probes } = await readLane(scope.options(reading));
-    const judged = withServiceFindings(view);
+    // A list that cannot be read is a finding, and the findings about the servers tell why.
+    const reading = await scope.read('with doubt', { limitMs });
+    const { own, others, isPattern, report } = reading;
+    const judged = statusFindings(reading);
     // A bundle describes another time and perhaps another machine.
     const here = flags['from-bundle'] === undefined;
-    const checked = await Promise.all(cluster.asked.map((node) => withCheckup(node, probes, { limitMs, here })));
+    const checked = await Promise.all(cluster.asked.map((node) => withCheckup(node, own.probes, { limitMs, here })));
     const rules = [
       ...new Set(checked.flatMap(({ checkup }) => (checkup.outcome === 'accepted' ? [checkup.value.aclRule] : []))),
     ];
     const { settings } = cluster;
     const aclRules = flags.acl && rules.length === 0 ? await rulesWithoutNodes(settings.nodes, settings.lane) : rules;
-    const others = listed === null ? await scope.judgeOthers(judged.verdict) : null;
-    const said = others?.finding ?? judged;
+    const [said] = judged;
     const found = diagnose(checked, {
       nodeTimeoutMs: cluster.settings.nodeTimeoutMs,
       ttlMs: (await this.setting('ttl')).value,
       lane: cluster.settings.lane,
-      judged: judged.findings,
-      // A list that cannot be read is a finding: the findings about the servers tell why.
-      ofLanes: listed ? await diagnoseLanes(listed.lanes('with doubt'), factsOf(checked)) : ofLanes(others?.finding),
+      judged,
+      ofLanes: isPattern ? retentionFindings(others?.survey?.retainBytes ?? [], factsOf(checked)) : [],
       retainBytes: (await this.setting('retain-bytes')).value,
       maxBlockBytes: (await this.setting('max-block-bytes')).value,
     });
@@ -87,12 +84,9 @@ export default class Doctor extends SeqCommand {
     const findings = found.map((one) => ({ ...one, fix: one.fix === null ? '' : stepLine(one.fix, aim).text }));
     const [worst] = found;
     const verdict: DoctorData['verdict'] = worst === undefined || worst.severity === 'INFO' ? 'OK' : worst.severity;
-    const asJudged = verdict === said.verdict;
+    const asJudged = verdict === said?.verdict;
     const nodesChecked = checked.filter(({ checkup }) => checkup.outcome === 'accepted').length;
-    const causes = [
-      ...(others?.finding || said.reasonCode === 'NO_LEADER' ? [said] : []),
-      ...judged.findings.filter(({ code }) => code !== 'EVICTION'),
-    ];
+    const causes = judged.filter(({ code }) => code !== 'EVICTION');
     const data = { verdict, findings, nodes: factsOf(checked), nodesChecked, aclRules };
     return {
       ...doctorResult(data, cluster.asked.length),
@@ -104,9 +98,9 @@ export default class Doctor extends SeqCommand {
             : asJudged
               ? said.reason
               : whatIsWrong(worst),
-        reasonCode: verdict === 'OK' ? 'OK' : asJudged ? said.reasonCode : 'FINDINGS',
+        reasonCode: verdict === 'OK' ? 'OK' : asJudged ? said.code : 'FINDINGS',
       },
-      warnings: verdict === 'OK' ? onlyDefaultLane(others) : [],
+      warnings: isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length) ? [] : onlyDefaultLane(others, report),
       next: nextOf(
         causes.flatMap(({ next }) => next),
         found,

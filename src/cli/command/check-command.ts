@@ -93,14 +93,16 @@ export abstract class CheckCommand extends SeqCommand {
   }
 
   private async check({ cluster }: Scope, lanes: LaneSet, asked: CheckRequest, shown: CheckDisplay): Promise<Result> {
-    const { only, silent, answers, whole, troubled, outside, unreported } = await runChecks(lanes, asked);
+    const { only, silent, answers, report, whole, troubled, outside, unreported } = await runChecks(lanes, asked);
+    const { reasonCode, next } = report.headline;
+    const ranked = this.what === 'all' && { reasonCode, report, lane: cluster.identity.lane };
     if (only !== null) {
-      const warnings = [...unreported, ...onlyDefaultLane(outside)];
-      return { ...checkResult(this.what, only.view, answers, shown), warnings };
+      const warnings = [...unreported, ...onlyDefaultLane(outside, report)];
+      return { ...checkResult(this.what, { ...only.view, next, ...ranked }, answers, shown), warnings };
     }
     const { nodes, quorum, identity } = cluster;
     const counts = { configured: nodes.length, answered: nodes.length - silent.length, quorum };
-    const of = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode };
+    const of = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode, ...ranked };
     const { data, tables = [], ...result } = checkResult(this.what, of, answers, shown);
     if (troubled.length > 0) tables.push(verdictTable(troubled, shown.brief === true));
     return { ...result, tables, data: { ...(data as object), counts: whole.counts, lanes: troubled } };

@@ -2,7 +2,7 @@
 // values, no printing.
 import type { NextStep } from '../../core/base/steps.js';
 import type { ExitCode } from '../../core/base/errors.js';
-import type { Judgement } from '../../core/base/verdicts.js';
+import type { Judgement, Verdict } from '../../core/base/verdicts.js';
 
 export type Cell = string | number | bigint | boolean | null | undefined;
 
@@ -35,6 +35,18 @@ export interface Table {
   legend?: string[];
 }
 
+/** A finding that is listed after the verdict, with its own steps. */
+export interface ListedFinding {
+  verdict: Verdict | 'NOTICE';
+  code: string;
+  text: string;
+  /** The entry of `warnings` that says the same to programs. A terminal leaves it out. */
+  warning?: string;
+  next: readonly NextStep[];
+  /** It is shown even if the screen overflows. */
+  isPinned?: boolean;
+}
+
 export interface Result {
   /**
    * JSON `data`. Numbers named height, epoch, floor or head (also …Height, epochFrom, epochTo etc.) and every bigint
@@ -43,6 +55,7 @@ export interface Result {
   data: unknown;
   /** First line. */
   verdict?: Omit<Judgement, 'next'>;
+  findings?: ListedFinding[];
   /** `name: value` lines below the verdict. */
   facts?: [name: string, value: Cell][];
   /** Further facts, which only `-o wide` shows. */

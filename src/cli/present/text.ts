@@ -2,11 +2,12 @@
 // table fits the terminal; plain is tab-separated, untruncated and without colour.
 import { stripVTControlCharacters } from 'node:util';
 import { bestStep } from './best-step.js';
+import { stepsOfFindings } from './finding-steps.js';
 import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/base/printable.js';
 import type { Cell, Column, Result, Table } from './result.js';
 import type { Wrap } from './wrap.js';
-import { stepLines, type Aim } from '../../core/base/step-lines.js';
+import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 
 export interface TextStyle {
   format: 'table' | 'wide' | 'plain' | 'csv';
@@ -231,11 +232,13 @@ interface Parts<Text> {
 /** A second and a third fault matter more than fitting the screen. */
 const MIN_WARNINGS = 2;
 
-function people(result: Result, style: TextStyle, warnings: readonly string[]): Parts<string[]> {
+function people(result: Result, style: TextStyle, allWarnings: readonly string[]): Parts<string[]> {
   const { wrap = whole, height = Infinity } = style;
   if (!result.verdict || style.fields.length > 0 || style.quiet)
-    return { head: [], warnings, body: bodyLines(result, style, false) };
-  const head = [...verdictLines(result.verdict, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
+    return { head: [], warnings: allWarnings, body: bodyLines(result, style, false) };
+  const warnings = allWarnings.filter((text) => !result.findings?.some(({ warning }) => warning === text));
+  const verdict = [...verdictLines(result.verdict, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
+  const head = [...verdict, ...findingLines(result, style)];
   const body = bodyLines(result, style, true);
   // The prompt takes a line of its own.
   const fits = (shown: readonly string[], rest = body): boolean =>
@@ -255,7 +258,30 @@ function people(result: Result, style: TextStyle, warnings: readonly string[]): 
     ];
     if (fits(warnings, rest)) return { head, warnings, body: rest };
   }
-  return { head, warnings, body: head.length + 1 < height ? [...body, '', ...head] : body };
+  if (result.isSummary && result.findings?.length) return findingsOnly(result, style, verdict, warnings);
+  return { head, warnings, body: verdict.length + 1 < height ? [...body, '', ...verdict] : body };
+}
+
+/** For a screen that the findings fill. The least urgent ones are reduced to their codes. */
+function findingsOnly(result: Result, style: TextStyle, verdict: string[], all: readonly string[]): Parts<string[]> {
+  const { wrap = whole, height = Infinity, width } = style;
+  const { findings: listed = [] } = result;
+  const warnings = all.slice(0, MIN_WARNINGS);
+  for (let kept = listed.length; ; kept -= 1) {
+    const findings = listed.filter(({ isPinned }, at) => at < kept || isPinned);
+    const codes = [...new Set(listed.filter((one) => !findings.includes(one)).map(({ code }) => code))];
+    const head = [...verdict, ...findingLines({ ...result, findings }, style)];
+    const body = wrap('', `(-o wide shows the details${codes.length > 0 ? `, and also ${codes.join(', ')}` : ''})`);
+    const lines = [...head, ...warnings.flatMap((one) => wrap('warning: ', flat(one))), ...body];
+    if (kept === 0 || rowsOf(lines, width) < height) return { head, warnings, body };
+  }
+}
+
+function findingLines(result: Result, { wrap = whole, aim, format, colour }: TextStyle): string[] {
+  return stepsOfFindings(result, { aim, all: format === 'wide' }).flatMap(({ finding: { verdict, text }, lines }) => [
+    ...wrap(verdict === 'NOTICE' ? 'notice: ' : `${paint(verdict, COLOURS[verdict], colour)}  `, flat(text)),
+    ...lines.flatMap((line) => wrap(`${line.label}: `, line.text)),
+  ]);
 }
 
 function bestStepLines({ next = [] }: Result, { wrap = whole, aim }: TextStyle): string[] {
@@ -328,7 +354,11 @@ function plain(result: Result, style: TextStyle): string[] {
     lines.push(...table.rows.map((row) => columns.map((column) => flat(row[column.key])).join('\t')));
   }
   if (result.text) lines.push(printableLines(result.text.trimEnd()));
-  if (!only) lines.push(...stepLines(result.next ?? [], style.aim).map(({ label, text }) => `${label}\t${text}`));
+  if (only) return lines;
+  const stepRow = ({ label, text }: StepLine): string => `${label}\t${text}`;
+  lines.push(...stepLines(result.next ?? [], style.aim).map(stepRow));
+  for (const { finding, lines: steps } of stepsOfFindings(result, { aim: style.aim, all: false }))
+    lines.push(['finding', finding.verdict, finding.code, flat(finding.text)].join('\t'), ...steps.map(stepRow));
   return lines;
 }
 

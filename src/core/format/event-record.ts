@@ -1,7 +1,7 @@
 // The records of a lane's event log (docs/PROTOCOL.md section 2): findings that began or ended, and re-admissions. The
 // log is merged like the term log, but has its own key, so that a burst of events evicts no term. Pure.
 import { parseObject } from '../base/http-answer.js';
-import type { Verdict } from '../base/verdicts.js';
+import type { Subject, Verdict } from '../base/verdicts.js';
 import { clusterIdOf, generationOf } from './generation.js';
 import { mergeTermLogs, READ_TERM_LOG, recordKey } from './term-record.js';
 
@@ -22,6 +22,8 @@ export interface EventRecord {
   code: string;
   /** '' unless the event concerns exactly one node. */
   node: string;
+  /** `KIND ID`, for a finding about a sequencer, a backup or a caller. Releases before 0.6.0 ignore it. */
+  about?: string;
   severity: Verdict;
   /** The reason of a finding that began. */
   message: string;
@@ -46,8 +48,30 @@ export function concernsAllLanes({ phase, code }: Pick<EventRecord, 'phase' | 'c
 }
 
 /** The same for the beginning and the end of a finding. */
-export function findingKey({ code, node }: Pick<EventRecord, 'code' | 'node'>): string {
-  return `${code} ${node}`;
+export function findingKey({ code, node, about = '' }: Pick<EventRecord, 'code' | 'node' | 'about'>): string {
+  return `${code} ${node} ${about}`;
+}
+
+export function subjectFields({ kind, id }: Subject): Pick<EventRecord, 'node' | 'about'> {
+  if (kind === 'node') return { node: id };
+  return kind === 'lane' ? { node: '' } : { node: '', about: `${kind} ${id}` };
+}
+
+export function recordedSubject({ node, about = '' }: Pick<EventRecord, 'node' | 'about'>): Subject {
+  const kind = (['sequencer', 'backup', 'caller'] as const).find((known) => about.startsWith(`${known} `));
+  if (kind !== undefined) return { kind, id: about.slice(kind.length + 1) };
+  return { kind: node === '' ? 'lane' : 'node', id: node };
+}
+
+/** The findings that have not ended, by key. Each has its latest record, with the time of its first. */
+export function openFindings(records: readonly EventRecord[]): Map<string, EventRecord> {
+  const open = new Map<string, EventRecord>();
+  for (const record of records) {
+    const key = findingKey(record);
+    if (record.phase === 'began') open.set(key, { ...record, at: open.get(key)?.at ?? record.at });
+    else open.delete(key);
+  }
+  return open;
 }
 
 export function writeEventRecord(record: EventRecord): string {
@@ -66,9 +90,9 @@ export function readEventRecords(texts: Iterable<string>, cluster: string): Even
 }
 
 function isEventRecord(value: unknown): value is EventRecord {
-  const { cluster, at, by, phase, code, node, severity, message } = (value ?? {}) as Record<string, unknown>;
+  const { cluster, at, by, phase, code, node, about = '', severity, message } = (value ?? {}) as Record<string, unknown>;
   return (
-    [cluster, by, code, node, message].every((field) => typeof field === 'string') &&
+    [cluster, by, code, node, about, message].every((field) => typeof field === 'string') &&
     Number.isInteger(at) &&
     Math.abs(at as number) <= MAX_TIME_MS &&
     PHASES.some((known) => known === phase) &&

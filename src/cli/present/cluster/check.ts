@@ -6,7 +6,9 @@ import { worstOf } from '../../../core/inspect/report/check.js';
 import type { CheckAnswer, Metric } from '../../../core/inspect/view/check-answer.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 import { EXIT } from '../../../core/base/errors.js';
-import type { Result } from '../result.js';
+import type { ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
+import type { ListedFinding, Result } from '../result.js';
+import { listFindings, reportData } from './report.js';
 
 const CHECK_EXIT = { OK: EXIT.ok, WARN: EXIT.no, CRIT: EXIT.critical, UNKNOWN: EXIT.unknown } as const;
 const NAGIOS: Record<Verdict, string> = { OK: 'OK', WARN: 'WARNING', CRIT: 'CRITICAL', UNKNOWN: 'UNKNOWN' };
@@ -25,6 +27,9 @@ export function checkResult(
   view: Pick<ClusterView, 'cluster' | 'configured' | 'answered' | 'quorum'> & {
     reasonCode?: string;
     next?: readonly NextStep[];
+    /** For `check all`, with the lane of the settings. */
+    report?: ScopedReport;
+    lane?: string;
   },
   answers: readonly CheckAnswer[],
   { onlyProblems = false, brief = false }: CheckDisplay = {},
@@ -49,7 +54,9 @@ export function checkResult(
       exit: CHECK_EXIT[verdict],
       checks: listed,
       next,
+      ...(view.report && { report: reportData(view.report) }),
     },
+    findings: view.report && verdict !== 'OK' ? hiddenFindings(view.report, view.lane ?? '', answers) : [],
     verdict: { verdict, reason, reasonCode },
     next,
     exit: CHECK_EXIT[verdict],
@@ -75,6 +82,12 @@ export function checkResult(
     },
     meta: { nodesAsked: view.configured, nodesAnswered: view.answered, quorum: view.quorum },
   };
+}
+
+/** A check has one row, which shows only its first finding. */
+function hiddenFindings(report: ScopedReport, lane: string, answers: readonly CheckAnswer[]): ListedFinding[] {
+  const findings = report.counted.filter(({ code }) => !answers.some(({ reasonCode }) => reasonCode === code));
+  return listFindings({ ...report, findings: findings.filter(({ subject }) => subject.kind !== 'node'), notices: [] }, lane);
 }
 
 /** `SEQ LEADER OK - seq-a leads in epoch 3 | epoch=3;;;0`; for several checks, one line each below. */

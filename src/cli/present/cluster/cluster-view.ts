@@ -1,27 +1,36 @@
-// ClusterView → Result: verdict, facts, nodes, sequencers, next. Pure. The names in `data` are a contract
+// One lane's details in `seq status`: facts, nodes, sequencers. Pure. The names in `data` are a contract
 // (schemas/status.json).
 import { remarksOn } from '../../../core/format/child-report.js';
 import { FORMAT_LEVEL } from '../../../core/format/level.js';
 import { formatText } from '../../../core/format/skew.js';
 import { serverName } from '../../../core/base/server-name.js';
-import type { ClusterView, Finding, NodeRow } from '../../../core/inspect/view/cluster-view.js';
-import { delaysText, findDelays, type Delay } from '../../../core/inspect/view/delays.js';
+import type { Finding } from '../../../core/base/verdicts.js';
+import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
+import { delaysText, type Delay } from '../../../core/inspect/view/delays.js';
 import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
-import { laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
+import { laneLoad, } from '../../../core/inspect/view/lane-load.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
-import { marginText, restartSafety, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
+import { marginText, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
 import type { Column, Result, Table } from '../result.js';
 import { settingsText } from './lane-settings.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 
-/** `only`: the nodes that are shown (`--on`); the verdict is over all of them. */
-export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Result {
-  const nodes = view.nodes.filter((n) => only === undefined || only.has(n.id));
+/** What `seq status` says of all the lanes that it has read. */
+export interface ClusterFacts {
+  restart: RestartSafety;
+  powerCut: PowerCut;
+  load: string;
+  delays: Delay[];
+}
+
+/** `only`: the nodes that are shown (`--on`). */
+export function laneDetails(view: ClusterView, cluster: ClusterFacts, only: readonly string[] | null): Result {
+  const { restart, powerCut } = cluster;
+  const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
   const { leader, committed, pending, hold, format } = view;
   const load = laneLoad(view);
   const bound = view.nodes.some((node) => isUsedByLeaderOnly(view, node)) ? 'at least ' : '';
-  const causes = view.findings.map(({ cause }) => cause?.reason);
   return {
     data: {
       cluster: view.cluster,
@@ -34,14 +43,12 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       conflicts: view.conflicts,
       hold,
       handover: view.handover,
-      findings: view.findings,
       notices: view.notices,
-      next: view.next,
       nodes: nodes.map(nodeData),
       sequencers: view.sequencers,
       absent: view.absent,
-      restart: restartSafety(view),
-      powerCut: view.powerCut,
+      restart,
+      powerCut,
       format: format ?? null,
       settings: view.settings,
       load,
@@ -65,8 +72,8 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
           : `${committed.height}${committed.hash === null ? '' : ` ${committed.hash.slice(0, 16)}`}`,
       ],
       ['margin', isMarginUnknown(view) ? 'unknown' : describeMargin(view)],
-      ['restart', restartSafety(view).why],
-      ['power cut', powerCutText(view.powerCut)],
+      ['restart', restart.why],
+      ['power cut', powerCutText(powerCut)],
       ...(format ? [['format', formatText(format.level, format.sequencers)] as [string, string]] : []),
       ...(pending === null
         ? []
@@ -74,24 +81,19 @@ export function statusResult(view: ClusterView, only?: ReadonlySet<string>): Res
       ...(hold === null
         ? []
         : [['hold', `by ${hold.by} for ${seconds(hold.ttlMs)} (${hold.reason})`] as [string, string]]),
-      ['load', loadText(load)],
-      ...delayFacts(findDelays(view)),
-      ...view.notices
-        .filter(({ reason }) => !causes.includes(reason))
-        .map(({ reason }): [string, string] => ['notice', reason]),
+      ['load', cluster.load],
+      ...delayFacts(cluster.delays),
     ],
     wideFacts: [['settings', settingsText(view.settings)]],
     terminalFacts: {
-      ...recoveryFact(view.powerCut),
+      ...recoveryFact(powerCut),
       ...(committed &&
         pending?.mayBeCommitted && {
           committed: ['committed', `at least ${committed.height} (block ${pending.height} may be committed too)`],
         }),
     },
     tables: [nodeTable(nodes), sequencerTable(view, view.leader?.id)],
-    next: view.next,
     warnings: [
-      ...view.findings.slice(1).flatMap(({ reason }) => (causes.includes(reason) ? [] : reason)),
       // While another sequencer stands by, one that failed is no finding. Somebody should still hear of it.
       ...view.untoldFailures.map(lastSeen),
       ...aboutChildren(view),
@@ -120,15 +122,12 @@ export function recoveryFact({ recovers, why }: PowerCut): NonNullable<Result['t
 /**
  * For a terminal: leaves out the facts and the column that need no attention. `-o wide` and `-o plain` have them all.
  */
-export function briefStatus(result: Result, view: ClusterView): Result {
-  const { restart, powerCut } = result.data as { restart: RestartSafety; powerCut: PowerCut };
+export function briefDetails(result: Result, view: ClusterView, { restart, powerCut }: ClusterFacts): Result {
   const releases = view.format?.sequencers ?? [];
   const isQuiet: Record<string, boolean> = {
     // A critical verdict and a margin of zero already say that no node may be stopped.
     restart: restart.safe || view.verdict === 'CRIT' || view.margin < 1,
-    // During an outage the outage comes first. If an absent store is the headline, that says the same.
-    'power cut':
-      !view.autoRecover || powerCut.recovers === true || view.verdict === 'CRIT' || view.reasonCode === 'STORE_ABSENT',
+    'power cut': !showsRecovery(view, powerCut),
     format:
       view.format?.level === FORMAT_LEVEL &&
       releases.every(({ level, version }) => level === FORMAT_LEVEL && version === releases[0]!.version),
@@ -151,30 +150,23 @@ export function briefStatus(result: Result, view: ClusterView): Result {
       .map((row) => (explained.some(({ id }) => id === row['node']) ? { ...row, admitted: 'no' } : row))
       .map((row) => (limited.some(({ id }) => id === row['node']) ? { ...row, state: 'REFUSED' } : row)),
   });
-  // Stopped sequencers already have a finding and a row, so their stores do not get a warning each.
-  const isStopped = view.findings.some(({ code }) => code === 'NO_LEADER' || code === 'NO_STANDBY');
-  const emptied = view.nodes.filter(({ state }) => state === 'EMPTY').map(({ id }) => id);
-  // Nobody can settle a block without a quorum, and the line `committed` already names it.
-  const isBlockNamed = view.reasonCode === 'NO_QUORUM' && result.terminalFacts?.['committed'] !== undefined;
-  const isRepeated = ({ code, nodes }: Finding): boolean =>
-    (code === 'PENDING_BLOCK' && isBlockNamed) ||
-    (code === 'STORE_ABSENT' && (isStopped || !isQuiet['power cut'])) ||
-    (code === 'NODE_NOT_ADMITTED' && view.reasonCode === 'NO_QUORUM' && emptied.includes(nodes[0]!));
-  const repeated = view.findings.filter(isRepeated).map(({ reason }) => reason);
-  return {
-    ...result,
-    warnings: result.warnings?.filter((warning) => !repeated.includes(warning)),
-    facts: limitNotices(result.facts?.filter(([name]) => !isQuiet[name]) ?? []),
-    tables: result.tables?.map(shorten),
-  };
+  return { ...result, facts: result.facts?.filter(([name]) => !isQuiet[name]), tables: result.tables?.map(shorten) };
 }
 
-const MAX_NOTICES = 2;
+/** During an outage the outage comes first. The finding about an absent store says the same. */
+function showsRecovery({ autoRecover, verdict, findings }: ClusterView, { recovers }: PowerCut): boolean {
+  const codes = findings.map(({ code }) => code);
+  const isListed = codes.includes('STORE_ABSENT') && !codes.includes('NO_STANDBY');
+  return autoRecover && recovers !== true && verdict !== 'CRIT' && !isListed;
+}
 
-function limitNotices(facts: NonNullable<Result['facts']>): Result['facts'] {
-  const omitted = facts.filter(([name]) => name === 'notice').slice(MAX_NOTICES);
-  if (omitted.length < 2) return facts;
-  return [...facts.filter((fact) => !omitted.includes(fact)), ['notice', `${omitted.length} more (-o wide shows all)`]];
+/** Whether another line of the terminal says the same as this finding. */
+export function isShownInDetails({ code, nodes }: Finding, view: ClusterView): boolean {
+  if (code === 'STORE_ABSENT') return view.findings.some((one) => one.code === 'NO_LEADER' || one.code === 'NO_STANDBY');
+  if (view.reasonCode !== 'NO_QUORUM') return false;
+  // Nobody can settle a block without a quorum, and the line `committed` names it.
+  if (code === 'PENDING_BLOCK') return view.committed !== null && view.pending?.mayBeCommitted === true;
+  return code === 'NODE_NOT_ADMITTED' && view.nodes.some(({ id, state }) => id === nodes[0] && state === 'EMPTY');
 }
 
 function aboutChildren({ sequencers }: ClusterView): string[] {

@@ -1,7 +1,7 @@
 // A fleet → the Result of `seq lane ls` and `seq status --lanes`. Pure. The names in `data` are a contract
 // (schemas/lane.ls.json).
 import { blank, seq } from '../../../core/base/steps.js';
-import { isWorse, type Judgement } from '../../../core/base/verdicts.js';
+import type { GroupSummary } from '../../../core/fleet/groups.js';
 import {
   LANE_ORDERS,
   statesText,
@@ -9,23 +9,22 @@ import {
   type LaneOrder,
   type LaneRow,
 } from '../../../core/inspect/survey/overview.js';
-import { countsText, whichLanes, worstFirst } from '../../../core/inspect/survey/whole.js';
-import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
-import type { LoadSummary } from '../../../core/base/load.js';
-import { findDelays } from '../../../core/inspect/view/delays.js';
-import { fleetLoadText } from '../../../core/inspect/view/lane-load.js';
-import { powerCutOfAll, powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
-import { unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
+import { worstFirst } from '../../../core/inspect/survey/whole.js';
+import type { ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
+import { powerCutText } from '../../../core/inspect/view/power-cut.js';
 import { count } from '../../../core/inspect/view/words.js';
 import type { Result, Table } from '../result.js';
 import { fleetSettingsFacts } from './lane-settings.js';
-import { delayFacts, recoveryFact } from './cluster-view.js';
+import { delayFacts, recoveryFact, type ClusterFacts } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
 export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined): Result {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
   const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes)] };
+  // No row shows what belongs to no lane, such as a sequencer that cannot start.
+  for (const { lane, reason } of [...survey.report.findings.slice(1), ...survey.report.notices])
+    if (lane === null) result.warnings?.push(reason);
   if (survey.lanes.length === 0 && survey.whole.reasonCode !== 'STORE_FOREIGN')
     return { ...result, next: [seq('lane add', blank('NAME'))] };
   if (leader === undefined) return result;
@@ -36,11 +35,14 @@ export function listResult(survey: Overview, order: LaneOrder, leader: string | 
   };
 }
 
-/** `brief`: for a person, who gets the worst lanes only. */
-export function fleetStatusResult(survey: Overview, brief: boolean, home: ClusterView): Result {
-  const powerCut = powerCutOfAll(home.powerCut, survey.manual);
+/** The details of `seq status --lanes`. A terminal shows only the worst lanes. */
+export function fleetDetails(
+  survey: Overview,
+  { powerCut, load, delays }: ClusterFacts,
+  { isBrief: brief, autoRecover }: { isBrief: boolean; autoRecover: boolean },
+): Result {
   const powerCutFact: [string, string] = ['power cut', powerCutText(powerCut)];
-  const { whole, findings, margin, nodes, sequencers } = survey;
+  const { whole, report, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
@@ -54,120 +56,53 @@ export function fleetStatusResult(survey: Overview, brief: boolean, home: Cluste
     rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? 'running' : 'gone', ...lanes })),
   };
   const result = surveyResult(survey, lanes);
-  const untold = findings.filter((one) => !whole.troubles.some(({ reasonCode }) => reasonCode === one.reasonCode));
   return {
     ...result,
-    data: { ...(result.data as object), findings, notices: survey.notices, powerCut },
-    warnings: [...(result.warnings ?? []), ...untold.map(troubleText)],
+    data: {
+      ...(result.data as object),
+      findings: report.findings.flatMap(withLaneCount).map((one) => ({ ...one, reasonCode: one.code })),
+      notices: report.notices.flatMap(withLaneCount),
+      powerCut,
+    },
     facts: [
       [
         'nodes',
         nodes.map((node) => `${node.id} ${brief && node.atClientLimit ? 'REFUSED' : statesText(node)}`).join('; '),
       ],
       ['margin', margin === null ? null : margin < 0 && whole.verdict === 'UNKNOWN' ? 'unknown' : marginText(margin)],
-      ['load', fleetLoadText(openLanes(survey))],
-      ...delayFacts([...findDelays(home), ...(survey.delays ?? [])]),
-      ...(brief && (powerCut.recovers === true || !home.autoRecover) ? [] : [powerCutFact]),
-      ...noticeFacts(survey),
-      // The processes report on their nodes and callers only in the default lane.
-      ...home.notices
-        .filter(({ code }) => code !== 'LEADER_FLAPPING' && code !== 'START_BLOCKED')
-        .map(({ reason }): [string, string] => ['notice', reason]),
+      ['load', load],
+      ...delayFacts(delays),
+      ...(brief && (powerCut.recovers === true || !autoRecover) ? [] : [powerCutFact]),
     ],
     wideFacts: fleetSettingsFacts(survey.lanes),
     terminalFacts: recoveryFact(powerCut),
-    tables: [brief ? firstRows(table) : table, shares, ...(whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
+    tables: [brief ? firstRows(table) : table, shares, ...(!brief && whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
   };
 }
 
-/** The status of the default lane, which commits, with the other lanes. `finding` takes the place of its verdict. */
-export function besideLanes(
-  status: Result,
-  { survey, finding }: { survey: Overview | null; finding: Judgement | null },
-  home: ClusterView,
-): Result {
-  const { verdict, reason, counts } = survey?.whole ?? {
-    verdict: 'UNKNOWN',
-    reason: 'reading the lane timed out',
-    counts: null,
+/** The released form, in which `lanes` is a number. */
+function withLaneCount({ key: _, lane, lanes, ...found }: ClusterNotice) {
+  return lane === null ? [] : { ...found, name: lane, lanes: lanes.length };
+}
+
+export function groupTable(groups: readonly GroupSummary[]): Table {
+  return {
+    columns: [{ key: 'group' }, { key: 'lanes' }, { key: 'sequencers' }],
+    rows: groups.map(({ name, lanes, movingIn, processes }) => ({
+      group: name,
+      lanes: movingIn === 0 ? lanes : `${lanes} (${movingIn} moving in)`,
+      sequencers: processes.join(', ') || 'none running',
+    })),
   };
-  const unsafe = survey === null ? 'the other lanes were not read' : survey.restartUnsafe;
-  const restart = unsafeRestart(unsafe);
-  const powerCut = powerCutOfAll((status.data as { powerCut: PowerCut }).powerCut, survey?.manual);
-  const data = {
-    ...(status.data as object),
-    powerCut,
-    lanes: { verdict, reason, counts },
-    ...(unsafe === '' ? {} : { restart }),
-  };
-  const { load } = status.data as { load: LoadSummary | null };
-  const loadOfAll = survey === null ? 'unknown' : fleetLoadText([{ name: '', load }, ...openLanes(survey)]);
-  const facts: Result['facts'] = (status.facts ?? [])
-    .filter(([name]) => name !== 'delays')
-    .map(([name, value]) => [
-      name,
-      (name === 'restart' && unsafe && restart.why) ||
-        (name === 'power cut' && powerCutText(powerCut)) ||
-        (name === 'load' && loadOfAll) ||
-        value,
-    ]);
-  facts.push(
-    ...delayFacts([...findDelays(home), ...(survey?.delays ?? [])]),
-    ['lanes', reason],
-    ...(survey === null ? [] : noticeFacts(survey)),
-  );
-  const namedCodes = [finding?.reasonCode, ...home.findings.map(({ code }) => code)];
-  const unnamed = (survey?.findings ?? []).filter(
-    ({ reasonCode }) => !namedCodes.includes(reasonCode) && reasonCode !== survey?.whole.reasonCode,
-  );
-  const warnings = [...(status.warnings ?? []), ...unnamed.map(troubleText)];
-  const terminalFacts = { ...status.terminalFacts, ...recoveryFact(powerCut) };
-  if (survey && namedCodes.includes(survey.whole.reasonCode))
-    terminalFacts['lanes'] = ['lanes', countsText(survey.whole.counts)];
-  const shown = { ...status, data, facts, warnings, terminalFacts };
-  if (verdict === 'OK') return shown;
-  if (finding !== null && !isWorse(status.verdict!, finding)) {
-    const { next, ...judged } = finding;
-    const worst = { verdict: judged.verdict, code: judged.reasonCode, reason: judged.reason, nodes: [], next };
-    const findings = [worst, ...(status.data as { findings: unknown[] }).findings];
-    return {
-      ...shown,
-      data: { ...data, ...finding, findings },
-      warnings: [...home.findings.slice(0, 1).map((own) => own.reason), ...warnings],
-      next,
-      verdict: { ...status.verdict!, ...judged },
-    };
-  }
-  // A warning keeps its reason and its steps.
-  if (status.verdict?.verdict !== 'OK') return shown;
-  const how = counts === null || survey?.whole.troubles.length === 0 ? reason : countsText(counts);
-  const but = `this verdict covers only the default lane; the other lanes are ${verdict} (${how})`;
-  const next = [seq('status', { lanes: '*' })];
-  return { ...shown, data: { ...data, reason: but, next }, next, verdict: { ...status.verdict!, reason: but } };
-}
-
-function troubleText(trouble: Overview['findings'][number]): string {
-  return `${trouble.reasonCode} in ${whichLanes(trouble)}: ${trouble.reason}`;
-}
-
-function noticeFacts({ notices }: Overview): [string, string][] {
-  return notices.map((one) => ['notice', `${whichLanes(one)}: ${one.reason}`]);
-}
-
-function openLanes({ lanes }: Overview): LaneRow[] {
-  return lanes.filter(({ state }) => state === 'open');
 }
 
 function surveyResult(survey: Overview, lanes: LaneRow[]): Result {
-  const { whole, sequencers, nodes, margin, silent, startNotices = [] } = survey;
+  const { whole, sequencers, nodes, margin, silent } = survey;
   const [worst] = whole.troubles;
   return {
     ...wholeResult(whole, { margin, sequencers, nodes, lanes }),
     items: lanes,
-    warnings: [
-      ...silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
-      ...startNotices.flatMap(({ code, reason }) => (code === whole.reasonCode ? [] : reason)),
-    ],
+    warnings: silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
     next: [...whole.next, ...(worst === undefined ? [] : [seq('status', { lane: worst.name })])],
   };
 }

@@ -3,13 +3,17 @@
 import { readChunks, settledRange } from '../stream/chunks.js';
 import { rowsOf, type MatrixRow } from '../stream/matrix.js';
 import { readStrays } from '../stream/strays.js';
-import type { LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
-import { judgeWhole, laneVerdict, withDrains, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
+import type { Coverage, LaneSet, Outside, ReadLane, Survey } from '../survey/survey.js';
+import { countsText, judgeWhole, laneVerdict, worstFirst, type LaneVerdict, type Whole } from '../survey/whole.js';
 import { metric, type CheckAnswer, type CheckName, type Thresholds } from '../view/check-answer.js';
 import { saidByAll } from '../view/standstill.js';
-import { judgeCheck, withServiceAnswer, worstOf } from './check.js';
+import { isReportedBy, judgeCheck, withFinding, worstOf } from './check.js';
 import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
+import { isWorse, judgementOf } from '../../base/verdicts.js';
+import { reportForLane, reportForPattern, type ScopedReport } from '../survey/scoped-report.js';
+import { laneFindings } from '../view/cluster-report.js';
+import { findingText } from '../view/report-text.js';
 import { count } from '../view/words.js';
 
 export interface CheckRequest {
@@ -21,6 +25,7 @@ export interface CheckRequest {
 
 export interface Checked extends Pick<Survey<unknown>, 'only' | 'silent'> {
   answers: CheckAnswer[];
+  report: ScopedReport;
   whole: Whole;
   /** The lanes that are not OK, worst first. */
   troubled: LaneVerdict[];
@@ -38,6 +43,7 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
     const answers = await checkLane(set, lane, request);
     return {
       answers,
+      source: laneFindings(lane.name, lane.view),
       isLeaderless: isLeaderless(lane.view),
       worst: laneVerdict(lane.name, worstOf(answers, withServiceFindings(lane.view).reasonCode)),
     };
@@ -46,15 +52,16 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   const troubled = verdicts.filter(({ verdict }) => verdict !== 'OK');
   // Of one lane, only all checks together look at the other lanes. Processes are cheap to ask.
   const looksOutside = only === null ? checks.includes('leader') : checks.length > 1;
-  const outside = looksOutside ? await set.outside(troubled[0]?.verdict ?? 'OK') : null;
+  const coverage = checks.length > 1 ? 'all' : 'availability';
+  const outside = looksOutside ? await set.outside(troubled[0]?.verdict ?? 'OK', coverage) : null;
+  const whole = judgeWhole(verdicts, doubt);
+  const report = only
+    ? reportForLane(only.name, only.view, outside?.sources)
+    : reportForPattern([...lanes.map(({ source }) => source), ...(outside?.sources ?? [])], whole.counts);
   const answers = checks.map((check, at): CheckAnswer => {
-    // Whatever is wrong outside, its effect is that some lane has no leader who commits.
-    const finding = check === 'leader' ? (outside?.finding ?? null) : null;
-    if (only !== null) return { ...lanes[0]!.answers[at]!, ...finding };
+    if (only !== null) return withOtherLanes(lanes[0]!.answers[at]!, report, only.name);
     const each = lanes.map(({ worst, answers: own }) => laneVerdict(worst.name, own[at]!));
-    const { verdict, reason, reasonCode, next, counts } = withDrains(judgeWhole(each, doubt), finding);
-    const metrics = Object.entries(counts).map(([word, count]) => metric(`lanes_${word.toLowerCase()}`, count));
-    return { check, verdict, reason, reasonCode, next, metrics };
+    return answerForLanes(check, judgeWhole(each, doubt), report, coverage);
   });
   const leaderless = checks.includes('leader') ? 0 : lanes.filter((lane) => lane.isLeaderless).length;
   const where = only === null ? ` in ${count(leaderless, 'lane')}` : '';
@@ -65,7 +72,24 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
   const isReported = answers.some(({ reasonCode }) => reasonCode === standing?.code);
   const unreported = standing === null || isReported ? [] : [standing.reason];
   const reported = only && checks.length > 1 ? { ...only, view: withServiceFindings(only.view) } : only;
-  return { only: reported, silent, answers, whole: judgeWhole(verdicts, doubt), troubled, outside, unreported };
+  return { only: reported, silent, answers, report, whole, troubled, outside, unreported };
+}
+
+/** Whatever is wrong in other lanes, the check `leader` reports it. */
+function withOtherLanes(answer: CheckAnswer, { counted, headline }: ScopedReport, own: string): CheckAnswer {
+  const found = counted.find(({ lane }) => lane !== own);
+  if (answer.check !== 'leader' || found === undefined) return answer;
+  return withFinding(answer, { ...found, reason: findingText(found), next: found === counted[0] ? headline.next : found.next });
+}
+
+function answerForLanes(check: CheckName, whole: Whole, { counted }: ScopedReport, coverage: Coverage): CheckAnswer {
+  const { verdict, reason, reasonCode, next, counts } = whole;
+  const metrics = Object.entries(counts).map(([word, lanes]) => metric(`lanes_${word.toLowerCase()}`, lanes));
+  const found = counted.find(({ lane, code }) =>
+    lane === null ? check === 'leader' : coverage === 'all' && isReportedBy(check, code),
+  );
+  if (found === undefined || isWorse(whole, found)) return { check, verdict, reason, reasonCode, next, metrics };
+  return { check, ...judgementOf(found), reason: `${countsText(counts)}; ${findingText(found)}`, metrics };
 }
 
 /** Without a quorum, every check fails and says why. */
@@ -87,5 +111,7 @@ async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): P
   }
   const strays = checks.includes('stream') ? (await readStrays(reading)).found : [];
   const answers = checks.map((check) => judgeCheck(check, { view, probes, rows, strays }, limits));
-  return checks.length > 1 ? answers.map((answer) => withServiceAnswer(answer, view)) : answers;
+  if (checks.length === 1) return answers;
+  const { findings } = withServiceFindings(view);
+  return answers.map((answer) => withFinding(answer, findings.find(({ code }) => isReportedBy(answer.check, code))));
 }

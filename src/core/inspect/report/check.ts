@@ -2,9 +2,9 @@
 // Pure. A silent node counts as lost. It is no reason for UNKNOWN. UNKNOWN is only for a question that the answers of
 // the other nodes do not settle. Each check evaluates only its own subject: a missing leader fails `leader` alone.
 import { distinct, seq } from '../../base/steps.js';
-import { VERDICT_RANK, isWorse, judgementOf, ok, type Judgement } from '../../base/verdicts.js';
+import { VERDICT_RANK, isWorse, judgementOf, ok, type Finding, type Impact, type Judgement } from '../../base/verdicts.js';
 import { marginText, restartSafety } from '../view/restart-safety.js';
-import type { ClusterView, ReasonCode } from '../view/cluster-view.js';
+import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import {
   type CheckAnswer,
@@ -39,15 +39,16 @@ export interface Seen {
 }
 
 /** Every finding declares its check, so that `check all` never says less than `seq status`. */
-function isReportedBy(check: CheckName, code: ReasonCode): boolean {
+export function isReportedBy(check: CheckName, code: string): boolean {
   const declared = declarationOf(code);
   return declared !== undefined && 'check' in declared && declared.check === check;
 }
 
-/** In `check all`, a check also reports the service findings that name it. */
-export function withServiceAnswer(answer: CheckAnswer, { serviceFindings = [] }: ClusterView): CheckAnswer {
-  const found = serviceFindings.find(({ code }) => isReportedBy(answer.check, code));
-  return found !== undefined && isWorse(found, answer) ? { ...answer, ...judgementOf(found) } : answer;
+/** In `check all`, a check gives way to a finding that is worse, or that is as bad and harms callers. */
+export function withFinding(answer: CheckAnswer, found: (Finding & { impact?: Impact }) | undefined): CheckAnswer {
+  if (found === undefined) return answer;
+  const isMoreUrgent = isWorse(found, answer) || (answer.verdict === 'WARN' && found.impact === 'callers');
+  return isMoreUrgent ? { ...answer, ...judgementOf(found) } : answer;
 }
 
 export function judgeCheck(check: CheckName, seen: Seen, limits: Thresholds): CheckAnswer {

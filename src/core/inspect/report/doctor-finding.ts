@@ -29,6 +29,8 @@ export interface CheckedNode {
   diskFreeBytes?: number | null;
 }
 
+export type StatusFinding = Omit<Finding, 'code' | 'ageMs'> & { code: string; isOfOtherLanes?: boolean };
+
 export interface DoctorOptions {
   nodeTimeoutMs: number;
   ttlMs: number;
@@ -37,7 +39,7 @@ export interface DoctorOptions {
   /** '' or absent: the default lane. */
   lane?: string;
   /** The findings of `seq status` about the cluster. */
-  judged?: readonly Finding[];
+  judged?: readonly StatusFinding[];
   /** What was found in other lanes on the same servers. */
   ofLanes?: readonly DoctorFinding[];
 }

@@ -5,8 +5,7 @@ import { declarationOf } from '../view/findings/registry.js';
 import { isFault } from '../view/findings/topic.js';
 import { forecastOf, partOf } from './doctor-memory.js';
 import { DOCTOR_TOPICS, toDoctorFinding } from './doctor-registry.js';
-import type { Finding } from '../view/cluster-view.js';
-import type { CheckedNode, DoctorFinding, DoctorOptions, Severity } from './doctor-finding.js';
+import type { CheckedNode, DoctorFinding, DoctorOptions, Severity, StatusFinding } from './doctor-finding.js';
 
 const RANK: Record<Severity, number> = { CRIT: 0, UNKNOWN: 1, WARN: 2, INFO: 3 };
 
@@ -27,13 +26,14 @@ function withOneMemoryLimit(found: readonly DoctorFinding[]): DoctorFinding[] {
   });
 }
 
-function fromStatus({ verdict, code, nodes, reason, next }: Finding): DoctorFinding {
+function fromStatus({ verdict, code, nodes, reason, next, isOfOtherLanes }: StatusFinding): DoctorFinding {
   const node = nodes.length === 1 ? nodes[0]! : '';
-  return { severity: verdict, code, check: 'cluster', node, what: reason, fix: next[0] ?? null };
+  return { severity: verdict, code, check: isOfOtherLanes ? 'lanes' : 'cluster', node, what: reason, fix: next[0] ?? null };
 }
 
 /** A finding stays unless a deeper reading has confirmed it, so the doctor never says less than `seq status`. */
-function isReplaced({ code, nodes, cause }: Finding, deeper: readonly DoctorFinding[]): boolean {
+function isReplaced({ code, nodes, cause, isOfOtherLanes }: StatusFinding, deeper: readonly DoctorFinding[]): boolean {
+  if (isOfOtherLanes) return false;
   const declared = declarationOf(code)!;
   const doctor = isFault(declared) ? declared.doctor : undefined;
   if (!doctor?.replaces || cause !== undefined) return false;

@@ -8,6 +8,8 @@ import type { Clock } from '../../base/ports.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import type { LaneSet, Survey } from '../survey/survey.js';
 import { laneVerdict, worstFirst, type LaneVerdict } from '../survey/whole.js';
+import { buildReport } from '../view/cluster-report.js';
+import { findingText } from '../view/report-text.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import { restartSafety } from '../view/restart-safety.js';
 import { whyUnable } from '../view/why-unable.js';
@@ -121,8 +123,8 @@ export async function readRound(set: LaneSet, condition: Condition): Promise<Rou
   const survey = await set.survey(({ name, view }) => ({ ...laneVerdict(name, view), ...meets(view, condition) }));
   const round = survey.only === null ? roundOfMany(survey, condition) : roundOfOne(survey.only.view, condition);
   const outside = round.met && condition.is === 'healthy' ? await set.outside('OK', 'availability') : null;
-  const finding = outside?.finding ?? outside?.warning;
-  return finding ? { ...round, met: false, now: finding.reason, next: finding.next } : round;
+  const [finding] = buildReport(outside?.sources ?? []).findings;
+  return finding ? { ...round, met: false, now: findingText(finding), next: finding.next } : round;
 }
 
 /** While the list of lanes is not certain, the condition is not met. */

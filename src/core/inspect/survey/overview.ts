@@ -1,9 +1,9 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
 import { seq } from '../../base/steps.js';
-import { findingsOf, type Judgement, judgementOf, ok } from '../../base/verdicts.js';
+import { findingsOf, type Judgement, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
-import { buildReport, laneFindings, type ClusterReport, type LaneFindings } from '../view/cluster-report.js';
+import { laneFindings, type ClusterNotice, type ClusterReport, type LaneFindings } from '../view/cluster-report.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { ClusterView, NodeState, Notice } from '../view/cluster-view.js';
@@ -14,12 +14,14 @@ import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { Coverage, LaneSet } from './survey.js';
-import { judgeDrains, judgeWhole, laneVerdict, troublesOf, withDrains, worstFirst } from './whole.js';
+import { judgeWhole, worstFirst } from './whole.js';
 import type { LaneVerdict, Trouble, Whole } from './whole.js';
 import type { ReportedSettings } from '../view/lane-settings.js';
 import { withReplacedChain } from '../view/power-cut.js';
 import { withServiceFindings } from '../view/service.js';
-import { observeReports } from '../view/findings/start-reports.js';
+import { reportForPattern } from './scoped-report.js';
+import { factOf } from '../../format/presence.js';
+import { summarizeGroups, type GroupSummary } from '../../fleet/groups.js';
 
 export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
   leader: string | null;
@@ -63,13 +65,15 @@ export interface Overview {
   /** What the report was built from, for a caller that adds the default lane. */
   sources: LaneFindings[];
   processes: FleetMember[];
+  /** Counts only the lanes that were read. */
+  groups?: GroupSummary[];
+  /** For each lane, the most that one of its sequencers retains on a node. */
+  retainBytes?: number[];
   whole: Whole;
-  /** Every finding of the open lanes, also those that stand behind a lane's verdict. One for each code, worst first. */
-  findings: Trouble[];
   /** One for each code: that of the first lane by name, and the number of lanes that have it. */
   notices: LaneNotice[];
   /** The sequencers that cannot start. They belong to no single lane. */
-  startNotices?: Notice[];
+  startNotices?: Pick<ClusterNotice, 'code' | 'reason' | 'nodes' | 'next'>[];
   /** The longest of all open lanes. */
   delays?: Delay[];
   /** By name. */
@@ -101,8 +105,14 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   const heads: Head[] = [];
   const manual: string[] = [];
   const sources: LaneFindings[] = [];
+  const entries: LaneEntry[] = [];
+  const retainBytes: number[] = [];
   const { lanes, doubt, silent } = await set.survey((read) => {
-    const lane = coverage === 'all' ? { ...read, view: withServiceFindings(read.view) } : read;
+    const view = coverage === 'all' ? withServiceFindings(read.view) : { ...read.view, serviceFindings: undefined };
+    // The processes' start reports are read once for all lanes.
+    const lane = { ...read, view: { ...view, notices: view.notices.filter(({ code }) => code !== 'START_BLOCKED') } };
+    entries.push(lane.entry);
+    retainBytes.push(retainBytesOf(lane));
     const row = rowOf(lane);
     if (row.state === 'open') tally.add(row.name, lane.view);
     sources.push(
@@ -115,28 +125,18 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     return row;
   });
   await measureRates(set, heads, rateMs);
-  const [processes = [], start] = await Promise.all([
-    set.processes?.(),
-    coverage === 'all' ? set.startFacts?.() : undefined,
-  ]);
-  const startNotices = (start ? observeReports(start) : []).map((one) => ({ ...one, next: [...one.next] }));
-  const drains = judgeDrains(processes);
-  const foreign = startNotices.filter(({ code }) => code === 'STORE_FOREIGN');
-  sources.push({
-    lane: null,
-    findings: [
-      ...[judgeWhole([], doubt), drains].flatMap(findingsOf),
-      ...foreign.map((one) => ({ ...one, verdict: 'WARN' as const })),
-    ],
-    notices: startNotices.filter((one) => !foreign.includes(one)),
-  });
-  const whole = withForeignStores(withDrains(judgeWhole(lanes, doubt), drains), startNotices);
+  const { processes = [], sources: ofProcesses = [] } = (await set.outside('OK', coverage)) ?? {};
+  sources.push({ lane: null, findings: findingsOf(judgeWhole([], doubt)) }, ...ofProcesses);
+  const { counts, troubles } = judgeWhole(lanes, doubt);
+  const { headline, findings, notices } = reportForPattern(sources, counts);
   const overview = {
-    report: buildReport(sources),
+    report: { verdict: headline.verdict, findings, notices },
     sources,
     processes,
-    whole,
-    startNotices,
+    groups: summarizeGroups(entries, processes),
+    retainBytes,
+    whole: { ...headline, counts, troubles },
+    startNotices: [...findings, ...notices].filter(({ code }) => code === 'STORE_FOREIGN' || code === 'START_BLOCKED'),
     lanes,
     ...tally.result(),
     manual: manual.sort(),
@@ -146,10 +146,9 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   return overview;
 }
 
-/** Healthy lanes do not show that they are those of a second chain. */
-function withForeignStores(whole: Whole, notices: readonly Notice[]): Whole {
-  const foreign = notices.find(({ code }) => code === 'STORE_FOREIGN');
-  return foreign && whole.verdict === 'OK' ? { ...whole, ...judgementOf({ ...foreign, verdict: 'WARN' }) } : whole;
+function retainBytesOf({ probes }: ListedLane): number {
+  const records = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
+  return Math.max(0, ...records.map((record) => factOf(record, 'retainBytes') ?? 0));
 }
 
 function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): LaneRow {
@@ -225,7 +224,6 @@ export const LANE_ORDERS = {
 export type LaneOrder = keyof typeof LANE_ORDERS;
 
 class Tally {
-  private readonly findings: LaneVerdict[] = [];
   private readonly notices = new Map<string, LaneNotice>();
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
@@ -237,10 +235,6 @@ class Tally {
     this.margin = Math.min(this.margin ?? Infinity, view.margin);
     const risk = restartRisk(view);
     if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
-    // A lane counts once for a code, with the first finding that has it.
-    const firsts = new Map(view.findings.toReversed().map((one) => [`${one.verdict} ${one.code}`, one]));
-    for (const finding of firsts.values())
-      this.findings.push({ load: laneLoad(view), ...laneVerdict(name, judgementOf(finding)) });
     this.delays = longestDelays([...this.delays, ...findDelays(view)]);
     for (const notice of new Map(view.notices.map((one) => [one.code, one])).values()) this.addNotice(name, notice);
     if (view.leader !== null) this.share(view.leader.id).led += 1;
@@ -260,10 +254,9 @@ class Tally {
     }
   }
 
-  result(): Pick<Overview, 'findings' | 'notices' | 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'notices' | 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
-      findings: troublesOf(this.findings),
       notices: [...this.notices.values()],
       sequencers: [...this.sequencers.values()].sort(byId),
       nodes: [...this.nodes.values()].sort(byId),
@@ -274,7 +267,6 @@ class Tally {
   }
 
   private addNotice(name: string, notice: Notice): void {
-    if (notice.code === 'START_BLOCKED') return;
     const known = this.notices.get(notice.code);
     const first = known !== undefined && known.name < name ? known : { ...notice, name };
     this.notices.set(notice.code, { ...first, lanes: (known?.lanes ?? 0) + 1 });

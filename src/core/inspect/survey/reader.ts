@@ -9,6 +9,7 @@ import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { StartCommands } from '../view/cluster-view.js';
+import type { SequencerRow } from '../view/presence.js';
 import { mayBeInFlight } from '../view/in-flight.js';
 import { inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/membership.js';
@@ -21,7 +22,7 @@ import { PROCESS_LANE } from '../../format/process-lane.js';
 import { requireQuorum, surveyRegistry, type RegistryNodes } from '../../fleet/registry.js';
 import { HangingServers } from './hanging.js';
 import type { LaneSet, ReadLane, Survey } from './survey.js';
-import { judgeDrains } from './whole.js';
+import { processFindings } from './scoped-report.js';
 import { RosterPosts, type Posts } from '../../nodes/roster-posts.js';
 import { readStartFacts } from '../view/start-facts.js';
 
@@ -64,6 +65,8 @@ const isRestart = (step: NextStep): boolean => isSeq(step, 'run') && isBlank(ste
 
 export class LaneReader {
   readonly hanging: HangingServers;
+  /** The sequencers of the default lane, where a fleet's processes report on their links to the nodes. */
+  hosts: readonly SequencerRow[] = [];
   private readonly access: LaneAccess;
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
@@ -88,14 +91,13 @@ export class LaneReader {
         const lanes = await this.each(entries, (lane) => judge(lane, entries.length), atOnce);
         return { lanes, only: null, silent, doubt };
       },
-      startFacts: () => {
+      outside: async (_, coverage = 'all') => {
         const nodes = this.options.openLane(DEFAULT_LANE, '').map(this.hanging.guard);
-        return readStartFacts({ ...this.options, nodes });
-      },
-      processes: () => this.processes(),
-      outside: async () => {
-        const finding = judgeDrains(await this.processes());
-        return finding && { finding };
+        const [processes, start] = await Promise.all([
+          this.processes(),
+          coverage === 'all' ? readStartFacts({ ...this.options, nodes }) : undefined,
+        ]);
+        return { sources: [processFindings(processes, start)], processes };
       },
     };
   }
@@ -180,7 +182,7 @@ export class LaneReader {
       if (step.command !== 'run') return step;
       // A process that has run before had a pattern of its own.
       const lanes = isRestart(step) ? blank('PATTERN') : this.options.pattern;
-      const run = { ...step, flags: { ...step.flags, lanes } };
+      const run = { ...step, flags: { ...step.flags, lanes: step.flags['lanes'] ?? lanes } };
       return step === lastRestart ? [run, ONE_LANE] : run;
     });
   }
@@ -219,6 +221,7 @@ export class LaneReader {
       expectedCluster,
       brief: true,
       settle: !this.hasLastingFault,
+      hosts: this.hosts,
       infoOf,
       isListed,
       ...(isListed && { readSharedRoster: this.readRoster }),

@@ -2,10 +2,11 @@
 // decides the verdict on the default lane. `status`, `check all`, `doctor` and `wait --for healthy` learn that here.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { seq } from '../../base/steps.js';
-import { isWorse, type Judgement, type Verdict } from '../../base/verdicts.js';
+import { isWorse, type Finding, type Verdict } from '../../base/verdicts.js';
 import { isScanPartial, MOST_KEYS_JUDGED, SCAN_INCOMPLETE } from '../../fleet/lanes-held.js';
 import type { Overview } from './overview.js';
-import { oneLane, type Coverage, type LaneOptions, type LaneSet, type Outside } from './survey.js';
+import { oneLane, readLane } from './survey.js';
+import type { Coverage, LaneOptions, LaneSet, Outside, ReadLane } from './survey.js';
 import { isLate } from '../../protocol/no-answer.js';
 import { aborted } from '../../nodes/pause.js';
 import { tellAll } from '../../nodes/ask-all.js';
@@ -13,11 +14,24 @@ import type { Fleet, Listing } from './fleet.js';
 import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/recovered.js';
 import { type OpenCluster, askingOf } from '../../nodes/found-cluster.js';
 import type { StartCommands } from '../view/cluster-view.js';
-import { declarationOf } from '../view/findings/registry.js';
+import type { SequencerRow } from '../view/presence.js';
+import { findingText } from '../view/report-text.js';
+import { withServiceFindings } from '../view/service.js';
+import { reportForLane, reportForPattern, type ScopedReport } from './scoped-report.js';
 
-export interface OtherLanes extends Outside {
+interface OtherLanes extends Outside {
   /** Null: there was no time to read them. */
   survey: Overview | null;
+}
+
+export interface ClusterReading {
+  /** The lane of the settings, which is the default lane with `--lanes`. Its view has the service findings. */
+  own: ReadLane;
+  /** Null when there are no other lanes, or when they are outside the scope. */
+  others: OtherLanes | null;
+  /** Whether `--lanes` has selected the other lanes. */
+  isPattern: boolean;
+  report: ScopedReport;
 }
 
 /** Where a command reads its own lane in another way than others do. */
@@ -26,9 +40,10 @@ type Reading = Partial<Pick<LaneOptions, 'known' | 'twice' | 'limitMs' | 'expect
 /** The other lanes get this long. */
 const SURVEY_MS = 5000;
 
-const NOT_READ: Judgement = {
+const NOT_READ: Finding = {
   verdict: 'UNKNOWN',
-  reasonCode: 'DEADLINE',
+  code: 'DEADLINE',
+  nodes: [],
   reason: `the default lane is healthy, but the other lanes were not read within ${SURVEY_MS / 1000} s`,
   next: [seq('status', { lanes: '*' })],
 };
@@ -56,7 +71,26 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   ownLane(reading?: Reading): LaneSet {
-    return oneLane(this.options(reading), (own, coverage) => this.judgeOthers(own, coverage));
+    return oneLane(this.options(reading), async (verdict, coverage) => isWorse({ verdict }, { verdict: 'WARN' }) ? null : this.readOthersInTime(verdict, coverage));
+  }
+
+  /** Reads all lanes of the scope, and ranks their findings. */
+  async read(listing: Listing, reading?: Reading): Promise<ClusterReading> {
+    const { cluster, listed } = this;
+    const defaults = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
+    const lane = await readLane(this.options({ ...defaults, ...reading }));
+    const view = withServiceFindings(lane.view);
+    const own = { ...lane, view };
+    if (listed !== null) {
+      listed.reader.hosts = view.sequencers;
+      const survey = await (await import('./overview.js')).overviewOf(listed.lanes(listing));
+      const { sources, whole } = survey;
+      return { own, others: { survey, sources }, isPattern: true, report: reportForPattern(sources, whole.counts, view) };
+    }
+    // The list of lanes needs the quorum of the default lane, but not its leader.
+    const canList = !isWorse(lane.view, { verdict: 'WARN' }) || view.reasonCode === 'NO_LEADER';
+    const others = canList ? await this.readOthersInTime(view.verdict, 'all', view.sequencers) : null;
+    return { own, others, isPattern: false, report: reportForLane(own.name, view, others?.sources) };
   }
 
   options(reading?: Reading): LaneOptions {
@@ -108,13 +142,12 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     return mayHaveLanes || entries.some(({ state }) => state !== 'closed') ? fleet : null;
   }
 
-  /** `own`: the verdict on the default lane. Null where that lane does not commit, or where there are no others. */
-  async judgeOthers(own: Verdict, coverage: Coverage = 'all'): Promise<OtherLanes | null> {
-    if (isWorse({ verdict: own }, { verdict: 'WARN' })) return null;
+  /** `own`: the verdict on the default lane. Null where there are no other lanes. */
+  private async readOthersInTime(own: Verdict, coverage: Coverage = 'all', hosts: readonly SequencerRow[] = []): Promise<OtherLanes | null> {
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
-    const notRead = { survey: null, finding: own === 'OK' ? NOT_READ : null };
-    const reading = this.readOthers(own, coverage, AbortSignal.any([this.signal, late])).catch((error: unknown) => {
+    const notRead = { survey: null, sources: own === 'OK' ? [{ lane: null, findings: [NOT_READ] }] : [] };
+    const reading = this.readOthers(own, coverage, hosts, AbortSignal.any([this.signal, late])).catch((error: unknown) => {
       if (error !== late.reason) throw error;
       return notRead;
     });
@@ -122,38 +155,26 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     return Promise.race([reading, aborted(late).then(() => notRead)]);
   }
 
-  private async readOthers(own: Verdict, coverage: Coverage, signal: AbortSignal): Promise<OtherLanes | null> {
+  private async readOthers(own: Verdict, coverage: Coverage, hosts: readonly SequencerRow[], signal: AbortSignal): Promise<OtherLanes | null> {
     const reader = (await this.others(signal, { skipsSilent: own !== 'OK' }))?.reader;
     if (reader === undefined) return null;
+    reader.hosts = hosts;
     const { overviewOf } = await import('./overview.js');
     const survey = await overviewOf(
       reader.over(() => reader.list()),
       0,
       coverage,
     );
-    const { whole } = survey;
-    // A lane with a warning commits. Harm to callers counts all the same, because a fleet's callers use these lanes.
-    const commits = whole.verdict === 'WARN' && whole.reasonCode !== 'DRAINING';
-    const harm = commits
-      ? [...whole.troubles, ...survey.findings].find((one) => declarationOf(one.reasonCode)?.kind === 'service')
-      : undefined;
-    const isSlight = commits && harm === undefined;
-    const { verdict, reasonCode, next } = harm ?? whole;
-    const reason = harm ? `${harm.name}: ${harm.reason}` : whole.reason;
-    const state = own === 'OK' ? 'is healthy' : 'commits';
-    const which = whole.counts.OK > 0 && verdict === 'WARN' ? 'some' : 'the';
-    const why = `the default lane ${state}, but ${which} other lanes are ${verdict}; ${reason}`;
-    const judgement = { verdict, reasonCode, reason: why, next: [...next, seq('status', { lanes: '*' })] };
-    if (isSlight) return { survey, finding: null, warning: judgement };
-    return { survey, finding: isWorse({ verdict }, { verdict: own }) ? judgement : null };
+    return { survey, sources: survey.sources };
   }
 }
 
 /** For `check all` and `doctor`, which look deeper into the default lane than into the others. */
-export function onlyDefaultLane(outside: Outside | null): string[] {
-  if (outside === null || outside.finding !== null) return [];
+export function onlyDefaultLane(outside: Outside | null, { findings, counted }: ScopedReport): string[] {
+  if (outside === null || counted.some(({ lane }) => lane !== DEFAULT_LANE)) return [];
   if ('survey' in outside && outside.survey === null)
     return ["the other lanes of this cluster were not read in time; --lanes '*' checks them"];
-  if (outside.warning !== undefined) return [outside.warning.reason];
+  const uncounted = findings.filter((one) => !counted.includes(one));
+  if (uncounted.length > 0) return uncounted.map((one) => findingText(one));
   return ["only the default lane was checked in full; --lanes '*' checks the other lanes of this cluster"];
 }

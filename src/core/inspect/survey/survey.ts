@@ -4,12 +4,12 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
-import type { Judgement, Verdict } from '../../base/verdicts.js';
+import type { Verdict } from '../../base/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
-import type { StartFacts } from '../../format/start-report.js';
+import type { LaneFindings } from '../view/cluster-report.js';
 
 export interface ReadLane {
   /** '' for the default lane. */
@@ -33,10 +33,9 @@ export interface Survey<Seen> {
 
 /** What is known outside the lanes of a set: of the processes that run them, or of the other lanes of the cluster. */
 export interface Outside {
-  /** What is worse than the set's own verdict. Null: other lanes exist, and a brief look found nothing of the kind. */
-  finding: Judgement | null;
-  /** Set when other lanes commit but have a warning. That leaves the set's own verdict as it is. */
-  warning?: Judgement;
+  sources: LaneFindings[];
+  /** Only for a set of the lanes that match a pattern. */
+  processes?: FleetMember[];
 }
 
 /** Which findings count for a verdict. The default is `all`, which includes the service findings. */
@@ -49,10 +48,6 @@ export interface LaneSet<Lane extends ReadLane = ReadLane> {
   survey<Seen>(judge: (lane: Lane, total: number) => Seen | Promise<Seen>, atOnce?: number): Promise<Survey<Seen>>;
   /** `own`: the verdict on the lanes of the set. Null when there is nothing to report. */
   outside(own: Verdict, coverage?: Coverage): Promise<Outside | null>;
-  /** The start reports of the default lane, where a set of other lanes would not show them. */
-  startFacts?(): Promise<StartFacts>;
-  /** The running processes of the fleet. */
-  processes?(): Promise<FleetMember[]>;
 }
 
 export interface LaneOptions extends InspectOptions {

@@ -71,14 +71,10 @@ export function withDrains<T extends Judgement>(judged: T, drains: Judgement | n
   return { ...judged, ...(isWorse(judged, drains) ? {} : drains), reason };
 }
 
-/** `kindOf`: what else tells two troubles of one code apart. */
-export function troublesOf<T extends LaneVerdict>(
-  lanes: readonly T[],
-  kindOf: (lane: T) => string = () => '',
-): Trouble[] {
-  const troubles = new Map<string, { named: T; count: number }>();
+export function troublesOf(lanes: readonly LaneVerdict[]): Trouble[] {
+  const troubles = new Map<string, { named: LaneVerdict; count: number }>();
   for (const lane of lanes.filter(({ verdict }) => verdict !== 'OK').sort(worstFirst)) {
-    const key = `${lane.verdict} ${lane.reasonCode} ${kindOf(lane)}`;
+    const key = `${lane.verdict} ${lane.reasonCode}`;
     const { named = lane, count = 0 } = troubles.get(key) ?? {};
     troubles.set(key, { named: shareOfCause(lane) > shareOfCause(named) ? lane : named, count: count + 1 });
   }

@@ -1,4 +1,5 @@
 // The cluster report: the findings of any number of lanes as one ranked list, in which each cause appears once. Pure.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { isSeq } from '../../base/steps.js';
 import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
@@ -52,10 +53,12 @@ export function laneFindings(lane: string, view: ClusterView): LaneFindings {
 }
 
 export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
-  const sorted = lanes.toSorted((a, b) => ((a.lane ?? '') < (b.lane ?? '') ? -1 : Number(a.lane !== b.lane)));
+  // Of equal findings, those of the default lane come first, and then those of no lane, which often explain the rest.
+  const orderOf = ({ lane }: LaneFindings): string => lane ?? ' ';
+  const sorted = lanes.toSorted((a, b) => (orderOf(a) < orderOf(b) ? -1 : Number(a.lane !== b.lane)));
   const findings = groupByCause(sorted, (lane) => lane.findings)
     .map((group) => ({ group, worst: group.reduce((a, b) => (isMoreTelling(b, a) ? b : a)) }))
-    .sort((a, b) => byUrgency(a.worst.found, b.worst.found) || a.worst.position - b.worst.position)
+    .sort((a, b) => byUrgency(a.worst.found, b.worst.found) || rankOf(a.worst) - rankOf(b.worst))
     .map(({ group, worst }): ClusterFinding => ({
       verdict: worst.found.verdict,
       ...merge(group, worst),
@@ -72,13 +75,17 @@ interface Occurrence<T extends Found = Found> {
   key: string;
   found: T;
   source: LaneFindings;
-  /** In its lane's list, where causes precede their effects. */
   position: number;
 }
 
 /** Unless its rule names a subject, a finding is about its only node, or else about its lane. */
 export function subjectOf({ subject, nodes }: Pick<Found, 'subject' | 'nodes'>, lane: string): Subject {
   return subject ?? (nodes.length === 1 ? { kind: 'node', id: nodes[0]! } : { kind: 'lane', id: lane });
+}
+
+/** A lane's list has causes before their effects. The default lane is the one that a command is about. */
+function rankOf({ source, position }: Occurrence): number {
+  return source.lane === DEFAULT_LANE ? -1 : position;
 }
 
 function groupByCause<T extends Found>(

@@ -1,0 +1,60 @@
+// The findings and notices of the cluster report, as `seq status` and `seq check all` list them. Pure.
+import { duration } from '../../../core/base/duration.js';
+import type { ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
+import type { ClusterFinding, ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
+import { findingText } from '../../../core/inspect/view/report-text.js';
+import { count } from '../../../core/inspect/view/words.js';
+import type { ListedFinding } from '../result.js';
+
+/** These may be the only sign of a second chain, so no screen is too small for them. */
+const PINNED_CODES = ['STORE_FOREIGN', 'START_BLOCKED'];
+/** A younger finding is simply "now". */
+const MIN_SHOWN_AGE_MS = 60_000;
+
+/** What follows the headline. A root cause is left out where the text of its effect begins with it. */
+export function listFindings({ findings, notices, counted, headline }: ScopedReport, ownLane: string): ListedFinding[] {
+  const causes = findings.map(({ cause }) => cause?.reason);
+  return [...findings.filter((one) => one !== counted[0]), ...notices]
+    .filter(({ reason }) => !causes.includes(reason))
+    .map((one: ClusterNotice & Partial<ClusterFinding>) => {
+      const { verdict = 'NOTICE', code, lane } = one;
+      const text = findingText(one, ownLane);
+      const warning = lane === null || lane === ownLane ? text : `${code} in ${text}`;
+      return {
+        verdict,
+        code,
+        text: verdict === 'NOTICE' ? text : withAge(text, one),
+        ...(verdict !== 'NOTICE' && { warning }),
+        // Until the operator has chosen a chain, any other step could extend the wrong one.
+        next: headline.reasonCode === 'FORKED' ? [] : one.next,
+        isPinned: PINNED_CODES.includes(code),
+      };
+    });
+}
+
+export function withAge(text: string, found: ClusterNotice | undefined): string {
+  const ageMs = found?.ageMs ?? 0;
+  return ageMs < MIN_SHOWN_AGE_MS ? text : `${text} (began ${duration(ageMs)} ago)`;
+}
+
+/** For `-o wide`. */
+export function findingFacts({ findings }: ScopedReport): [string, string][] {
+  return findings.map(({ code, subject, lanes, impact, ageMs }) => {
+    const parts = [
+      subject.kind === 'lane' ? code : `${code} of ${subject.kind} ${subject.id}`,
+      ...(lanes.length > 1 ? [count(lanes.length, 'lane')] : []),
+      ...(impact === 'callers' ? ['harms callers'] : []),
+      ageMs === null ? 'start unknown' : `began ${duration(ageMs)} ago`,
+    ];
+    return ['finding', parts.join(', ')];
+  });
+}
+
+/** The field `report` of a JSON document. */
+export function reportData({ findings, notices }: ScopedReport): object {
+  return { findings: findings.map(findingData), notices: notices.map(findingData) };
+}
+
+export function findingData({ key: _, ...found }: ClusterNotice): object {
+  return found;
+}

@@ -1,0 +1,95 @@
+// The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure. The
+// names in `data` are a contract (schemas/status.json, and schemas/lane.ls.json with `--lanes`).
+import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
+import type { Status } from '../../../core/inspect/report/status.js';
+import { countsText } from '../../../core/inspect/survey/whole.js';
+import { summarizeCallers } from '../../../core/inspect/view/callers.js';
+import { findDelays } from '../../../core/inspect/view/delays.js';
+import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
+import { powerCutOfAll } from '../../../core/inspect/view/power-cut.js';
+import { restartSafety, unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
+import { asSummary } from '../best-step.js';
+import type { Result } from '../result.js';
+import { briefDetails, isShownInDetails, laneDetails, type ClusterFacts } from './cluster-view.js';
+import { withLocks } from './locks.js';
+import { fleetDetails, groupTable } from './overview.js';
+import { findingData, findingFacts, listFindings, reportData, withAge } from './report.js';
+
+interface StatusDisplay {
+  /** For a terminal, which shows only what needs attention. */
+  isBrief?: boolean;
+  /** The nodes of `--on`. The verdict covers all nodes. */
+  on?: readonly string[] | null;
+}
+
+export function statusResult(status: Status, { isBrief = false, on = null }: StatusDisplay = {}): Result {
+  const { own, others, isPattern, report } = status;
+  const facts = clusterFacts(status);
+  const details = isPattern
+    ? fleetDetails(others!.survey!, facts, { isBrief, autoRecover: own.view.autoRecover })
+    : ownLaneDetails(status, facts, { isBrief, on });
+  const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
+  const listed = listFindings({ ...report, findings }, own.name);
+  const groups = others?.survey?.groups ?? [];
+  const { next, ...headline } = report.headline;
+  const result: Result = {
+    ...details,
+    data: {
+      ...(details.data as object),
+      ...summarizeCallers(own.view.sequencers),
+      ...(groups.length > 0 && { groups }),
+      report: reportData(report),
+    },
+    verdict: {
+      ...details.verdict,
+      ...headline,
+      ...(isBrief && { reason: withAge(headline.reason, report.counted[0]) }),
+    },
+    next: details.next ?? next,
+    findings: listed,
+    warnings: [...listed.flatMap(({ warning }) => warning ?? []), ...(details.warnings ?? [])],
+    facts: [
+      ...(details.facts ?? []),
+      ...listed.filter(({ verdict }) => verdict === 'NOTICE').map(({ text }): [string, string] => ['notice', text]),
+    ],
+    terminalFacts: { ...details.terminalFacts, notice: null },
+    wideFacts: [...(details.wideFacts ?? []), ...findingFacts(report)],
+    tables: [...(details.tables ?? []), ...(groups.length > 0 ? [groupTable(groups)] : [])],
+  };
+  return withLocks(isBrief ? asSummary(result) : result, status.locks);
+}
+
+function clusterFacts({ own: { name, view }, others, isPattern }: Status): ClusterFacts {
+  const load = laneLoad(view);
+  if (others === null) {
+    // Without a quorum, nothing shows whether the cluster has other lanes.
+    const mayHaveOthers = name === DEFAULT_LANE && view.verdict !== 'OK' && view.verdict !== 'WARN';
+    const powerCut = mayHaveOthers ? powerCutOfAll(view.powerCut, undefined) : view.powerCut;
+    return { restart: restartSafety(view), powerCut, load: loadText(load), delays: findDelays(view) };
+  }
+  const { survey } = others;
+  const unsafe = survey?.restartUnsafe ?? 'the other lanes were not read';
+  const open = survey?.lanes.filter(({ state }) => state === 'open');
+  return {
+    restart: unsafe === '' ? restartSafety(view) : unsafeRestart(unsafe),
+    powerCut: powerCutOfAll(view.powerCut, survey?.manual),
+    load: open ? fleetLoadText(isPattern ? open : [{ name, load }, ...open]) : 'unknown',
+    delays: [...findDelays(view), ...(survey?.delays ?? [])],
+  };
+}
+
+const UNREAD = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null };
+
+function ownLaneDetails({ own, others, report }: Status, facts: ClusterFacts, display: StatusDisplay): Result {
+  const full = laneDetails(own.view, facts, display.on ?? null);
+  const details = display.isBrief ? briefDetails(full, own.view, facts) : full;
+  const data = { ...(details.data as object), findings: report.counted.map(findingData) };
+  if (others === null) return { ...details, data };
+  const { verdict, reason, counts } = others.survey?.whole ?? UNREAD;
+  return {
+    ...details,
+    data: { ...data, lanes: { verdict, reason, counts } },
+    facts: [...(details.facts ?? []), ['lanes', reason]],
+    terminalFacts: { ...details.terminalFacts, ...(counts && { lanes: ['lanes', countsText(counts)] }) },
+  };
+}

@@ -1,0 +1,82 @@
+// The cluster report as a command presents it: which findings decide the verdict for the lanes that were asked about.
+// Pure.
+import { distinct, seq } from '../../base/steps.js';
+import { findingsOf, judgementOf, ok, type Judgement } from '../../base/verdicts.js';
+import type { FleetMember } from '../../fleet/processes.js';
+import type { StartFacts } from '../../format/start-report.js';
+import { buildReport, laneFindings } from '../view/cluster-report.js';
+import type { ClusterFinding, ClusterReport, LaneFindings } from '../view/cluster-report.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import { declarationOf } from '../view/findings/registry.js';
+import { observeReports } from '../view/findings/start-reports.js';
+import { findingText } from '../view/report-text.js';
+import { countsText, judgeDrains, type Whole } from './whole.js';
+
+export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
+  /** The findings that count for the verdict and the exit code. The others are shown too. */
+  counted: ClusterFinding[];
+  headline: Judgement;
+}
+
+/** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */
+export function reportForLane(name: string, view: ClusterView, others: readonly LaneFindings[] = []): ScopedReport {
+  const own = laneFindings(name, view);
+  const { findings, notices } = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
+  const counted = findings.filter((one) => one.lanes.includes(name) || countsBeyondItsLane(one));
+  const [first] = counted;
+  const allLanes = seq('status', { lanes: '*' });
+  if (first === undefined) {
+    const partial = { ...ok('the default lane is healthy, but other lanes have warnings'), next: [allLanes] };
+    return { findings, notices, counted, headline: findings.length === 0 ? ok(view.reason) : partial };
+  }
+  const next = first.lane === name ? first.next : distinct([...first.next, allLanes]);
+  return { findings, notices, counted, headline: { ...judgementOf(first), reason: findingText(first, name), next } };
+}
+
+/** For `--lanes`. The processes report on their hosts and callers only in the default lane, so that is shown too. */
+export function reportForPattern(
+  sources: readonly LaneFindings[],
+  counts: Whole['counts'],
+  defaultLane?: ClusterView,
+): ScopedReport {
+  const { findings: counted, notices } = buildReport(sources);
+  const ofHosts = buildReport(defaultLane ? [laneFindings('', defaultLane)] : []);
+  const known = new Set([...counted, ...notices].flatMap(({ key, lane, code }) => (lane === null ? [key, code] : key)));
+  const isNew = ({ key, code }: { key: string; code: string }): boolean => !known.has(key) && !known.has(code);
+  const [first] = counted;
+  const summary = countsText(counts);
+  return {
+    findings: [...counted, ...ofHosts.findings.filter((one) => isNew(one) && isAboutProcess(one))],
+    notices: [...notices, ...ofHosts.notices.filter((one) => isNew(one) && one.code !== 'LEADER_FLAPPING')],
+    counted,
+    headline: first ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` } : ok(summary),
+  };
+}
+
+/** The findings about a fleet's processes: those that drain, and those that cannot start. */
+export function processFindings(processes: readonly FleetMember[], start: StartFacts | undefined): LaneFindings {
+  const reports = start ? observeReports(start) : [];
+  const foreign = reports.filter(({ code }) => code === 'STORE_FOREIGN');
+  return {
+    lane: null,
+    findings: [...findingsOf(judgeDrains(processes)), ...foreign.map((one) => ({ ...one, verdict: 'WARN' as const }))],
+    notices: reports.filter((one) => !foreign.includes(one)),
+  };
+}
+
+/** Scripts rely on `check all` passing while another lane has only lost margin. */
+function countsBeyondItsLane({ verdict, impact, code, lane }: ClusterFinding): boolean {
+  return verdict !== 'WARN' || impact === 'callers' || lane === null || declarationOf(code)?.kind === 'service';
+}
+
+function isAboutProcess({ subject }: ClusterFinding): boolean {
+  return subject.kind !== 'lane' && subject.kind !== 'node';
+}
+
+/** The default lane has the start reports too. */
+function withoutRepeats(source: LaneFindings, own: LaneFindings): LaneFindings {
+  if (source.lane !== null) return source;
+  const codes = [...own.findings, ...(own.notices ?? [])].map(({ code }) => code);
+  const isNew = ({ code }: { code: string }): boolean => !codes.includes(code);
+  return { lane: null, findings: source.findings.filter(isNew), notices: source.notices?.filter(isNew) ?? [] };
+}
