@@ -24,7 +24,7 @@ export default class HistoryCommand extends SeqCommand {
     'In such a row, ? means unknown, and ≤ and ≥ mark bounds. --lanes shows the newest terms and ' +
     'changes of many lanes.\n' +
     'With --since or --until, the table is a timeline of terms, nodes that were lost or re-admitted, findings ' +
-    'that began or ended, and changes. The default of --limit is then 1000.';
+    'that began or ended, and changes. It includes the faults of the other lanes. The default of --limit is then 1000.';
   static override examples = [
     '<%= config.bin %> history -c lab',
     '<%= config.bin %> history --since 8h',
@@ -48,15 +48,18 @@ export default class HistoryCommand extends SeqCommand {
     const { flags, metadata } = await this.parse(HistoryCommand);
     const windowAt = parseTimeWindow(flags);
     const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
-    const cluster = fleet?.cluster ?? (await this.cluster());
+    const source = fleet ?? (await this.scope(undefined));
+    const { cluster } = source;
     const window = windowAt?.(cluster.clock.wall());
     const list = await fleet?.list();
+    const others = window && 'others' in source ? await source.others() : null;
     this.step('reading the term log, the retained blocks and the audit records');
     const progress = this.longReading('read', fleet === null ? undefined : 'lanes');
     let access: Promise<CallerAccess> | undefined;
     const history = await readHistory({
       ...(fleet?.reader.options ?? askOptions(cluster)),
       lanes: list && fleet?.reader.over(() => list),
+      others: others?.lanes('as shown'),
       strangers: cluster.strangers.map(({ port }) => port),
       signal: this.signal,
       limit: window && metadata.flags['limit']?.setFromDefault ? TIMELINE_LIMIT : flags.limit,

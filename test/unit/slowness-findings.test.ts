@@ -66,7 +66,7 @@ test.each<[string, Row, Row, string[]]>([
 
 test.each<[string, Row, Row, string[]]>([
   ['a healthy standby', {}, HEALTHY, ['seq stepdown --to b']],
-  ['a fleet', { lanes: 'many' }, HEALTHY, ['seq lane move orders --to b']],
+  ['a fleet', { lanes: 'many' }, HEALTHY, ['seq cordon a']],
   ['a standby that is not ready', {}, { ...HEALTHY, ready: false }, []],
   ['a standby whose disk is full', {}, { ...HEALTHY, diskLow: true }, []],
   ['a standby whose disk has just become slow', {}, reports([], { latency: { sync: took(1500) } }), []],
@@ -102,7 +102,7 @@ test('the load line of a fleet names the lanes whose callers wait longest, with 
     { name: 'old', load: null },
     { name: 'stuck', ...reports([], { oldestWaitingMs: 4000 }) },
   ];
-  expect(fleetLoadText(lanes)).toBe('1250 items/s, slowest stuck 4s, busy 8.4ms; unknown in 1 of 4 lanes');
+  expect(fleetLoadText(lanes)).toBe('1250 items/s, slowest stuck 4s, busy 8.4ms; no figures from old');
 });
 
 test('a late renewal of the lease is blamed only on the CPU of the leader', () => {

@@ -1,8 +1,6 @@
 // History → Result. Pure. The names in `data` are a contract (schemas/history.json).
 import type { History } from '../../../core/inspect/report/history.js';
-import { groupAcrossLanes } from '../../../core/inspect/report/timeline.js';
-import { describeAnswer } from '../../../core/format/describe-answer.js';
-import { readAnswer } from '../../../core/format/leader-answer.js';
+import { groupAcrossLanes, outcomeText } from '../../../core/inspect/report/timeline.js';
 import { seconds } from './cluster-view.js';
 import type { Result, Table } from '../result.js';
 import { isoTime } from '../text.js';
@@ -10,7 +8,8 @@ import { rangeData } from '../range.js';
 
 /** With --since or --until. The data is the same, and the table is the timeline. */
 export function timelineResult(history: History, { byLane = false } = {}): Result {
-  const { timeline, completeSince } = history;
+  const { timeline, ongoing, completeSince } = history;
+  const entries = [...timeline, ...ongoing.map((one) => ({ ...one, text: `${one.text} (not seen to end before this period)` }))];
   const result = historyResult(history, { byLane });
   const warnings = [...(result.warnings ?? [])];
   if (completeSince !== undefined)
@@ -26,17 +25,17 @@ export function timelineResult(history: History, { byLane = false } = {}): Resul
       { key: 'event', prose: true },
       { key: 'by', wide: true },
     ],
-    rows: groupAcrossLanes(timeline).map(({ at, lanes, severity, kind, text, by }) => ({
+    rows: groupAcrossLanes(entries).map(({ at, lanes, severity, kind, text, by }) => ({
       at: isoTime(at),
       ...(byLane && { lane: lanes }),
       severity,
       kind,
-      event: text,
+      event: byLane || lanes === '(default)' ? text : `lane ${lanes}: ${text}`,
       by,
     })),
-    legend: timeline.length === 0 ? ['Nothing was recorded in this period.'] : [],
+    legend: entries.length === 0 ? ['Nothing was recorded in this period.'] : [],
   };
-  return { ...result, warnings, items: timeline, tables: [table] };
+  return { ...result, data: { ...(result.data as object), ongoing }, warnings, items: timeline, tables: [table] };
 }
 
 export function historyResult(history: History, { byLane = false } = {}): Result {
@@ -112,7 +111,7 @@ export function historyResult(history: History, { byLane = false } = {}): Result
         rows: shown.map((one) => ({
           ...one,
           at: isoTime(one.at),
-          outcome: one.what === 'request' ? describeAnswer(readAnswer(one.outcome)) : one.outcome,
+          outcome: outcomeText(one.what, one.outcome),
           what: [one.what, one.kind, one.to].filter(Boolean).join(' '),
         })),
       },

@@ -2,15 +2,16 @@
 // new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
 import type { EventLoopDelays } from '../../base/load.js';
 import type { Clock, SequencerStatus } from '../../base/ports.js';
-import { concernsAllLanes, readEventRecords, writeEventRecord } from '../../format/event-record.js';
+import { concernsAllLanes, readEventRecords, subjectFields, writeEventRecord } from '../../format/event-record.js';
 import type { NodeLink } from '../../format/host-reports.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
-import { withServiceFindings } from '../../inspect/view/service.js';
+import { buildReport, laneFindings } from '../../inspect/view/cluster-report.js';
 import { ReplicatedLog, type ReplicatedLogOptions } from '../../lane/terms/replicated-log.js';
 import { medianClock, readingOf } from '../../nodes/node-clocks.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { backoffMs } from '../../protocol/backoff.js';
+import { EndEvidence } from './end-evidence.js';
 import { FindingTracker, type Change, type SampledFinding } from './finding-tracker.js';
 import { LinkWatch } from './link-watch.js';
 
@@ -29,7 +30,8 @@ export interface EventRecorderOptions extends ReplicatedLogOptions {
 
 export class EventRecorder {
   private readonly log: ReplicatedLog;
-  private readonly tracker = new FindingTracker();
+  private readonly tracker: FindingTracker;
+  private readonly evidence: EndEvidence;
   /** Of each node, when it was last seen admitted. A re-admission changes the incarnation. */
   private readonly incarnations = new Map<string, string>();
   /** The nodes' time minus the monotonic clock. It dates the events while no quorum responds. */
@@ -41,11 +43,18 @@ export class EventRecorder {
 
   constructor(private readonly options: EventRecorderOptions) {
     this.log = new ReplicatedLog('events', options);
+    this.tracker = new FindingTracker(options.id);
+    this.evidence = new EndEvidence(options.id);
     this.clockOffsetMs = options.clock.wall() - options.clock.now();
   }
 
   get hasUnconfirmed(): boolean {
     return this.tracker.hasUnconfirmed;
+  }
+
+  get isLeaderless(): boolean {
+    const { role, leader } = this.options.status();
+    return role === 'follower' && leader === null;
   }
 
   /** False while a finding may still end, or a node lacks records. */
@@ -81,20 +90,21 @@ export class EventRecorder {
     const { cluster } = identity;
     const startedAt = clock.now();
     const asking = { nodes: nodes(), limitMs: timeoutMs, clock, expectedCluster: cluster, brief: isFleetLane };
-    const { view, probes } = await inspectWithProbes({ ...asking, maxWatchMs: 0 });
+    // A busy chain has a write in flight at every sample, so the one that confirms a change lets writes finish.
+    const { view, probes } = await inspectWithProbes({ ...asking, maxWatchMs: 0, settle: this.hasUnconfirmed });
     // The connections of a stopped lane are closed, which says nothing about the nodes.
     if (status().role === 'stopping') return;
     this.setClock(probes, view.quorum);
     if (!isFleetLane) this.publishLinks(probes);
     const at = Math.round(startedAt + this.clockOffsetMs);
-    const findings = findingsOf(withServiceFindings(view), id).filter(
+    const findings = findingsOf(view, id).filter(
       (one) => !isFleetLane || !concernsAllLanes({ phase: 'began', ...one }),
     );
     const changes = this.tracker.update({
       at,
       findings,
       canBegin: isResponsible,
-      canEnd: view.answered >= view.quorum,
+      canEnd: this.evidence.update(view, probes, at),
     });
     const readmissions = this.takeReadmissions(probes, at);
     for (const change of isResponsible && !isFleetLane ? [...changes, ...readmissions] : changes) {
@@ -146,14 +156,14 @@ export class EventRecorder {
 
 /** A sequencer that reaches no quorum may be the one that is cut off, so it only records what it cannot reach. */
 function findingsOf(view: ClusterView, id: string): SampledFinding[] {
-  const { findings, answered, quorum, configured, nodes } = view;
-  if (answered >= quorum)
-    return findings.map(({ code, nodes: about, verdict, reason }) => ({
-      code,
-      node: about.length === 1 ? about[0]! : '',
-      severity: verdict,
-      message: reason,
-    }));
+  const { answered, quorum, configured, nodes } = view;
+  if (answered >= quorum) {
+    const { findings, notices } = buildReport([laneFindings('', view)]);
+    const rejections = notices.filter(({ code, subject }) => code === 'REQUESTS_REJECTED' || subject.kind === 'caller');
+    return [...findings, ...rejections.map((one) => ({ ...one, verdict: 'WARN' as const }))].map(
+      ({ code, subject, verdict, reason }) => ({ code, ...subjectFields(subject), severity: verdict, message: reason }),
+    );
+  }
   const message = `${id} can use only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;
   const isOutage = answered > 0 && view.reasonCode === 'NO_QUORUM';
   return [

@@ -8,12 +8,14 @@ import type { EventRecorder } from './event-recorder.js';
 
 const ROUND_MS = 1000;
 const MAX_LANES_PER_ROUND = 8;
+const LANES_SCANNED_PER_ROUND = 50;
 
 export interface EventSamplerOptions {
   clock: Clock;
   log: Pick<HostLog, 'line'>;
   /** The only lane of the host, or the default lane of a fleet. */
   mainLane: string;
+  runningLanes?(): string[];
   /** Undefined while the lane does not run here. */
   recorderOf(lane: string): EventRecorder | undefined;
 }
@@ -24,6 +26,7 @@ export class EventSampler {
   /** The lanes in which a node has come back, possibly without its data. */
   private readonly regained = new Set<string>();
   private round: string[] = [];
+  private unscanned: string[] = [];
 
   constructor(private readonly options: EventSamplerOptions) {}
 
@@ -52,9 +55,18 @@ export class EventSampler {
       this.regained.delete(name);
       if (recorderOf(name)?.planRefill()) this.due.add(name);
     }
+    this.markLeaderless();
     const unconfirmed = this.round.filter((name) => recorderOf(name)?.hasUnconfirmed);
     this.round = [...new Set([mainLane, ...unconfirmed, ...this.due])].slice(0, MAX_LANES_PER_ROUND);
     await Promise.all(this.round.map((name) => this.sample(name)));
+  }
+
+  /** An idle lane that stays without a leader emits no event. The scan asks no node. */
+  private markLeaderless(): void {
+    const { runningLanes, recorderOf } = this.options;
+    if (this.unscanned.length === 0) this.unscanned = runningLanes?.() ?? [];
+    for (const name of this.unscanned.splice(-LANES_SCANNED_PER_ROUND))
+      if (recorderOf(name)?.isLeaderless) this.due.add(name);
   }
 
   private async sample(name: string): Promise<void> {

@@ -40,23 +40,22 @@ export async function readEvents(via: ReadLane, name: string, options: ReadOptio
   }
 }
 
-/** Sets the age of each finding that has none, if the event log shows when it began. */
+/** Sets the age of each finding whose beginning is in the event log, which outlives the restart of a sequencer. */
 export async function addRecordedAges(
   findings: readonly ClusterFinding[],
   via: ReadLane,
   options: ReadOptions,
 ): Promise<void> {
-  const undated = findings.filter(({ ageMs }) => ageMs === null);
-  if (undated.length === 0) return;
+  if (findings.length === 0) return;
   const times = via.probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value.timeMs : []));
   const now = times.sort((a, b) => a - b)[Math.floor(times.length / 2)] ?? 0;
-  const lanes = [...new Set([via.name, ...undated.flatMap(({ lane }) => lane ?? [])])].slice(0, MAX_DATED_LANES);
+  const lanes = [...new Set([via.name, ...findings.flatMap(({ lane }) => lane ?? [])])].slice(0, MAX_DATED_LANES);
   const logs = await Promise.all(lanes.map(async (lane) => openFindings(await readEvents(via, lane, options))));
-  for (const finding of undated) {
+  for (const finding of findings) {
     const { code, subject, lane } = finding;
     const key = findingKey({ code, ...subjectFields(subject) });
     // A fleet records the faults of its servers only in the default lane.
     const began = logs.find((log, at) => log.has(key) && (subject.kind !== 'lane' || lanes[at] === lane))?.get(key);
-    if (began !== undefined) finding.ageMs = Math.max(0, now - began.at);
+    if (began !== undefined) finding.ageMs = Math.max(finding.ageMs ?? 0, now - began.at);
   }
 }

@@ -1,8 +1,14 @@
 // Reads what `seq history` shows: the terms of a lane (term-timeline.ts), its events, and the operators' changes from
 // the audit records (docs/PROTOCOL.md section 2).
-import type { Entry, Epoch, Hash, Height, NodeCall } from '../../protocol/types.js';
+import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
+import type { ListedLane } from '../survey/reader.js';
+import { reportForLane, reportForPattern } from '../survey/scoped-report.js';
+import { laneFindings } from '../view/cluster-report.js';
+import { findingsOf } from '../../base/verdicts.js';
+import { answeringNodes, readEvents, readLog } from './event-log.js';
+import { inferOutages } from './outages.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import { withServiceFindings } from '../view/service.js';
@@ -15,10 +21,9 @@ import { addStoredTerms, highestHole, TermTimeline, type Span, type Term } from 
 import { describeTermEnd, producerEpochBound, recordedTerms } from '../../format/recorded-terms.js';
 import { generationOf } from '../../format/generation.js';
 import { maxLogRecords, READ_TERM_LOG, readTermRecords } from '../../format/term-record.js';
-import { concernsAllLanes, READ_EVENT_LOG, readEventRecords, type EventRecord } from '../../format/event-record.js';
+import { concernsAllLanes } from '../../format/event-record.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import type { NodePort } from '../../base/ports.js';
-import { isWithin, timelineOf, type TimelineEntry, type TimeWindow } from './timeline.js';
+import { isWithin, ongoingAt, timelineOf, type TimelineEntry, type TimeWindow } from './timeline.js';
 import { rowsOf } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
 
@@ -34,6 +39,8 @@ export interface History {
   terms: Term[];
   changes: AuditRecord[];
   timeline: TimelineEntry[];
+  /** The findings that began before the window, and had not ended at its start. */
+  ongoing: TimelineEntry[];
   /** The timeline may lack entries of the window before this time, because of the limit or the size of a log. */
   completeSince?: number | undefined;
   /** Older terms are wanted, and no sequencer gave those of its store. */
@@ -43,6 +50,8 @@ export interface History {
 export interface HistoryOptions extends LaneOptions {
   /** The lanes whose terms are wanted, besides the changes of the default lane. Absent: the lane of `nodes`. */
   lanes?: LaneSet | undefined;
+  /** Without `lanes`: the other lanes that `seq status` covers. The timeline gets their faults. */
+  others?: LaneSet | undefined;
   limit: number;
   window?: TimeWindow | undefined;
   /** For the sequencers, whose stores show the terms below the nodes' range. Absent: they are not asked. */
@@ -51,7 +60,7 @@ export interface HistoryOptions extends LaneOptions {
   progress: (done: number, total: number) => void;
 }
 
-interface LaneHistoryOptions extends Omit<HistoryOptions, 'nodes' | 'strangers' | 'lanes'> {
+interface LaneHistoryOptions extends Omit<HistoryOptions, 'nodes' | 'strangers' | 'lanes' | 'others'> {
   /** Reads no blocks, and so leaves out the terms that have no record. */
   recordsOnly?: boolean;
   /** In the timeline of a fleet, only the default lane contributes the servers' events. */
@@ -67,31 +76,50 @@ const AUDIT_RECORDS = { recent: 200, all: 1000 };
 
 /** Of many lanes, the newest terms and changes are kept. A change without `lane` is one of the default lane or list. */
 export async function readHistory(options: HistoryOptions): Promise<History> {
-  const { lanes: set, limit, progress } = options;
-  const home = await readLane(options);
-  refuseNoAnswer(home.view);
-  if (set === undefined) return historyOf(home, options);
-  const ofDefault = await historyOf(home, { ...options, recordsOnly: true, isOneOfMany: true });
-  let { changes, completeSince } = ofDefault;
-  let timeline = ofDefault.timeline.map((entry) => ({ lane: DEFAULT_LANE, ...entry }));
-  let terms: Term[] = [];
+  const { lanes: pattern, others, limit, progress } = options;
+  const own = await readLane(options);
+  refuseNoAnswer(own.view);
+  const set = pattern ?? others;
+  const all = await historyOf(own, { ...options, recordsOnly: pattern !== undefined });
+  if (set === undefined) return all;
+  if (pattern) Object.assign(all, { range: null, terms: [], timeline: inLane(DEFAULT_LANE, all.timeline) });
   let done = 0;
-  let lacksOlder = false;
   const { lanes, doubt } = await set.survey(async (lane, total) => {
-    const own = await historyOf(lane, { ...options, isOneOfMany: true, progress: () => undefined });
-    const named = <T>(one: T) => ({ lane: lane.name, ...one });
-    terms = [...terms, ...own.terms.map(named)].sort((a, b) => b.firstAt - a.firstAt).slice(0, limit);
-    changes = [...changes, ...own.changes.map(named)].sort(newestFirst).slice(0, limit);
-    const merged = [...timeline, ...own.timeline.map(named)].sort((a, b) => b.at - a.at);
-    timeline = merged.slice(0, limit);
-    completeSince = latestOf(completeSince, own.completeSince, merged[limit]?.at);
-    lacksOlder ||= own.lacksOlder === true;
-    progress((done += 1), total);
-    return laneVerdict(lane.name, withServiceFindings(lane.view));
-  }, LANES_AT_ONCE);
-  const { verdict, reason, reasonCode, next } = judgeWhole(lanes, doubt);
-  const view = { ...home.view, verdict, reason, reasonCode, next };
-  return { view, range: null, terms, changes, timeline, completeSince, lacksOlder };
+    const reading = { isOneOfMany: true, recordsOnly: !pattern, progress: () => undefined };
+    const history = await historyOf(lane, { ...options, ...reading });
+    addLane(all, lane.name, pattern ? history : faultsOf(history), limit);
+    if (pattern) progress((done += 1), total);
+    return { ...laneVerdict(lane.name, history.view), source: laneFindings(lane.name, lane.view) };
+  }, pattern ? LANES_AT_ONCE : undefined);
+  const sources = [
+    ...lanes.map(({ source }) => source),
+    { lane: null, findings: findingsOf(judgeWhole([], doubt)) },
+    ...((await set.outside('OK'))?.sources ?? []),
+  ];
+  const { headline } = pattern
+    ? reportForPattern(sources, judgeWhole(lanes, doubt).counts)
+    : reportForLane(own.name, own.view, sources);
+  return { ...all, view: { ...own.view, ...headline } };
+}
+
+function inLane<T>(lane: string, entries: readonly T[]): (T & { lane: string })[] {
+  return entries.map((one) => ({ lane, ...one }));
+}
+
+function addLane(all: History, name: string, lane: History, limit: number): void {
+  const timeline = [...all.timeline, ...inLane(name, lane.timeline)].sort((a, b) => b.at - a.at);
+  all.timeline = timeline.slice(0, limit);
+  all.ongoing = [...all.ongoing, ...inLane(name, lane.ongoing)].sort((a, b) => b.at - a.at).slice(0, limit);
+  all.terms = [...all.terms, ...inLane(name, lane.terms)].sort((a, b) => b.firstAt - a.firstAt).slice(0, limit);
+  all.changes = [...all.changes, ...inLane(name, lane.changes)].sort(newestFirst).slice(0, limit);
+  all.completeSince = latestOf(all.completeSince, lane.completeSince, timeline[limit]?.at);
+  all.lacksOlder ||= lane.lacksOlder === true;
+}
+
+function faultsOf(history: History): History {
+  const isFault = ({ kind, phase, severity }: TimelineEntry): boolean =>
+    severity !== 'OK' || (phase === 'ended' && kind !== 'term');
+  return { ...history, terms: [], changes: [], timeline: history.timeline.filter(isFault) };
 }
 
 /** The timeline that `seq watch` starts with. It costs three reads per node, however long the stream is. */
@@ -104,7 +132,7 @@ export async function readRecentTimeline(
   return (await historyOf(lane, { ...options, ...recent })).timeline;
 }
 
-async function historyOf(lane: ReadLane, options: LaneHistoryOptions): Promise<History> {
+async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHistoryOptions): Promise<History> {
   const { nodes, view, probes } = lane;
   const { limit, window = ALL_TIME, recordsOnly = false, isOneOfMany = false } = options;
   const range = heldRange(probes);
@@ -133,9 +161,15 @@ async function historyOf(lane: ReadLane, options: LaneHistoryOptions): Promise<H
   const spans = timeline.spans((epoch) => owners.leader(epoch));
   const lacksOlder = !recordsOnly && !(await fillFromStores(spans, view, options));
   const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
-  const events = await readEvents(answeringNodes(lane), view, options);
-  const shared = isOneOfMany ? [] : await readServerEvents(lane, options);
-  const entries = timelineOf(terms, [...events, ...shared], changes).filter(({ at }) => isWithin(window, at));
+  const events = options.clean(await readEvents(lane, lane.name, options));
+  // A fleet records the events of the servers in the default lane, for all its lanes.
+  const shared = isOneOfMany || lane.name === DEFAULT_LANE ? [] : await readEvents(lane, DEFAULT_LANE, options);
+  const recorded = [...events, ...options.clean(shared.filter(concernsAllLanes))];
+  // A later version of the entry has the time of its latest change.
+  const addedAt = lane.entry?.version === 1 ? lane.entry.atMs : undefined;
+  const outages = options.window ? inferOutages(view, terms, recorded, addedAt) : [];
+  const allEntries = [...outages, ...timelineOf(terms, recorded, changes)].sort((a, b) => b.at - a.at);
+  const entries = allEntries.filter(({ at }) => isWithin(window, at));
   const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);
   const keptSince = latestOf(
     isFull(events) ? events[0]!.at : undefined,
@@ -149,6 +183,7 @@ async function historyOf(lane: ReadLane, options: LaneHistoryOptions): Promise<H
     terms: terms.filter(overlaps).reverse().slice(0, limit),
     changes: changes.filter((record) => isWithin(window, Number(record['at']) || 0)).slice(0, limit),
     timeline: entries.slice(0, limit),
+    ongoing: ongoingAt(allEntries, window.since),
     completeSince: latestOf(entries[limit]?.at, (keptSince ?? -Infinity) > window.since ? keptSince : undefined),
     lacksOlder,
   };
@@ -157,39 +192,6 @@ async function historyOf(lane: ReadLane, options: LaneHistoryOptions): Promise<H
 function latestOf(...times: (number | undefined)[]): number | undefined {
   const known = times.flatMap((time) => time ?? []);
   return known.length === 0 ? undefined : Math.max(...known);
-}
-
-function answeringNodes({ nodes, probes }: ReadLane): NodePort[] {
-  return nodes.filter((node) => probes.some(({ id, reply }) => id === node.id && reply.outcome === 'accepted'));
-}
-
-/** The records of all nodes. A node that has just lost its data may lack some. */
-async function readLog(
-  nodes: readonly NodePort[],
-  call: Extract<NodeCall, { script: 'term_log' }>,
-  options: LaneHistoryOptions,
-): Promise<string[]> {
-  const replies = await askAll(nodes, (node) => node.call(call, options.limitMs), options);
-  return replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.records : []));
-}
-
-async function readEvents(
-  nodes: readonly NodePort[],
-  view: ClusterView,
-  options: LaneHistoryOptions,
-): Promise<EventRecord[]> {
-  return options.clean(readEventRecords(await readLog(nodes, READ_EVENT_LOG, options), view.cluster));
-}
-
-/** The events of the servers, which a fleet records in the default lane for all its lanes. */
-async function readServerEvents(lane: ReadLane, options: LaneHistoryOptions): Promise<EventRecord[]> {
-  if (lane.name === DEFAULT_LANE) return [];
-  const nodes = answeringNodes(lane).flatMap((node) => node.inLane?.(DEFAULT_LANE) ?? []);
-  try {
-    return (await readEvents(nodes, lane.view, options)).filter(concernsAllLanes);
-  } finally {
-    await Promise.all(nodes.map((node) => node.close()));
-  }
 }
 
 /** Asks the sequencers about heights that no listed term covers. False when that was needed and none has answered. */
@@ -267,7 +269,7 @@ function auditedEnd(epoch: Epoch, changes: readonly AuditRecord[]): string {
 }
 
 function inferredEnd({ leader }: Span, next: Span | undefined): string {
-  return next?.leader === leader && leader !== UNKNOWN_LEADER ? `${leader} continued in epoch ${next.epoch}` : '';
+  return next?.leader === leader && leader !== UNKNOWN_LEADER ? `${leader} also led the next term` : '';
 }
 
 /** The records of all nodes, newest first. Each record appears once. */

@@ -19,6 +19,8 @@ export interface TimelineEntry {
   code: string;
   /** The leader of a term, the node of an event, or the name of a change. */
   subject: string;
+  /** The sequencer, backup or caller of a finding, as `KIND ID`. */
+  about?: string;
   text: string;
   /** The sequencer that saw the event, or the operator who made the change. */
   by: string;
@@ -59,7 +61,7 @@ function termStart(term: Term, previous: Term | undefined): TimelineEntry[] {
   if (term.trimmed || term.copied) return [];
   const isRenewal = previous?.endCause === 'renewal' && previous.leader === leader;
   const gap = gapBeforeMs === null ? '' : `, ${formatDuration(gapBeforeMs)} after the previous block`;
-  const action = isRenewal ? `continued in epoch ${epoch}` : `began to lead in epoch ${epoch}${gap}`;
+  const action = isRenewal ? `renewed its term without a failover (epoch ${epoch})` : `began to lead in epoch ${epoch}${gap}`;
   const text = `${leaderName(term)} ${action}`;
   return [{ at, kind: 'term', phase: 'began', severity: 'OK', code: '', subject: leader, text, by: '' }];
 }
@@ -77,28 +79,50 @@ function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
   return records
     .toSorted((a, b) => a.at - b.at)
     .flatMap((record): TimelineEntry[] => {
-      const { at, phase, severity, code, node, by } = record;
+      const { at, phase, severity, code, node, about, by } = record;
       const previous = latest.get(findingKey(record));
       if (previous !== undefined && isDuplicate(record, previous)) return [];
-      latest.set(findingKey(record), record);
+      const isStillOpen = phase === 'began' && previous?.phase === 'began';
+      latest.set(findingKey(record), isStillOpen ? { ...record, at: previous.at } : record);
       const kind = node === '' ? 'finding' : 'node';
-      return [{ at, kind, phase, severity, code, subject: node, text: eventText(record, previous), by }];
+      return [{ at, kind, phase, severity, code, subject: node, ...(about && { about }), text: eventText(record, previous), by }];
     });
 }
 
-function isDuplicate({ phase, at, by }: EventRecord, previous: EventRecord): boolean {
-  return phase === previous.phase && (phase === 'ended' || (by !== previous.by && at - previous.at < SAME_EVENT_MS));
+function isDuplicate({ phase, at, by, severity }: EventRecord, previous: EventRecord): boolean {
+  if (phase !== previous.phase || severity !== previous.severity) return false;
+  return phase === 'ended' || (by !== previous.by && at - previous.at < SAME_EVENT_MS);
 }
 
-function eventText({ phase, code, node, message, at }: EventRecord, began: EventRecord | undefined): string {
+type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'at'>;
+
+export function eventText({ phase, code, node, message, at }: DescribedEvent, began: DescribedEvent | undefined): string {
   switch (phase) {
     case 'began':
       return `${code} began: ${message}`;
     case 'ended':
-      return `${code} ended${node && ` on ${node}`}${began ? ` after ${duration(at - began.at)}` : ''}`;
+      if (began === undefined) return `${code} ended${node && ` (node ${node})`}`;
+      return `${code} ended after ${duration(at - began.at)} (was: ${began.message.split(/; | \(/)[0]})`;
     case 'readmitted':
       return `${node} was re-admitted`;
   }
+}
+
+/** The outcomes that are stored and given to programs in a few words. */
+const OUTCOME_TEXTS = new Map([
+  ['no hold', 'failover is not paused'],
+  ['asked', 'the request was sent to the process'],
+]);
+
+export function outcomeText(what: string, outcome: string): string {
+  return what === 'request' ? describeAnswer(readAnswer(outcome)) : (OUTCOME_TEXTS.get(outcome) ?? outcome);
+}
+
+/** The beginnings of the findings that were open at `at`. Both lists are newest first. */
+export function ongoingAt(entries: readonly TimelineEntry[], at: number): TimelineEntry[] {
+  const earlier = entries.filter((one) => one.at < at && (one.kind === 'finding' || one.kind === 'node'));
+  const latest = new Map(earlier.toReversed().map((one) => [findingKey({ ...one, node: one.subject }), one]));
+  return [...latest.values()].filter(({ phase }) => phase === 'began').sort((a, b) => b.at - a.at);
 }
 
 function changeEntry(record: Record<string, string>): TimelineEntry {
@@ -106,7 +130,7 @@ function changeEntry(record: Record<string, string>): TimelineEntry {
   const entry = { at: Number(record['at']), kind: 'change', phase: 'applied', subject: what, by } as const;
   if (what === 'failure')
     return { ...entry, severity: 'WARN', code: kind, text: `${by} failed with ${kind}: ${reason}` };
-  const result = what === 'request' ? describeAnswer(readAnswer(outcome)) : outcome;
+  const result = outcomeText(what, outcome);
   const name = [what, kind, to].filter(Boolean).join(' ');
   const text = `${name} by ${by || '?'}${reason && ` (${reason})`}${result && `: ${result}`}`;
   return { ...entry, severity: 'OK', code: '', text };
@@ -117,8 +141,8 @@ export function groupAcrossLanes(entries: readonly TimelineEntry[]): (TimelineEn
   const groups: { entry: TimelineEntry; lanes: Set<string> }[] = [];
   const latest = new Map<string, (typeof groups)[number]>();
   for (const entry of entries) {
-    const { kind, phase, code, subject, lane = '', at } = entry;
-    const key = [kind, phase, code, subject].join(' ');
+    const { kind, phase, code, subject, about, lane = '', at } = entry;
+    const key = [kind, phase, code, subject, about].join(' ');
     const group = latest.get(key);
     if (group && !group.lanes.has(lane) && group.entry.at - at < SAME_EVENT_MS) group.lanes.add(lane);
     else {

@@ -2,7 +2,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { entriesOf, hasEnded, judgeLanes, type Lanes } from '../../fleet/entries.js';
-import { liveProcesses } from '../../fleet/processes.js';
+import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
 import { readViews } from '../../nodes/mistaken-init.js';
@@ -18,7 +18,7 @@ interface Asking {
   clock: Clock;
 }
 
-type FleetFacts = Pick<SummarizeOptions, 'fitting' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start'>;
+type FleetFacts = Pick<SummarizeOptions, 'fitting' | 'unmatching' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start'>;
 
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
@@ -39,7 +39,10 @@ async function processFacts(view: ClusterView, asking: Asking): Promise<FleetFac
   if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
   if (view.reasonCode === 'NO_QUORUM')
     return (await wasRemoved(view, asking)) ? { wasRemoved: true } : waitingProcesses(view, asking);
-  const fitting = await fittingProcesses(view, asking);
+  const processes = await processesOfUnledLane(view, asking);
+  const matching = processes.filter((one) => one.runs(asking.lane));
+  if (matching.length === 0) return processes.length > 0 ? { unmatching: processes } : undefined;
+  const fitting = matching.flatMap(({ id, draining }) => (draining ? [] : id));
   return fitting.length > 0 ? { fitting, waiting: fitting, isHomeLost: await isHomeLost(view, asking) } : undefined;
 }
 
@@ -90,22 +93,20 @@ async function listsOn(
 }
 
 /**
- * The ids of the processes that should run the lane. A process opens a lane some seconds after it is added or
+ * The running processes of the lane's fleet. A process opens a lane some seconds after it is added or
  * recovered. An operator who is told to start a sequencer meanwhile starts one too many.
  */
-async function fittingProcesses(view: ClusterView, asking: Asking): Promise<string[]> {
+async function processesOfUnledLane(view: ClusterView, asking: Asking): Promise<FleetMember[]> {
   const { lane, isListed } = asking;
   const isUnled = view.reasonCode === 'NO_LEADER' || view.reasonCode === 'LEADER_SILENT';
   if (!isUnled || view.sequencers.some(({ alive }) => alive) || isListed === false) return [];
   const admitted = admittedNodes(view, asking);
-  const fitting = liveProcesses(await viewsIn(PROCESS_LANE, admitted, asking)).filter(
-    (one) => one.runs(lane) && !one.draining,
-  );
-  if (fitting.length === 0 || isListed || lane === DEFAULT_LANE) return fitting.map(({ id }) => id);
+  const processes = liveProcesses(await viewsIn(PROCESS_LANE, admitted, asking));
+  if (processes.length === 0 || isListed || lane === DEFAULT_LANE) return processes;
   // A lane of `cluster init --lane` is a cluster of its own, which no fleet runs.
   const home = await viewsIn(DEFAULT_LANE, admitted, asking);
   return home.some(({ cluster }) => clusterIdOf(cluster) === clusterIdOf(view.cluster))
-    ? fitting.map(({ id }) => id)
+    ? processes
     : [];
 }
 

@@ -89,9 +89,10 @@ export function fleetLoadText(lanes: readonly { name: string; load: LoadSummary 
   ];
   const rate = total('itemsPerSecond');
   const text = rate === 0 && details.length === 0 ? 'idle' : [rateText(rate), ...details].join(', ');
-  return known.length === lanes.length
+  const unknown = lanes.flatMap(({ name, load }) => (load === null ? name || 'the default lane' : []));
+  return unknown.length === 0
     ? text
-    : `${text}; unknown in ${lanes.length - known.length} of ${lanes.length} lanes`;
+    : `${text}; no figures from ${unknown.length === 1 ? unknown[0] : `${unknown[0]} and ${unknown.length - 1} more`}`;
 }
 
 export function latencyText(ms: number): string {

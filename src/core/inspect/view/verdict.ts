@@ -32,7 +32,9 @@ export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
 }
 
 function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
-  const ofCluster = clusterFindings(facts, options).map((finding) => withRecovery(finding, facts, options));
+  // These are about the lane, even where they name a single node.
+  const subject = { kind: 'lane', id: facts.lane } as const;
+  const ofCluster = clusterFindings(facts, options).map((one) => ({ subject, ...withRecovery(one, facts, options) }));
   // When the cluster itself is missing, a line for each node would only repeat that.
   const isMissing = ofCluster.some(
     ({ code, nodes }) =>

@@ -6,7 +6,7 @@ import type { ChildReport } from '../../../base/child-report.js';
 import type { Rewrite } from '../../../base/state-history.js';
 import { afterWrongSnapshot, restoreDependency, withoutSnapshot } from '../why-unable.js';
 import { list, type Facts } from './facts.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
   PRODUCER_FAILED: { kind: 'availability', severity: 'WARN', check: 'leader', explanation: 'shared' },
@@ -56,7 +56,7 @@ const FINDINGS = {
 export const CHILDREN: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => childFindings(facts) };
 
 /** Replicas usually fail alike. Those that say the same are one finding. */
-export function childFindings({ sequencers, lane }: Facts): Observation[] {
+export function childFindings({ sequencers, lane, leader }: Facts): Observation[] {
   const running = sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
   const each = (
     textOf: (child: ChildReport) => string | undefined,
@@ -67,9 +67,12 @@ export function childFindings({ sequencers, lane }: Facts): Observation[] {
       return child && text !== undefined ? { id, child, text } : [];
     });
     const firsts = told.filter(({ text }, at) => told.findIndex((one) => one.text === text) === at);
-    return firsts.map(({ text, child }) =>
-      finding(list(told.flatMap((one) => (one.text === text ? one.id : []))), text, child),
-    );
+    return firsts.map(({ text, child }): Observation => {
+      const ids = told.flatMap((one) => (one.text === text ? one.id : []));
+      const found = finding(list(ids), text, child);
+      if (found.code !== 'SNAPSHOT_FAILED' && ids.some((id) => id === leader?.id)) found.impact = 'callers';
+      return ids.length === 1 ? aboutSequencer(ids[0]!, found) : found;
+    });
   };
   return [
     ...each(({ rewrite }) => rewrite && describeRewrite(rewrite), rewritten),
@@ -94,7 +97,7 @@ export function childFindings({ sequencers, lane }: Facts): Observation[] {
     ),
     ...each(
       ({ behind }) => behind,
-      (ids, why) => observed('PRODUCER_BEHIND', `the child process of ${ids} is behind: ${why}`, [], []),
+      (ids, why) => observed('PRODUCER_BEHIND', `the child process of ${ids} is behind: ${why}`, [], [advice(`if the child process of ${ids} does not catch up, check its host, or submit fewer items`)]),
     ),
   ];
 }

@@ -25,6 +25,7 @@ const FINDINGS = {
     },
   },
   PRODUCER_FLAPPING: {
+    impact: 'callers',
     kind: 'service',
     severity: 'WARN',
     check: 'leader',

@@ -29,6 +29,7 @@ import {
   type Facts,
 } from './facts.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { describeUnmatched } from './unmatched-lane.js';
 import { withoutRetired } from './known-stores.js';
 
 const FINDINGS = {
@@ -93,6 +94,7 @@ const FINDINGS = {
     },
   },
   LEASE_CLOSING: {
+    impact: 'callers',
     kind: 'availability',
     severity: 'WARN',
     check: 'leader',
@@ -241,6 +243,8 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
       seq('wait', { for: 'leader', timeout: '10s' }),
     ]);
   const start = steps.length > 0 ? steps : known(options.startSequencers?.(), ...startUnknown(facts, options));
+  const unmatched = describeUnmatched(facts, options, start);
+  if (unmatched !== undefined) return withAbsent(unmatched.why, unmatched.next);
   // One that has failed in this lane has said why.
   const opening = (options.fitting ?? []).filter((id) => !facts.absent.some((one) => one.id === id && one.lastWord));
   if (opening.length === 0) return withAbsent(whyNoSequencer(facts, told), start);
@@ -444,7 +448,7 @@ function unservedLane(all: Facts, options: SummarizeOptions): Observation | unde
   const reason =
     `the default lane accepts no items, because only sequencers with --lanes are ` + `running; ${reasons.join('; ')}`;
   const next = makeAble(facts, '', options);
-  return { code: 'NO_STANDBY', reason, nodes: [], next, toldAbsent: facts.absent };
+  return { code: 'NO_STANDBY', impact: 'callers', reason, nodes: [], next, toldAbsent: facts.absent };
 }
 
 /** A fleet holds the default lane only while no sequencer serves it, and takes no items there. So it is no standby. */

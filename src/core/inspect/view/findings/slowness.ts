@@ -1,17 +1,19 @@
 // Findings about present or imminent harm to callers, from the load summaries in the heartbeats. Each sequencer decides
 // for itself which symptoms are sustained (lane/load/symptoms.ts). This file adds the cause and the remedy. Pure.
 import type { Bottleneck, LoadSummary } from '../../../base/load.js';
-import { advice, seq, type NextStep } from '../../../base/steps.js';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { advice, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import { formatSize } from '../../../base/units.js';
 import { answerWaitMs, latencyText, rateText } from '../lane-load.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
+import { handOverSteps, withHostLinks } from './hand-over.js';
 import { locateSlowness } from './links.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
-const SLOW = { kind: 'service', severity: 'WARN', alert: { runbook: 'Submissions are slow' } } as const;
-const HAND_OVER = 'if the sequencer leads and a standby is healthy, run `seq stepdown`';
+const SLOW = { kind: 'service', severity: 'WARN', impact: 'callers', alert: { runbook: 'Submissions are slow' } } as const;
+const HAND_OVER = 'if the sequencer leads and a standby is healthy, run `seq stepdown` (in a fleet, `seq cordon ID`)';
 
 const FINDINGS = {
   CPU_STARVED: {
@@ -135,7 +137,7 @@ const FINDINGS = {
   },
 } satisfies Declarations;
 
-export const SLOWNESS: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts }) => slownessFindings(facts) };
+export const SLOWNESS: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts, options }) => facts.sequencers.some(hasProblem) ? slownessFindings(withHostLinks(facts, options)) : [] };
 
 const MIN_FORWARDING_OVERHEAD_MS = 500;
 
@@ -152,29 +154,38 @@ const BOTTLENECKS: Record<Bottleneck, { reason: string; remedy: string }> = {
 /** Causes come before their effects, and the leader before the standbys. */
 function slownessFindings(facts: Facts): Observation[] {
   const running = facts.sequencers.filter(({ alive, role }) => alive && role !== 'stopping');
-  if (!running.some(hasProblem)) return [];
   const leader = running.find(({ id }) => id === facts.leader?.id);
-  if (leader === undefined) return running.flatMap((one) => hostFindings(one, one.id, []));
+  if (leader === undefined) return running.flatMap((one) => hostFindings(one, one.id, []).map(asMargin));
   const standbys = running.filter((one) => one !== leader);
-  const handOver = handOverSteps(leader, standbys, facts.lane);
+  const handOver = handOverSteps(leader, standbys, facts);
+  // A fleet takes no items in the default lane.
+  const hasCallers = leader.lanes === undefined || facts.lane !== DEFAULT_LANE;
   const ofLeader = [
-    ...hostFindings(leader, `the leader ${leader.id}`, handOver),
+    ...hostFindings(leader, hasCallers ? `the leader ${leader.id}` : leader.id, handOver),
     ...slowNodes(leader, facts, handOver),
-    ...slowChild(leader),
-  ];
+    ...slowChild(leader, standbys, facts),
+  ].map((one) => (hasCallers || one.code === 'OUT_OF_DESCRIPTORS' ? one : asMargin(one)));
   return [
     // A leader renews its lease with each block, so a leader that rarely runs renews it late.
     ...ofLeader.map((one): Observation => (one.code === 'CPU_STARVED' ? { ...one, explains: ['LEASE_CLOSING'] } : one)),
     ...backlog(leader),
-    ...standbys.flatMap((one) => [...standbyFindings(one, running), ...forwarding(one, leader, handOver)]),
+    ...standbys.flatMap((one) => [...standbyFindings(one, running, facts), ...forwarding(one, leader, handOver).map((found) => aboutSequencer(one.id, found))]),
     ...running.flatMap(failingSubmissions),
   ];
 }
 
+function asMargin(found: Observation): Observation {
+  return { ...found, impact: 'margin' };
+}
+
 /** A child gets only synced blocks, so a slow disk makes a healthy child look slow. */
-function standbyFindings(standby: SequencerRow, running: readonly SequencerRow[]): Observation[] {
+function standbyFindings(standby: SequencerRow, running: readonly SequencerRow[], facts: Facts): Observation[] {
   const isOnlyOneBehind = running.every((one) => (one.child?.behind !== undefined) === (one === standby));
-  return hostFindings(standby, `the standby ${standby.id}`, []).map((found) =>
+  // A fleet's process leads other lanes, which show no symptom while they are idle.
+  const findings = standby.lanes === 'many'
+      ? hostFindings(standby, standby.id, handOverSteps(standby, running, facts))
+      : hostFindings(standby, `the standby ${standby.id}`, []);
+  return findings.map(asMargin).map((found) =>
     found.code === 'DISK_SLOW' && isOnlyOneBehind ? { ...found, explains: ['PRODUCER_BEHIND'] } : found,
   );
 }
@@ -182,26 +193,6 @@ function standbyFindings(standby: SequencerRow, running: readonly SequencerRow[]
 function hasProblem({ load, diskLow, outOfDescriptors, lostLeaders }: SequencerRow): boolean {
   if (diskLow || outOfDescriptors || lostLeaders !== undefined) return true;
   return load !== undefined && load.slowNodes.length + Object.keys(load.sustained).length > 0;
-}
-
-/** Only for a standby that is known to be better off. */
-function handOverSteps(leader: SequencerRow, standbys: readonly SequencerRow[], lane: string): NextStep[] {
-  const { disk, cpu } = leader.load?.sustained ?? {};
-  const successor = standbys.find(
-    ({ ready, load, diskLow, outOfDescriptors, links }) =>
-      ready &&
-      !outOfDescriptors &&
-      !links?.some(({ failures }) => failures > 0) &&
-      !diskLow &&
-      load !== undefined &&
-      !(load.sustained.disk ?? load.sustained.cpu) &&
-      (load.latency.sync?.p50Ms ?? 0) < (disk?.delayMs ?? Infinity) / 2 &&
-      (load.eventLoopDelayMs ?? 0) < (cpu?.delayMs ?? Infinity) / 2,
-  );
-  if (successor === undefined) return [];
-  // After a stepdown, a fleet would move the lane back to the process where it belongs.
-  if (leader.lanes === 'many') return lane === '' ? [] : [seq('lane move', lane, { to: successor.id })];
-  return [seq('stepdown', { to: successor.id })];
 }
 
 function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly NextStep[]): Observation[] {
@@ -215,20 +206,13 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
   }
   if (cpu) {
     const reason = `${name} is short of CPU time; its event loop is blocked for up to ${latencyText(cpu.delayMs)}`;
-    found.push(
-      observed(
-        'CPU_STARVED',
-        reason,
-        [],
-        [...handOver, advice(`check the CPU load, CPU limit and swap use on the host of ${id}`)],
-      ),
-    );
+    const check = advice(`check the CPU load, CPU limit and swap use on the host of ${id}`);
+    found.push({ ...observed('CPU_STARVED', reason, [], [...handOver, check]), ageMs: cpu.forMs });
   }
   if (disk) {
     const reason = `the disk of ${name} is slow; blocks wait up to ${latencyText(disk.delayMs)} for a sync`;
-    found.push(
-      observed('DISK_SLOW', reason, [], [...handOver, advice(`examine the disk of ${id} with iostat -x and dmesg`)]),
-    );
+    const check = advice(`examine the disk of ${id} with iostat -x and dmesg`);
+    found.push({ ...observed('DISK_SLOW', reason, [], [...handOver, check]), ageMs: disk.forMs });
   }
   if (diskLow) {
     const reason = `the disk of ${name} is almost full; ${formatSize(storeFreeBytes)} is free`;
@@ -237,7 +221,7 @@ function hostFindings(sequencer: SequencerRow, name: string, handOver: readonly 
       observed('DISK_LOW', reason, [], [advice(`free up space on the disk of the store of ${id}`), ...handOver]),
     );
   }
-  return found;
+  return found.map((one) => aboutSequencer(id, one));
 }
 
 function slowNodes(leader: SequencerRow, facts: Facts, handOver: readonly NextStep[]): Observation[] {
@@ -256,18 +240,37 @@ function slowNodes(leader: SequencerRow, facts: Facts, handOver: readonly NextSt
   const steps = located?.isNetwork
     ? [...handOver, advice(`check the network between ${id} and ${names}`)]
     : [advice(`check the load and the disks of ${names}, and the network links from ${id}`)];
-  return [observed('NODES_SLOW', reason, idsOf(slow), [...steps, seq('doctor')])];
+  const found = observed('NODES_SLOW', reason, idsOf(slow), [...steps, seq('doctor')]);
+  return [commitMs === undefined ? asMargin(found) : found];
 }
 
-function slowChild({ id, load, lanes }: SequencerRow): Observation[] {
+function slowChild(leader: SequencerRow, standbys: readonly SequencerRow[], facts: Facts): Observation[] {
+  const { id, load, lanes } = leader;
   const delayMs = load?.sustained.child?.delayMs;
   if (delayMs === undefined) return [];
   const reason =
     `the child process of the leader ${id} is slow; it causes waits of up to ${latencyText(delayMs)}` +
     (lanes === 'many' ? `, and spends ${load!.childPercent} % of its time on this lane` : '');
-  return [
-    observed('PRODUCER_SLOW', reason, [], [advice(`check the child process of ${id} and the services that it calls`)]),
-  ];
+  const faster = standbys.filter((one) => one.child && !one.child.behind && one.load && one.load.childPercent < load!.childPercent / 2);
+  const [handOver] = handOverSteps(leader, faster, facts);
+  const check = `check the child process of ${id} and the services that it calls`;
+  // Only the leader's child produces blocks, so the others prove nothing by being idle.
+  const next = isSeq(handOver) && facts.producer.startsWith('exec:')
+      ? [advice(`${check}; if only its host is affected`, handOver)]
+      : [...(handOver ? [handOver] : []), advice(check)];
+  return [aboutSequencer(id, observed('PRODUCER_SLOW', reason, [], next))];
+}
+
+/** Names the caller that has sent most of the load, if there is one. */
+function withFloodingCaller(found: Observation, { floodingCaller }: LoadSummary): Observation {
+  if (floodingCaller === undefined) return found;
+  const { name, percent } = floodingCaller;
+  return {
+    ...found,
+    subject: { kind: 'caller', id: name },
+    reason: `the caller ${name} sends ${percent} % of the items, and ${found.reason}`,
+    next: [advice(`slow down or stop the caller ${name}`), ...found.next],
+  };
 }
 
 function backlog({ id, load }: SequencerRow): Observation[] {
@@ -276,7 +279,7 @@ function backlog({ id, load }: SequencerRow): Observation[] {
   const reason =
     `the queue of the leader ${id} has a backlog of ${count(load.waitingItems, 'item')}; the oldest has waited ` +
     `${latencyText(load.oldestWaitingMs)}${limit ? `, and ${limit.reason} at ${rateText(load.itemsPerSecond)}` : ''}`;
-  return [observed('BACKLOG', reason, [], [reduceLoad(load)])];
+  return [withFloodingCaller(observed('BACKLOG', reason, [], [reduceLoad(load)]), load)];
 }
 
 function reduceLoad({ bottleneck }: LoadSummary): NextStep {
@@ -292,13 +295,13 @@ function failingSubmissions({ id, load }: SequencerRow): Observation[] {
     const reason =
       `${id} is overloaded and refuses submissions; ${count(busy, 'item')} got BUSY ${period}` +
       (bottleneck ? `, and ${BOTTLENECKS[bottleneck].reason}` : '');
-    found.push(observed('SUBMISSIONS_FAILING', reason, [], [reduceLoad(load)]));
+    found.push(withFloodingCaller(observed('SUBMISSIONS_FAILING', reason, [], [reduceLoad(load)]), load));
   }
   if (sustained.unknown && unknown > 0) {
     const reason = `${id} cannot confirm submissions; ${count(unknown, 'item')} got OUTCOME_UNKNOWN (504) ${period}`;
     found.push(observed('SUBMISSIONS_FAILING', reason, [], [seq('explain', 'OUTCOME_UNKNOWN')]));
   }
-  return found;
+  return found.map((one) => aboutSequencer(id, one));
 }
 
 function forwarding(

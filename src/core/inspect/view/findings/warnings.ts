@@ -9,7 +9,7 @@ import { count } from '../words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { list, members, type Facts } from './facts.js';
 import { needsManualRepair } from './remedies.js';
-import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
 const FINDINGS = {
   PENDING_BLOCK: {
@@ -57,6 +57,7 @@ const FINDINGS = {
     },
   },
   SAME_ADDRESS: {
+    impact: 'callers',
     kind: 'availability',
     severity: 'WARN',
     check: 'leader',
@@ -71,6 +72,7 @@ const FINDINGS = {
     },
   },
   LEADER_UNREACHED: {
+    impact: 'callers',
     kind: 'availability',
     severity: 'WARN',
     check: 'leader',
@@ -214,7 +216,7 @@ function pendingFindings(facts: Facts, blocker: Observation | undefined): Observ
   const { height, nodes } = pending;
   const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
-  return [observed('PENDING_BLOCK', pendingText(pending, facts), nodes, [next])];
+  return [{ ...observed('PENDING_BLOCK', pendingText(pending, facts), nodes, [next]), subject: { kind: 'lane', id: facts.lane } }];
 }
 
 function holdFindings({ hold, heldOn, leader }: Facts): Observation[] {
@@ -244,15 +246,11 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     found.push(observed('STORE_DAMAGED', `the store of ${s.id} ${damaged}`, [], [doctor]));
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
-  if (s.backupBehind !== undefined)
-    found.push(
-      observed(
-        'BACKUP_BEHIND',
-        `${s.id} has written no backup ${s.backupBehind}`,
-        [],
-        [seq('explain', 'BACKUP_BEHIND')],
-      ),
-    );
+  if (s.backupBehind !== undefined) {
+    const fix = s.backupFailure === undefined ? [] : [advice(`fix the --backup target of ${s.id}, which retries by itself`)];
+    const reason = `${s.id} has written no backup ${s.backupBehind}`;
+    found.push({ ...observed('BACKUP_BEHIND', reason, [], [...fix, seq('explain', 'BACKUP_BEHIND')]), subject: { kind: 'backup', id: s.id } });
+  }
   if (s.overBound !== undefined)
     found.push(
       observed(
@@ -276,7 +274,7 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
     const lost = 'the nodes have trimmed the blocks that it needs, so it must fetch them from another sequencer';
     found.push(observed('RETENTION_LOST', `${behind}; ${lost}`, [], [watch]));
   }
-  return found;
+  return found.map((one) => aboutSequencer(s.id, one));
 }
 
 /** `cluster init` refuses such a server, but its policy can be changed while it runs. */

@@ -1,0 +1,55 @@
+// Infers from a lane's terms when it had no leader. No sequencer may have been running to record that. Pure.
+import { duration } from '../../base/duration.js';
+import type { EventRecord } from '../../format/event-record.js';
+import type { ClusterView } from '../view/cluster-view.js';
+import type { Term } from './term-timeline.js';
+import type { TimelineEntry } from './timeline.js';
+
+/** A shorter gap is a failover, which the entries of its terms describe. */
+const MIN_OUTAGE_MS = 5000;
+const NO_LEADER = { kind: 'finding', code: 'NO_LEADER', subject: '', by: '' } as const;
+
+interface Gap {
+  from: number;
+  /** Infinity while it lasts. */
+  to: number;
+  /** False when `from` is only the earliest possible time. */
+  isExact: boolean;
+  reason: string;
+}
+
+/** `terms` are oldest first. `addedAt` is when the lane was added, if that is known. */
+export function inferOutages(
+  view: ClusterView,
+  terms: readonly Term[],
+  events: readonly EventRecord[],
+  addedAt: number | undefined,
+): TimelineEntry[] {
+  const isLeaderless = view.findings.some(({ code }) => code === 'NO_LEADER');
+  const gaps = terms.flatMap((term, at) => ((terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view) : []));
+  const [first] = terms;
+  if (addedAt !== undefined && (first ? first.recorded && first.heightFrom === 1 : isLeaderless))
+    gaps.push({ from: addedAt, to: first?.firstAt ?? Infinity, isExact: true, reason: 'no sequencer led the new lane' });
+  const isRecorded = ({ from, to }: Gap): boolean =>
+    events.some(({ at, severity }) => severity === 'CRIT' && at >= from - MIN_OUTAGE_MS && at <= to - MIN_OUTAGE_MS / 2);
+  return gaps.filter((gap) => gap.to - gap.from >= MIN_OUTAGE_MS && !isRecorded(gap)).flatMap(entriesOf);
+}
+
+function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterView): Gap[] {
+  const { leader, endCause, endCode, endedAt, lastAt } = term;
+  if (!term.recorded || endCause === 'renewal' || (next && next.heightFrom !== term.heightTo + 1)) return [];
+  const to = next?.firstAt ?? Infinity;
+  if (endCode !== '' && endedAt !== null)
+    return [{ from: endedAt, to, isExact: true, reason: `no sequencer took over from ${leader}` }];
+  // An idle lane of a fleet makes no blocks, so a standby may have taken over at once.
+  if (next && next.leader !== leader && sequencers.some(({ lanes }) => lanes === 'many')) return [];
+  const from = next ? to - (next.gapBeforeMs ?? 0) : lastAt;
+  return [{ from, to, isExact: false, reason: `${leader} stopped without notice, at this time or later` }];
+}
+
+function entriesOf({ from, to, isExact, reason }: Gap): TimelineEntry[] {
+  const began: TimelineEntry = { ...NO_LEADER, at: from, phase: 'began', severity: 'CRIT', text: `NO_LEADER began: ${reason}` };
+  if (to === Infinity) return [began];
+  const text = `NO_LEADER ended after ${isExact ? '' : 'at most '}${duration(to - from)}`;
+  return [began, { ...NO_LEADER, at: to, phase: 'ended', severity: 'OK', text }];
+}
