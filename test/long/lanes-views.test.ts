@@ -41,7 +41,7 @@ test.each<[string, object]>([
     'status --lanes *',
     { code: 0, verdict: 'CRIT', counts: { CRIT: 1, OK: 3 }, lanes: [{ name: 'unled' }, {}, {}, {}] },
   ],
-  ['status', { verdict: 'CRIT', reason: text('the other lanes are CRIT'), restart: { safe: false } }],
+  ['status', { verdict: 'CRIT', reason: text('unled: there is no leader'), restart: { safe: false } }],
   ['lane ls --lanes tile-0001', { lanes: [{ rate: 0, lag: 0 }] }],
   ['lane ls --leader seq-z', { verdict: 'CRIT', lanes: [] }],
   ['check all', { code: 2, reasonCode: 'NO_LEADER' }],

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 import { checkResult } from '../../src/cli/present/cluster/check.js';
-import { briefStatus, statusResult } from '../../src/cli/present/cluster/cluster-view.js';
+import { statusResultOf } from '../support/status-result.js';
 import { planResult } from '../../src/cli/present/stream/repair.js';
 import { diffResult } from '../../src/cli/present/stream/stream-diff.js';
 import { matrixResult } from '../../src/cli/present/stream/stream-matrix.js';
@@ -308,27 +308,26 @@ test('a terminal reports stopped sequencers once, and the document keeps a findi
     next: [],
   }));
   const view = { ...status, autoRecover: true, findings: [...status.findings, ...absent] };
-  const { warnings, data } = briefStatus(statusResult(view), view);
+  const { warnings, data } = statusResultOf(view, true);
   expect(warnings).toEqual(status.findings.slice(1).map(({ reason }) => reason));
-  expect(data).toMatchObject({ findings: view.findings });
+  expect(data).toMatchObject({ findings: view.findings.map(({ code, reason }) => ({ code, reason })) });
 });
 
 test('without a quorum, a terminal names a block that may be committed once, beside the committed height', async () => {
   const staged = await stage('partial write', 'none');
   for (const server of staged.cluster.servers.slice(0, 2)) server.restart('all');
   const { status } = await everyCommand(staged);
-  const text = (result: ReturnType<typeof statusResult>) =>
-    [...result.warnings!, renderText(result, { width: 200, colour: false, quiet: false, fields: [], format: 'table' })]
-      .join('\n')
+  const text = (result: ReturnType<typeof statusResultOf>) =>
+    renderText(result, { width: 200, colour: false, quiet: false, fields: [], format: 'table' })
       .match(new RegExp(`.*block ${status.pending!.height}\\b.*`, 'g'));
   const { height } = status.committed!;
   const line = `committed: at least ${height} (block ${height + 1} may be committed too)`;
-  expect(text(briefStatus(statusResult(status), status))).toEqual([line]);
-  expect(text(statusResult(status))).toHaveLength(2);
+  expect(text(statusResultOf(status, true))).toEqual([line]);
+  expect(text(statusResultOf(status))).toHaveLength(2);
 });
 
 test('the line about automatic recovery keeps its released key outside a terminal', async () => {
-  const result = statusResult((await everyCommand(await stage('healthy', 'leads'))).status);
+  const result = statusResultOf((await everyCommand(await stage('healthy', 'leads'))).status);
   const style = { width: 200, colour: false, quiet: false, fields: [] };
   const names = (format: 'wide' | 'plain') =>
     renderText({ ...result, tables: [] }, { ...style, format }).match(/^(power cut|automatic recovery)/gm);

@@ -89,6 +89,35 @@ test('the next leader ends a finding that its predecessor began', async () => {
   expect(ofNode.map(({ phase, by }) => `${phase} ${by}`)).toEqual(['ended b', 'began a']);
 });
 
+test.each<[string, (world: World, a: VirtualSequencer) => unknown]>([
+  ['another sequencer leads', (_, a) => void a.sequencer.handOver(['b'], 'test', false)],
+  ['a second link is cut', (world, a) => world.cut(['r2', 'r3'], [a])],
+  ['all its links are cut', (world, a) => world.cut(['r1', 'r2', 'r3'], [a])],
+])("a leader's cut link continues while %s, and ends when the link is back", async (_, secondFault) => {
+  const { world, a } = await twoSequencers();
+  const ofLink = async () => (await world.summary()).filter((line) => /^r3 .* NODE_DOWN/.test(line));
+  await world.cut(['r3'], [a]);
+  await secondFault(world, a);
+  await world.clock.advance(15_000);
+  await world.cut(['r3'], [a]);
+  expect([world.cluster.leader()!.id, await ofLink()]).toEqual(['b', ['r3 began NODE_DOWN']]);
+  const { ongoing } = await world.read({ window: { since: world.clock.wall(), until: Infinity } });
+  expect(ongoing).toMatchObject([{ code: 'NODE_DOWN', subject: 'r3' }]);
+  await world.cut([]);
+  expect(await ofLink()).toEqual(['r3 began NODE_DOWN', 'r3 ended NODE_DOWN']);
+});
+
+test('an outage that no sequencer could record is inferred from the terms', async () => {
+  const world = new World();
+  const window = { since: 0, until: Infinity };
+  const outages = async () => (await world.summary({ window })).filter((line) => line.includes('NO_LEADER'));
+  void (await world.start('a')).sequencer.stop('SIGTERM', 'test');
+  await world.clock.advance(20_000);
+  expect(await outages()).toEqual(['began NO_LEADER']);
+  await world.start('a');
+  expect(await outages()).toEqual(['began NO_LEADER', 'ended NO_LEADER']);
+});
+
 test('an outage of all nodes is written afterwards, once, and the term names the nodes', async () => {
   const { world } = await twoSequencers();
   const cutAt = world.clock.wall();

@@ -1,7 +1,7 @@
 // What do `status`, `history` and the log say of states that the real engine gets into? In virtual time.
 import { expect, test } from 'vitest';
 import { stepTexts } from '../../src/core/base/step-lines.js';
-import { statusResult } from '../../src/cli/present/cluster/cluster-view.js';
+import { statusResultOf } from '../support/status-result.js';
 import { readHistory } from '../../src/core/inspect/report/history.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
@@ -94,7 +94,7 @@ test.each([
     await cluster.clock.advance(10_000);
     const view = await status();
     expect([view.reasonCode, view.sequencers.map(({ id }) => id)]).toEqual([code, others]);
-    const said = [view.reason, ...statusResult(view).warnings!];
+    const said = [view.reason, ...statusResultOf(view).warnings!];
     expect(said.filter((text) => /seq-a exited 10\.\d s ago with STORE_FAILED: .*disk full/.test(text))).toHaveLength(
       1,
     );

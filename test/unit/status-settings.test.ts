@@ -1,6 +1,6 @@
 // Where an operator sees the settings that a lane has agreed on.
 import { expect, test } from 'vitest';
-import { statusResult } from '../../src/cli/present/cluster/cluster-view.js';
+import { statusResultOf } from '../support/status-result.js';
 import { fleetSettingsFacts } from '../../src/cli/present/cluster/lane-settings.js';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
@@ -18,7 +18,7 @@ async function statusAfter(change: (server: MemoryServer) => void) {
   const { servers } = new VirtualCluster();
   servers.forEach(change);
   const nodes = servers.map((server) => new MemoryNode(server, IDENTITY, stillClock));
-  return statusResult(await inspectCluster({ nodes, limitMs: 100, clock: stillClock }));
+  return statusResultOf(await inspectCluster({ nodes, limitMs: 100, clock: stillClock }));
 }
 
 test('JSON and -o wide show the chosen values, and no default for a setting that is still open', async () => {

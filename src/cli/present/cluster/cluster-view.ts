@@ -143,10 +143,12 @@ export function briefDetails(result: Result, view: ClusterView, { restart, power
   const limited = view.nodes.filter(({ state, error }) => state === 'DOWN' && error?.atClientLimit);
   // The state EMPTY explains itself. The word `restarted` also covers replication, so the finding gives the cause.
   const explained = view.nodes.filter(({ state, admission }) => state === 'EMPTY' || admission === 'restarted');
+  const cordoned = view.sequencers.filter((one) => one.cordoned);
   const shorten = ({ columns, rows }: Table): Table => ({
     isRoutine: rows.every((row) => row['state'] === 'OK'),
     columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
     rows: rows
+      .map((row) => (cordoned.some(({ id }) => id === row['sequencer']) ? { ...row, role: `${row['role']}, cordoned` } : row))
       .map((row) => (explained.some(({ id }) => id === row['node']) ? { ...row, admitted: 'no' } : row))
       .map((row) => (limited.some(({ id }) => id === row['node']) ? { ...row, state: 'REFUSED' } : row)),
   });

@@ -46,6 +46,7 @@ export function fleetDetails(
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
+  const stateOf = (id: string): string => brief && survey.processes.some((one) => one.id === id && one.cordoned) ? 'cordoned' : 'running';
   const shares: Table = {
     columns: [
       { key: 'sequencer' },
@@ -53,7 +54,7 @@ export function fleetDetails(
       { key: 'led', align: 'right' },
       { key: 'standby', align: 'right' },
     ],
-    rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? 'running' : 'gone', ...lanes })),
+    rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? stateOf(id) : 'gone', ...lanes })),
   };
   const result = surveyResult(survey, lanes);
   return {

@@ -3,7 +3,7 @@
 import { inLane, seq } from '../../base/steps.js';
 import type { LoadSummary } from '../../base/load.js';
 import type { SeqError } from '../../base/errors.js';
-import { type Verdict, VERDICT_RANK, isWorse, ok, type Judgement } from '../../base/verdicts.js';
+import { type Verdict, VERDICT_RANK, ok, type Judgement } from '../../base/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 
 export interface LaneVerdict extends Judgement {
@@ -62,13 +62,6 @@ export function judgeDrains(processes: readonly Pick<FleetMember, 'id' | 'draini
     reason: `${told}, and no process is left to take over the lanes`,
     next: [undo],
   };
-}
-
-/** The worse of the two decides. Of equally bad ones the drain does: it explains why lanes lack a standby. */
-export function withDrains<T extends Judgement>(judged: T, drains: Judgement | null): T {
-  if (drains === null) return judged;
-  const reason = `${judged.reason}; ${drains.reason}`;
-  return { ...judged, ...(isWorse(judged, drains) ? {} : drains), reason };
 }
 
 export function troublesOf(lanes: readonly LaneVerdict[]): Trouble[] {

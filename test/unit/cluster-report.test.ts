@@ -1,0 +1,125 @@
+// The cluster report: which findings are one cause, their order, when they can end, and how a terminal shows them.
+import { expect, test } from 'vitest';
+import { renderParts } from '../../src/cli/present/text.js';
+import { IDLE_LOAD } from '../../src/core/base/load.js';
+import { stepLines, stepTexts } from '../../src/core/base/step-lines.js';
+import { seq } from '../../src/core/base/steps.js';
+import type { Subject } from '../../src/core/base/verdicts.js';
+import { EndEvidence } from '../../src/core/host/events/end-evidence.js';
+import { reportForLane } from '../../src/core/inspect/survey/scoped-report.js';
+import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
+import type { ClusterView, Finding, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
+import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
+import { isObservable } from '../../src/core/inspect/view/observable.js';
+import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { startFactsIn } from '../../src/core/inspect/view/start-facts.js';
+import { judge } from '../../src/core/inspect/view/verdict.js';
+import { portOf, stillClock, type Made } from '../support/made-states.js';
+import { statusResultOf } from '../support/status-result.js';
+
+const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
+const MADE: Made = {
+  nodes: [NODE, NODE, NODE],
+  sequencers: [{ id: 'seq-a', state: 'alive' }, { id: 'seq-b', state: 'alive' }],
+  held: false,
+  stray: -1,
+};
+const HEALTHY = await inspectCluster({ nodes: MADE.nodes.map((one, at) => portOf(one, at, MADE)), limitMs: 100, clock: stillClock });
+
+type Row = Partial<SequencerRow>;
+
+function viewOf(a: Row, b: Row, changes: Partial<Facts> = {}, options: SummarizeOptions = {}): ClusterView {
+  const sequencers = HEALTHY.sequencers.map((one, at) => ({ ...one, load: IDLE_LOAD, ...[a, b][at] }));
+  const rest = { lane: '', producer: '', newer: [], clusters: [], clocks: [], otherLeader: null, copied: [], retired: [] };
+  const facts = { ...HEALTHY, ...rest, start: startFactsIn('', []), sequencers, ...changes };
+  return { ...facts, ...judge(facts, options) };
+}
+
+const SLOW: Row = { load: { ...IDLE_LOAD, sustained: { disk: { forMs: 12_000, delayMs: 1000 } } } };
+const BACKUP: Row = { backupBehind: 'since noon: ENOSPC', backupFailure: 'ENOSPC' };
+const FLEET: Row = { lanes: 'many' };
+const R3_DOWN: Partial<Facts> = { nodes: HEALTHY.nodes.with(2, { ...HEALTHY.nodes[2]!, state: 'DOWN', admitted: false }) };
+const NO_LEADER: Partial<Facts> = { leader: null, nodes: HEALTHY.nodes.map((one) => ({ ...one, holder: null })) };
+const LOST_R3 = { links: [{ node: 'r3', failures: 9 }] } as unknown as Row;
+
+test.each<[string, ClusterView, string[], string]>([
+  ['a backup and the disk of the leader', viewOf(SLOW, BACKUP), ['DISK_SLOW', 'BACKUP_BEHIND'], 'seq stepdown --to seq-b'],
+  ['a backup and the disk of a standby', viewOf(BACKUP, SLOW), ['BACKUP_BEHIND', 'DISK_SLOW'], 'fix the --backup'],
+  ['a dead node and the disk of the leader', viewOf(SLOW, LOST_R3, R3_DOWN), ['DISK_SLOW', 'NODE_DOWN'], 'seq stepdown'],
+  ['two slow disks', viewOf(SLOW, SLOW), ['DISK_SLOW', 'DISK_SLOW'], 'examine the disk of seq-a'],
+])('%s → present harm comes first, with its step', (_, view, codes, step) => {
+  const { findings, headline } = reportForLane('', view);
+  expect(findings.map(({ code }) => code)).toEqual(codes);
+  expect(stepTexts(headline.next)[0]).toContain(step);
+});
+
+test('a slow host in 600 lanes is one finding, with the lanes that it leads and a cordon', () => {
+  const lanes = Array.from({ length: 600 }, (_, at) => {
+    const lane = `t-${at}`;
+    const leader = { ...HEALTHY.leader!, id: at < 200 ? 'seq-b' : 'seq-a' };
+    return laneFindings(lane, viewOf({ ...SLOW, ...FLEET }, FLEET, { lane, leader }));
+  });
+  const { findings, headline } = reportForLane('', viewOf(FLEET, FLEET), lanes);
+  expect(findings).toMatchObject([{ subject: { kind: 'sequencer', id: 'seq-a' }, lane: 't-200', ageMs: 12_000 }]);
+  expect([findings[0]!.lanes.length, findings[0]!.harmedLanes.length]).toEqual([600, 400]);
+  expect(stepTexts(headline.next, { lane: 't-1' })[0]).toBe('seq cordon seq-a');
+});
+
+test('lanes without a leader for different reasons are different findings, and an unmatched one harms no other', () => {
+  const empty = { ...NO_LEADER, sequencers: [], committed: { ...HEALTHY.committed!, height: 0 } };
+  const { findings } = buildReport([
+    laneFindings('held', viewOf({}, {}, { ...NO_LEADER, hold: { by: 'me', reason: '', ttlMs: 1, nodes: 3 } })),
+    laneFindings('new', viewOf({}, {}, { ...empty, lane: 'new' }, { unmatching: [{ id: 'a', pattern: 't-*' }] })),
+  ]);
+  expect(findings.map(({ lanes }) => lanes)).toEqual([['held'], ['new']]);
+  expect(findings[1]!.reason).toContain("'t-*' on a");
+  expect(stepLines(findings[1]!.next).slice(0, 2)).toEqual([
+    { label: 'advice', text: expect.stringContaining("--lanes 't-*,new'") as string },
+    { label: 'advice', text: 'seq run --id NEW --http HOST:PORT --lanes new' },
+  ]);
+});
+
+test('lost margin in another lane is listed, and leaves the verdict alone', () => {
+  const report = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { ready: false }))]);
+  expect(report).toMatchObject({ headline: { verdict: 'OK' }, counted: [], findings: [{ code: 'NO_STANDBY' }] });
+});
+
+test.each<[string, Subject['kind'], string, string, ClusterView, boolean]>([
+  ['NODE_LAGGING', 'node', 'r3', 'all is well', HEALTHY, true],
+  ['NODE_LAGGING', 'node', 'r3', 'the node is down', viewOf({}, {}, R3_DOWN), false],
+  ['NODE_DOWN', 'node', 'r4', 'the node was removed', HEALTHY, true],
+  ['NO_STANDBY', 'lane', '', 'there is no leader', viewOf({}, {}, NO_LEADER), false],
+  ['NO_QUORUM', 'lane', '', 'there is no leader', viewOf({}, {}, NO_LEADER), true],
+  ['DISK_LOW', 'sequencer', 'seq-b', 'it is silent', viewOf({}, { alive: false }), false],
+  ['DISK_LOW', 'sequencer', 'seq-c', 'it was removed', HEALTHY, true],
+  ['DISK_SLOW', 'lane', '', 'an older release recorded it without a subject', viewOf(SLOW, {}), false],
+  ['BACKUP_BEHIND', 'backup', 'seq-b', 'its runs still fail', viewOf({}, { backupFailure: 'ENOSPC' }), false],
+])('whether %s of %s %s can end while %s', (code, kind, id, _, view, canEnd) => {
+  expect(isObservable({ code, subject: { kind, id } }, view)).toBe(canEnd);
+});
+
+test('a restarted sequencer ends its findings only after it has had time to measure again', () => {
+  const evidence = new EndEvidence('seq-a');
+  const finding = { code: 'DISK_SLOW', node: '', about: 'sequencer seq-b', severity: 'WARN', message: '' } as const;
+  const canEnd = (pid: number, at: number) =>
+    evidence.update(viewOf({}, { pid }), [], at)({ ...finding, at: 0, by: 'seq-a', wasSeenHere: true });
+  expect([canEnd(1, 0), canEnd(2, 1000), canEnd(2, 15_000), canEnd(2, 21_000)]).toEqual([true, false, false, true]);
+});
+
+test.each([2, 6, 30])('%i findings fit 24 rows, each with its step, and a blocked start stays visible', (length) => {
+  const findings = Array.from({ length }, (_, at): Finding => (
+    { verdict: 'WARN', code: 'NODE_DOWN', reason: 'down', nodes: [`r${at}`], next: [seq('node admit', at)] }));
+  const view: ClusterView = {
+    ...HEALTHY,
+    findings,
+    next: findings[0]!.next,
+    notices: [{ code: 'START_BLOCKED', reason: 'c cannot start', nodes: [], next: [] }],
+  };
+  const result = statusResultOf(view, true);
+  const style = { format: 'table' as const, width: 80, height: 24, colour: false, quiet: false, fields: [] };
+  const { head, warnings, body } = renderParts(result, style, result.warnings!);
+  expect(`${head}${body}`.split('\n').length).toBeLessThanOrEqual(24);
+  expect([head.match(/^WARN {2}down\nnext: /gm)!.length, warnings]).toEqual([Math.min(length, 10), []]);
+  expect(head).toContain('c cannot start');
+});
