@@ -166,9 +166,9 @@ elseif not record.cluster then
 elseif string.sub(record.cluster, 1, 8) == 'retired:' then
   admission, why = 'foreign', why_retired(record.cluster, record.moved_to or '')
 elseif cluster ~= '' and record.cluster ~= cluster then
-  admission, why = 'foreign', 'the record names cluster ' .. record.cluster
+  admission, why = 'foreign', 'the server holds the data of cluster ' .. record.cluster
 elseif node_id ~= '' and id_in(record.node) ~= node_id then
-  admission, why = 'foreign', 'the record names node ' .. (id_in(record.node) or '')
+  admission, why = 'foreign', 'the server was set up as node ' .. (id_in(record.node) or '')
 elseif record.pending then
   admission = string.sub(record.pending, 1, 10) == 'bootstrap:' and 'bootstrap' or 'admitting'
   if record.run ~= run then why = 'the server restarted since' end

@@ -145,7 +145,7 @@ export class Lanes {
 
   /**
    * Null says that no timer is set: `seq` warns of a child that never says anything. `Math.min()` of no timers is
-   * Infinity, which means no wish, too.
+   * Infinity, which also cancels the timer.
    */
   private wakeAt(state: object): number | null | undefined {
     if (!this.app.wakeAt) return undefined;

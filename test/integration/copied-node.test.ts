@@ -38,7 +38,7 @@ test('r1 is made a replica of r2 → every verb warns, and the commands of statu
   expect(status).toMatchObject({
     verdict: 'WARN',
     reason: expect.stringMatching(
-      /^r1 holds a copy of the data of r2; the record names node r2; its server is a replica /,
+      /^r1 holds a copy of the data of r2; the server was set up as node r2; its server is a replica /,
     ),
     next: [`redis-cli -u ${nodes.r1.url} replicaof no one`, `redis-cli -u ${nodes.r1.url} del seq:node:admission`],
   });

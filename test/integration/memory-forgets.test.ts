@@ -183,7 +183,7 @@ describe('memory: one node of three forgets', () => {
       const { nodes } = (await lab.ask(['status'])) as { nodes: Row[] };
       expect(nodes.find(({ id }) => id === 'r2')).toMatchObject({
         state: 'FOREIGN',
-        note: expect.stringContaining('names node r1'),
+        note: expect.stringContaining('set up as node r1'),
       });
       expect((await probe(lab, 'r2', cluster)).admission).toBe('foreign');
       await wiped(lab);

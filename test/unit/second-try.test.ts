@@ -50,7 +50,7 @@ async function seen(replies: NodeReply<never>[]) {
 test.each([
   ['answers at once', [], 'OK', ''],
   ['is late once', [LATE], 'OK', 'responded at the second attempt (no response within 100 ms)'],
-  ['is late twice', [LATE, LATE], 'DOWN', 'no response within 100 ms, twice'],
+  ['is late twice', [LATE, LATE], 'DOWN', 'no response within 100 ms in 2 attempts'],
   ['refuses the connection', [REFUSED], 'DOWN', 'connection failed: ECONNREFUSED'],
 ])('second try: r3 %s → its state, and both tries told', async (_name, replies, state, note) => {
   const { view, row } = await seen(replies);
@@ -60,7 +60,7 @@ test.each([
 
 test.each([
   [50, 'responded at the second attempt (connected, but no response within 100 ms)'],
-  [500, 'connected, but no response within 100 ms, twice'],
+  [500, 'connected, but no response within 100 ms in 2 attempts'],
 ])('second try: the connection is open %i ms after the first limit → %s', async (openAt, note) => {
   const { nodes: real, close } = await threeNodes([]);
   const clock = new ManualClock();
@@ -111,7 +111,7 @@ async function watching(held: NodeReply<never>[], budget: () => boolean) {
 test.each([
   ['answers at once', [], ['OK'], [], 1],
   ['is late once', [LATE], ['OK'], ['r3 responded at the second attempt (no response within 100 ms)'], 2],
-  ['is late twice', [LATE, LATE], ['DOWN'], ['r3 is unreachable (no response within 100 ms, twice)'], 2],
+  ['is late twice', [LATE, LATE], ['DOWN'], ['r3 is unreachable (no response within 100 ms in 2 attempts)'], 2],
   ['is late for two probes', [LATE, LATE, LATE], ['DOWN', 'DOWN'], [expect.stringMatching(/^r3 is unreachable /)], 3],
   ['refuses the connection', [REFUSED], ['DOWN'], ['r3 is unreachable (connection failed: ECONNREFUSED)'], 1],
 ])(
@@ -177,6 +177,6 @@ test('watch: r3 is late and the budget is spent → its next probe is the second
   expect(row().state).toBe('OK');
   allowed = 1;
   await poller.poll();
-  expect(row()).toMatchObject({ state: 'DOWN', note: expect.stringMatching(/, twice$/) });
+  expect(row()).toMatchObject({ state: 'DOWN', note: expect.stringMatching(/ in 2 attempts$/) });
   await close();
 });

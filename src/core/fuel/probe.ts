@@ -1,6 +1,7 @@
 // Sums up the nodes of the fuel dialect (docs/FUEL.md): who holds the lease, what is committed at the top, what blocks
 // the next block. `summarizeFuel` is pure. A node that did not answer is shown and counts as missing, never as a "no"
 // and never as "empty".
+import { describeUnknown } from '../protocol/no-answer.js';
 import { advice, seq } from '../base/steps.js';
 import { refuseSameServer } from '../base/unfit-server.js';
 import { judgeFindings } from '../base/verdicts.js';
@@ -124,9 +125,7 @@ function nodeRow(one: FuelProbe, pictures: readonly HeightPicture[] | null): Fue
   };
   const { reply } = one;
   if (reply.outcome === 'unknown') {
-    const message =
-      `no answer at ${reply.step}${reply.limitMs === undefined ? '' : ` within ${reply.limitMs} ms`}: ` +
-      `${reply.cause}`;
+    const message = describeUnknown(reply);
     return { ...blank, state: 'DOWN', error: { code: 'NO_ANSWER', message }, note: message, noteCode: 'NODE_DOWN' };
   }
   if (reply.outcome === 'refused') {

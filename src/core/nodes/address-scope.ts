@@ -57,7 +57,7 @@ export class AddressScope {
     return !this.store.isConfined || this.listed.includes(url) || (this.hasAdmittedNode && !this.refused.has(url));
   }
 
-  /** Changes and returns a port that has not connected yet. */
+  /** Confines `port`, in place, to the allowed addresses. Call this before the port connects. */
   restrict(port: NodePort): NodePort {
     const moveTo = port.moveTo?.bind(port);
     const elsewhere = port.elsewhere?.bind(port);

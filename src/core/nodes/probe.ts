@@ -8,7 +8,7 @@ import { memberOf, newest, quorumFor, type Configuration } from '../protocol/con
 import { hasSameMembers } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
-  isNearEnd,
+  isNearEnd, sequencerOf,
   MAX_EPOCH_LEAP,
   sequencerOf,
   type CallResult,
@@ -141,7 +141,7 @@ export function votesOf(seen: ProbeResult, nodes: readonly NodePort[], id: strin
         );
       else if (isNearEnd(view)) reasons.push(`${name} has an implausibly high epoch (${view.epoch})`);
       else if (view.lock && !mine && !(view.lock.pttlMs >= 0 && at - seen.at > view.lock.pttlMs))
-        reasons.push(`${name} is locked by ${view.lock.owner}`);
+        reasons.push(`${name} responds, but ${sequencerOf(view.lock.owner)} holds its leader lock`);
       else if (!mine && view.hold)
         reasons.push(`${name} has a hold (elections paused by ${view.hold.by}: ${view.hold.reason})`);
       else if (!mine && view.handover && view.handover.to !== id)

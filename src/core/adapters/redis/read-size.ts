@@ -7,8 +7,8 @@ import { backoffMs } from '../../protocol/backoff.js';
 /** A read is sized to take about this long. A follower applies what has come once a read is complete. */
 const TARGET_MS = 500;
 /** The measured rate follows the newest reads. */
-const NEWEST = 0.3;
-const TELLING_BYTES = 32 * 1024;
+const THROUGHPUT_EWMA_WEIGHT = 0.3;
+const MIN_SAMPLE_BYTES = 32 * 1024;
 const MOST = 1 << 20;
 
 export class ReadSize {
@@ -54,8 +54,8 @@ export class ReadSize {
     if (!full) return;
     const rate = (1000 * bytes) / Math.max(1, tookMs);
     // A read of one entry may have waited for it. If the entry is small, its time says nothing about the link.
-    if (asked > 1 || bytes >= TELLING_BYTES)
-      this.rate = this.rate === null ? rate : this.rate + NEWEST * (rate - this.rate);
+    if (asked > 1 || bytes >= MIN_SAMPLE_BYTES)
+      this.rate = this.rate === null ? rate : this.rate + THROUGHPUT_EWMA_WEIGHT * (rate - this.rate);
     if (tookMs > TARGET_MS) this.most = Math.max(1, Math.floor((asked * TARGET_MS) / tookMs));
     // A size that was cut off is not tried again at once: the cause may be a limit.
     else if (tookMs < TARGET_MS / 2) this.most = Math.min(MOST, this.cutAt > 1 ? this.cutAt - 1 : MOST, asked * 2);

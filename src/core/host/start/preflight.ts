@@ -1,6 +1,7 @@
 // What must be true before a sequencer starts: it may use the servers, they are one cluster, and a quorum of its
 // members answers. The nodes decide how many members there are, not the list. Waits for conditions that may still
 // become true; throws for the others.
+import { describeUnknown } from '../../protocol/no-answer.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { stepLine } from '../../base/step-lines.js';
 import { advice, blank, manual, seq } from '../../base/steps.js';
@@ -293,7 +294,7 @@ function quorumAnswers(
 }
 
 function silenceOf(reply: NodeReply<NodeView>): string {
-  if (reply.outcome === 'unknown') return `no answer at the ${reply.step} step (${reply.cause})`;
+  if (reply.outcome === 'unknown') return describeUnknown(reply);
   return reply.outcome === 'refused' ? reply.reason : '';
 }
 

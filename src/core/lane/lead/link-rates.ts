@@ -8,7 +8,7 @@ import type { NodeReply } from '../../protocol/types.js';
 const FASTEST = 50_000;
 const SLOWEST = 100;
 /** Smaller calls say nothing of the rate. */
-const TELLING_BYTES = 32 * 1024;
+const MIN_SAMPLE_BYTES = 32 * 1024;
 
 export class LinkRates {
   private readonly rates = new Map<NodePort, number>();
@@ -21,7 +21,7 @@ export class LinkRates {
   }
 
   learn(node: NodePort, bytes: number, reply: NodeReply<unknown>, tookMs: number): void {
-    if (bytes < TELLING_BYTES) return;
+    if (bytes < MIN_SAMPLE_BYTES) return;
     const rate = this.rates.get(node) ?? FASTEST;
     if (reply.outcome === 'unknown') {
       if (reply.step === 'call') this.rates.set(node, Math.max(SLOWEST, rate / 2));
