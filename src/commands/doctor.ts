@@ -100,7 +100,10 @@ export default class Doctor extends SeqCommand {
               : whatIsWrong(worst),
         reasonCode: verdict === 'OK' ? 'OK' : asJudged ? said.code : 'FINDINGS',
       },
-      warnings: isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length) ? [] : onlyDefaultLane(others, report),
+      warnings:
+        isPattern || (verdict !== 'OK' && report.counted.length === report.findings.length)
+          ? []
+          : onlyDefaultLane(others, report),
       next: nextOf(
         causes.flatMap(({ next }) => next),
         found,

@@ -43,7 +43,8 @@ export default class Status extends SeqCommand {
     const result = statusResult(status, { isBrief: await this.isBrief(), on: scope.cluster.settings.on });
     const { view } = status.own;
     // No node answered: the rows still say why, but there is no state to report.
-    if (view.answered === 0 && !status.isPattern) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
+    if (view.answered === 0 && !status.isPattern)
+      await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     return result;
   }
 

@@ -318,8 +318,9 @@ test('without a quorum, a terminal names a block that may be committed once, bes
   for (const server of staged.cluster.servers.slice(0, 2)) server.restart('all');
   const { status } = await everyCommand(staged);
   const text = (result: ReturnType<typeof statusResultOf>) =>
-    renderText(result, { width: 200, colour: false, quiet: false, fields: [], format: 'table' })
-      .match(new RegExp(`.*block ${status.pending!.height}\\b.*`, 'g'));
+    renderText(result, { width: 200, colour: false, quiet: false, fields: [], format: 'table' }).match(
+      new RegExp(`.*block ${status.pending!.height}\\b.*`, 'g'),
+    );
   const { height } = status.committed!;
   const line = `committed: at least ${height} (block ${height + 1} may be committed too)`;
   expect(text(statusResultOf(status, true))).toEqual([line]);

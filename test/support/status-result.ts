@@ -6,5 +6,8 @@ import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
 
 export function statusResultOf(view: ClusterView, isBrief = false): Result {
   const own = { name: '', nodes: [], probes: [], view };
-  return statusResult({ own, others: null, isPattern: false, locks: null, report: reportForLane('', view) }, { isBrief });
+  return statusResult(
+    { own, others: null, isPattern: false, locks: null, report: reportForLane('', view) },
+    { isBrief },
+  );
 }

@@ -21,17 +21,33 @@ import { statusResultOf } from '../support/status-result.js';
 const NODE = { memory: 'admitted', lock: 'running', holder: 'seq-a', head: 9, block: 'x', epoch: 3 } as const;
 const MADE: Made = {
   nodes: [NODE, NODE, NODE],
-  sequencers: [{ id: 'seq-a', state: 'alive' }, { id: 'seq-b', state: 'alive' }],
+  sequencers: [
+    { id: 'seq-a', state: 'alive' },
+    { id: 'seq-b', state: 'alive' },
+  ],
   held: false,
   stray: -1,
 };
-const HEALTHY = await inspectCluster({ nodes: MADE.nodes.map((one, at) => portOf(one, at, MADE)), limitMs: 100, clock: stillClock });
+const HEALTHY = await inspectCluster({
+  nodes: MADE.nodes.map((one, at) => portOf(one, at, MADE)),
+  limitMs: 100,
+  clock: stillClock,
+});
 
 type Row = Partial<SequencerRow>;
 
 function viewOf(a: Row, b: Row, changes: Partial<Facts> = {}, options: SummarizeOptions = {}): ClusterView {
   const sequencers = HEALTHY.sequencers.map((one, at) => ({ ...one, load: IDLE_LOAD, ...[a, b][at] }));
-  const rest = { lane: '', producer: '', newer: [], clusters: [], clocks: [], otherLeader: null, copied: [], retired: [] };
+  const rest = {
+    lane: '',
+    producer: '',
+    newer: [],
+    clusters: [],
+    clocks: [],
+    otherLeader: null,
+    copied: [],
+    retired: [],
+  };
   const facts = { ...HEALTHY, ...rest, start: startFactsIn('', []), sequencers, ...changes };
   return { ...facts, ...judge(facts, options) };
 }
@@ -39,14 +55,26 @@ function viewOf(a: Row, b: Row, changes: Partial<Facts> = {}, options: Summarize
 const SLOW: Row = { load: { ...IDLE_LOAD, sustained: { disk: { forMs: 12_000, delayMs: 1000 } } } };
 const BACKUP: Row = { backupBehind: 'since noon: ENOSPC', backupFailure: 'ENOSPC' };
 const FLEET: Row = { lanes: 'many' };
-const R3_DOWN: Partial<Facts> = { nodes: HEALTHY.nodes.with(2, { ...HEALTHY.nodes[2]!, state: 'DOWN', admitted: false }) };
+const R3_DOWN: Partial<Facts> = {
+  nodes: HEALTHY.nodes.with(2, { ...HEALTHY.nodes[2]!, state: 'DOWN', admitted: false }),
+};
 const NO_LEADER: Partial<Facts> = { leader: null, nodes: HEALTHY.nodes.map((one) => ({ ...one, holder: null })) };
 const LOST_R3 = { links: [{ node: 'r3', failures: 9 }] } as unknown as Row;
 
 test.each<[string, ClusterView, string[], string]>([
-  ['a backup and the disk of the leader', viewOf(SLOW, BACKUP), ['DISK_SLOW', 'BACKUP_BEHIND'], 'seq stepdown --to seq-b'],
+  [
+    'a backup and the disk of the leader',
+    viewOf(SLOW, BACKUP),
+    ['DISK_SLOW', 'BACKUP_BEHIND'],
+    'seq stepdown --to seq-b',
+  ],
   ['a backup and the disk of a standby', viewOf(BACKUP, SLOW), ['BACKUP_BEHIND', 'DISK_SLOW'], 'fix the --backup'],
-  ['a dead node and the disk of the leader', viewOf(SLOW, LOST_R3, R3_DOWN), ['DISK_SLOW', 'NODE_DOWN'], 'seq stepdown'],
+  [
+    'a dead node and the disk of the leader',
+    viewOf(SLOW, LOST_R3, R3_DOWN),
+    ['DISK_SLOW', 'NODE_DOWN'],
+    'seq stepdown',
+  ],
   ['two slow disks', viewOf(SLOW, SLOW), ['DISK_SLOW', 'DISK_SLOW'], 'examine the disk of seq-a'],
 ])('%s → present harm comes first, with its step', (_, view, codes, step) => {
   const { findings, headline } = reportForLane('', view);
@@ -108,8 +136,13 @@ test('a restarted sequencer ends its findings only after it has had time to meas
 });
 
 test.each([2, 6, 30])('%i findings fit 24 rows, each with its step, and a blocked start stays visible', (length) => {
-  const findings = Array.from({ length }, (_, at): Finding => (
-    { verdict: 'WARN', code: 'NODE_DOWN', reason: 'down', nodes: [`r${at}`], next: [seq('node admit', at)] }));
+  const findings = Array.from({ length }, (_, at): Finding => ({
+    verdict: 'WARN',
+    code: 'NODE_DOWN',
+    reason: 'down',
+    nodes: [`r${at}`],
+    next: [seq('node admit', at)],
+  }));
   const view: ClusterView = {
     ...HEALTHY,
     findings,

@@ -125,6 +125,7 @@ const historyOf = (terms: Term[], changes: Record<string, string>[] = []): Resul
     terms,
     changes,
     timeline: [],
+    ongoing: [],
   });
 
 describe.each([80, 60])('history on %i columns', (width) => {

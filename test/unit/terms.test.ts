@@ -79,8 +79,8 @@ test.each([
       ended: '',
     };
     const view = { cluster: 'c.1', configured: 3, answered: 3, quorum: 2 } as ClusterView;
-    const [row] = historyResult({ view, range: { from, to }, terms: [term], changes: [], timeline: [] }).tables![0]!
-      .rows;
+    const [row] = historyResult({ view, range: { from, to }, terms: [term], changes: [], timeline: [], ongoing: [] })
+      .tables![0]!.rows;
     expect([row!['heights'], String(row!['blocks']), row!['began'], row!['lasted']]).toEqual([
       heights,
       blocks,

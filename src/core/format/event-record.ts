@@ -90,7 +90,17 @@ export function readEventRecords(texts: Iterable<string>, cluster: string): Even
 }
 
 function isEventRecord(value: unknown): value is EventRecord {
-  const { cluster, at, by, phase, code, node, about = '', severity, message } = (value ?? {}) as Record<string, unknown>;
+  const {
+    cluster,
+    at,
+    by,
+    phase,
+    code,
+    node,
+    about = '',
+    severity,
+    message,
+  } = (value ?? {}) as Record<string, unknown>;
   return (
     [cluster, by, code, node, about, message].every((field) => typeof field === 'string') &&
     Number.isInteger(at) &&

@@ -8,7 +8,7 @@ import { memberOf, newest, quorumFor, type Configuration } from '../protocol/con
 import { hasSameMembers } from '../protocol/provenance.js';
 import { quorumOf } from '../protocol/quorum.js';
 import {
-  isNearEnd, sequencerOf,
+  isNearEnd,
   MAX_EPOCH_LEAP,
   sequencerOf,
   type CallResult,

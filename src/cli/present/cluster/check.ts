@@ -87,7 +87,10 @@ export function checkResult(
 /** A check has one row, which shows only its first finding. */
 function hiddenFindings(report: ScopedReport, lane: string, answers: readonly CheckAnswer[]): ListedFinding[] {
   const findings = report.counted.filter(({ code }) => !answers.some(({ reasonCode }) => reasonCode === code));
-  return listFindings({ ...report, findings: findings.filter(({ subject }) => subject.kind !== 'node'), notices: [] }, lane);
+  return listFindings(
+    { ...report, findings: findings.filter(({ subject }) => subject.kind !== 'node'), notices: [] },
+    lane,
+  );
 }
 
 /** `SEQ LEADER OK - seq-a leads in epoch 3 | epoch=3;;;0`; for several checks, one line each below. */

@@ -8,7 +8,7 @@ import type { Finding } from '../../../core/base/verdicts.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { delaysText, type Delay } from '../../../core/inspect/view/delays.js';
 import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
-import { laneLoad, } from '../../../core/inspect/view/lane-load.js';
+import { laneLoad } from '../../../core/inspect/view/lane-load.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { marginText, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
@@ -148,7 +148,9 @@ export function briefDetails(result: Result, view: ClusterView, { restart, power
     isRoutine: rows.every((row) => row['state'] === 'OK'),
     columns: columns.map((column) => (column.key === 'floor' ? { ...column, wide: !isBelowFloor } : column)),
     rows: rows
-      .map((row) => (cordoned.some(({ id }) => id === row['sequencer']) ? { ...row, role: `${row['role']}, cordoned` } : row))
+      .map((row) =>
+        cordoned.some(({ id }) => id === row['sequencer']) ? { ...row, role: `${row['role']}, cordoned` } : row,
+      )
       .map((row) => (explained.some(({ id }) => id === row['node']) ? { ...row, admitted: 'no' } : row))
       .map((row) => (limited.some(({ id }) => id === row['node']) ? { ...row, state: 'REFUSED' } : row)),
   });
@@ -164,7 +166,8 @@ function showsRecovery({ autoRecover, verdict, findings }: ClusterView, { recove
 
 /** Whether another line of the terminal says the same as this finding. */
 export function isShownInDetails({ code, nodes }: Finding, view: ClusterView): boolean {
-  if (code === 'STORE_ABSENT') return view.findings.some((one) => one.code === 'NO_LEADER' || one.code === 'NO_STANDBY');
+  if (code === 'STORE_ABSENT')
+    return view.findings.some((one) => one.code === 'NO_LEADER' || one.code === 'NO_STANDBY');
   if (view.reasonCode !== 'NO_QUORUM') return false;
   // Nobody can settle a block without a quorum, and the line `committed` names it.
   if (code === 'PENDING_BLOCK') return view.committed !== null && view.pending?.mayBeCommitted === true;

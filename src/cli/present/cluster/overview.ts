@@ -46,7 +46,8 @@ export function fleetDetails(
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
-  const stateOf = (id: string): string => brief && survey.processes.some((one) => one.id === id && one.cordoned) ? 'cordoned' : 'running';
+  const stateOf = (id: string): string =>
+    brief && survey.processes.some((one) => one.id === id && one.cordoned) ? 'cordoned' : 'running';
   const shares: Table = {
     columns: [
       { key: 'sequencer' },
@@ -54,7 +55,11 @@ export function fleetDetails(
       { key: 'led', align: 'right' },
       { key: 'standby', align: 'right' },
     ],
-    rows: sequencers.map(({ id, alive, ...lanes }) => ({ sequencer: id, state: alive ? stateOf(id) : 'gone', ...lanes })),
+    rows: sequencers.map(({ id, alive, ...lanes }) => ({
+      sequencer: id,
+      state: alive ? stateOf(id) : 'gone',
+      ...lanes,
+    })),
   };
   const result = surveyResult(survey, lanes);
   return {
@@ -77,7 +82,11 @@ export function fleetDetails(
     ],
     wideFacts: fleetSettingsFacts(survey.lanes),
     terminalFacts: recoveryFact(powerCut),
-    tables: [brief ? firstRows(table) : table, shares, ...(!brief && whole.troubles.length > 1 ? [troubleTable(whole)] : [])],
+    tables: [
+      brief ? firstRows(table) : table,
+      shares,
+      ...(!brief && whole.troubles.length > 1 ? [troubleTable(whole)] : []),
+    ],
   };
 }
 
@@ -131,13 +140,26 @@ function laneTable(lanes: readonly LaneRow[]): Table {
       { key: 'by', wide: true },
       { key: 'place', wide: lanes.every(({ place }) => place === undefined) },
     ],
-    rows: lanes.map(({ name, leader, rate, reasonCode, place, next: _, load: _load, settings: _settings, ...row }) => ({
-      lane: name,
-      ...row,
-      leader: leader ?? '-',
-      rate: rate?.toFixed(1),
-      code: reasonCode,
-      place: place && `${place.pinned ? 'pinned' : 'moved'} to ${place.on}`,
-    })),
+    rows: lanes.map(
+      ({
+        name,
+        leader,
+        rate,
+        reasonCode,
+        place,
+        next: _,
+        load: _load,
+        settings: _settings,
+        freeze: _freeze,
+        ...row
+      }) => ({
+        lane: name,
+        ...row,
+        leader: leader ?? '-',
+        rate: rate?.toFixed(1),
+        code: reasonCode,
+        place: place && `${place.pinned ? 'pinned' : 'moved'} to ${place.on}`,
+      }),
+    ),
   };
 }

@@ -29,7 +29,8 @@ export class EndEvidence {
       const { code, by } = finding;
       const subject = recordedSubject(finding);
       if (view.answered < view.quorum || !isObservable({ code, subject }, view)) return false;
-      if (code === 'NODE_DOWN' || code === 'NODE_REFUSED') return by === this.ownId || isLinkBack(finding, view, probes);
+      if (code === 'NODE_DOWN' || code === 'NODE_REFUSED')
+        return by === this.ownId || isLinkBack(finding, view, probes);
       if (code === 'NODES_UNREACHED') return finding.wasSeenHere || !isMissing(by, view);
       if (subject.kind === 'node' || subject.kind === 'lane') return true;
       const firstSeenAt = this.processes.get(subject.kind === 'caller' ? by : subject.id)?.firstSeenAt ?? -Infinity;
@@ -51,5 +52,7 @@ function isLinkBack(finding: OpenFinding, view: ClusterView, probes: readonly No
 
 /** The sequencer sends no heartbeats, and the cluster still expects it back. */
 function isMissing(id: string, { sequencers, absent }: ClusterView): boolean {
-  return [...sequencers.filter(({ alive, role }) => !alive || role === 'stopping'), ...absent].some((one) => one.id === id);
+  return [...sequencers.filter(({ alive, role }) => !alive || role === 'stopping'), ...absent].some(
+    (one) => one.id === id,
+  );
 }

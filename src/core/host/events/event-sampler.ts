@@ -15,7 +15,6 @@ export interface EventSamplerOptions {
   log: Pick<HostLog, 'line'>;
   /** The only lane of the host, or the default lane of a fleet. */
   mainLane: string;
-  runningLanes?(): string[];
   /** Undefined while the lane does not run here. */
   recorderOf(lane: string): EventRecorder | undefined;
 }
@@ -26,6 +25,7 @@ export class EventSampler {
   /** The lanes in which a node has come back, possibly without its data. */
   private readonly regained = new Set<string>();
   private round: string[] = [];
+  private readonly running = new Set<string>();
   private unscanned: string[] = [];
 
   constructor(private readonly options: EventSamplerOptions) {}
@@ -33,6 +33,8 @@ export class EventSampler {
   /** Runs on the commit path, so it only marks the lane. */
   observe(name: string, event: SeqEvent): void {
     if (mayChangeFindings(event)) this.due.add(name);
+    else if (event.type === 'started') this.running.add(name);
+    else if (event.type === 'stopped') this.running.delete(name);
     else if (event.type === 'node' && (event.state === 'claimed' || event.state === 'admitted'))
       this.regained.add(name);
   }
@@ -63,8 +65,8 @@ export class EventSampler {
 
   /** An idle lane that stays without a leader emits no event. The scan asks no node. */
   private markLeaderless(): void {
-    const { runningLanes, recorderOf } = this.options;
-    if (this.unscanned.length === 0) this.unscanned = runningLanes?.() ?? [];
+    const { recorderOf } = this.options;
+    if (this.unscanned.length === 0) this.unscanned = [...this.running];
     for (const name of this.unscanned.splice(-LANES_SCANNED_PER_ROUND))
       if (recorderOf(name)?.isLeaderless) this.due.add(name);
   }

@@ -79,7 +79,11 @@ export async function runChecks(set: LaneSet, request: CheckRequest): Promise<Ch
 function withOtherLanes(answer: CheckAnswer, { counted, headline }: ScopedReport, own: string): CheckAnswer {
   const found = counted.find(({ lane }) => lane !== own);
   if (answer.check !== 'leader' || found === undefined) return answer;
-  return withFinding(answer, { ...found, reason: findingText(found), next: found === counted[0] ? headline.next : found.next });
+  return withFinding(answer, {
+    ...found,
+    reason: findingText(found),
+    next: found === counted[0] ? headline.next : found.next,
+  });
 }
 
 function answerForLanes(check: CheckName, whole: Whole, { counted }: ScopedReport, coverage: Coverage): CheckAnswer {
@@ -113,5 +117,10 @@ async function checkLane(set: LaneSet, lane: ReadLane, request: CheckRequest): P
   const answers = checks.map((check) => judgeCheck(check, { view, probes, rows, strays }, limits));
   if (checks.length === 1) return answers;
   const { findings } = withServiceFindings(view);
-  return answers.map((answer) => withFinding(answer, findings.find(({ code }) => isReportedBy(answer.check, code))));
+  return answers.map((answer) =>
+    withFinding(
+      answer,
+      findings.find(({ code }) => isReportedBy(answer.check, code)),
+    ),
+  );
 }

@@ -2,7 +2,15 @@
 // Pure. A silent node counts as lost. It is no reason for UNKNOWN. UNKNOWN is only for a question that the answers of
 // the other nodes do not settle. Each check evaluates only its own subject: a missing leader fails `leader` alone.
 import { distinct, seq } from '../../base/steps.js';
-import { VERDICT_RANK, isWorse, judgementOf, ok, type Finding, type Impact, type Judgement } from '../../base/verdicts.js';
+import {
+  VERDICT_RANK,
+  isWorse,
+  judgementOf,
+  ok,
+  type Finding,
+  type Impact,
+  type Judgement,
+} from '../../base/verdicts.js';
 import { marginText, restartSafety } from '../view/restart-safety.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';

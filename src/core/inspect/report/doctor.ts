@@ -28,7 +28,14 @@ function withOneMemoryLimit(found: readonly DoctorFinding[]): DoctorFinding[] {
 
 function fromStatus({ verdict, code, nodes, reason, next, isOfOtherLanes }: StatusFinding): DoctorFinding {
   const node = nodes.length === 1 ? nodes[0]! : '';
-  return { severity: verdict, code, check: isOfOtherLanes ? 'lanes' : 'cluster', node, what: reason, fix: next[0] ?? null };
+  return {
+    severity: verdict,
+    code,
+    check: isOfOtherLanes ? 'lanes' : 'cluster',
+    node,
+    what: reason,
+    fix: next[0] ?? null,
+  };
 }
 
 /** A finding stays unless a deeper reading has confirmed it, so the doctor never says less than `seq status`. */

@@ -84,13 +84,16 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
   if (set === undefined) return all;
   if (pattern) Object.assign(all, { range: null, terms: [], timeline: inLane(DEFAULT_LANE, all.timeline) });
   let done = 0;
-  const { lanes, doubt } = await set.survey(async (lane, total) => {
-    const reading = { isOneOfMany: true, recordsOnly: !pattern, progress: () => undefined };
-    const history = await historyOf(lane, { ...options, ...reading });
-    addLane(all, lane.name, pattern ? history : faultsOf(history), limit);
-    if (pattern) progress((done += 1), total);
-    return { ...laneVerdict(lane.name, history.view), source: laneFindings(lane.name, lane.view) };
-  }, pattern ? LANES_AT_ONCE : undefined);
+  const { lanes, doubt } = await set.survey(
+    async (lane, total) => {
+      const reading = { isOneOfMany: true, recordsOnly: !pattern, progress: () => undefined };
+      const history = await historyOf(lane, { ...options, ...reading });
+      addLane(all, lane.name, pattern ? history : faultsOf(history), limit);
+      if (pattern) progress((done += 1), total);
+      return { ...laneVerdict(lane.name, history.view), source: laneFindings(lane.name, lane.view) };
+    },
+    pattern ? LANES_AT_ONCE : undefined,
+  );
   const sources = [
     ...lanes.map(({ source }) => source),
     { lane: null, findings: findingsOf(judgeWhole([], doubt)) },

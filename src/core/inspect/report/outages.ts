@@ -26,12 +26,21 @@ export function inferOutages(
   addedAt: number | undefined,
 ): TimelineEntry[] {
   const isLeaderless = view.findings.some(({ code }) => code === 'NO_LEADER');
-  const gaps = terms.flatMap((term, at) => ((terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view) : []));
+  const gaps = terms.flatMap((term, at) =>
+    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view) : [],
+  );
   const [first] = terms;
   if (addedAt !== undefined && (first ? first.recorded && first.heightFrom === 1 : isLeaderless))
-    gaps.push({ from: addedAt, to: first?.firstAt ?? Infinity, isExact: true, reason: 'no sequencer led the new lane' });
+    gaps.push({
+      from: addedAt,
+      to: first?.firstAt ?? Infinity,
+      isExact: true,
+      reason: 'no sequencer led the new lane',
+    });
   const isRecorded = ({ from, to }: Gap): boolean =>
-    events.some(({ at, severity }) => severity === 'CRIT' && at >= from - MIN_OUTAGE_MS && at <= to - MIN_OUTAGE_MS / 2);
+    events.some(
+      ({ at, severity }) => severity === 'CRIT' && at >= from - MIN_OUTAGE_MS && at <= to - MIN_OUTAGE_MS / 2,
+    );
   return gaps.filter((gap) => gap.to - gap.from >= MIN_OUTAGE_MS && !isRecorded(gap)).flatMap(entriesOf);
 }
 
@@ -48,7 +57,13 @@ function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterVie
 }
 
 function entriesOf({ from, to, isExact, reason }: Gap): TimelineEntry[] {
-  const began: TimelineEntry = { ...NO_LEADER, at: from, phase: 'began', severity: 'CRIT', text: `NO_LEADER began: ${reason}` };
+  const began: TimelineEntry = {
+    ...NO_LEADER,
+    at: from,
+    phase: 'began',
+    severity: 'CRIT',
+    text: `NO_LEADER began: ${reason}`,
+  };
   if (to === Infinity) return [began];
   const text = `NO_LEADER ended after ${isExact ? '' : 'at most '}${duration(to - from)}`;
   return [began, { ...NO_LEADER, at: to, phase: 'ended', severity: 'OK', text }];

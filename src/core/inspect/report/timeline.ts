@@ -61,7 +61,9 @@ function termStart(term: Term, previous: Term | undefined): TimelineEntry[] {
   if (term.trimmed || term.copied) return [];
   const isRenewal = previous?.endCause === 'renewal' && previous.leader === leader;
   const gap = gapBeforeMs === null ? '' : `, ${formatDuration(gapBeforeMs)} after the previous block`;
-  const action = isRenewal ? `renewed its term without a failover (epoch ${epoch})` : `began to lead in epoch ${epoch}${gap}`;
+  const action = isRenewal
+    ? `renewed its term without a failover (epoch ${epoch})`
+    : `began to lead in epoch ${epoch}${gap}`;
   const text = `${leaderName(term)} ${action}`;
   return [{ at, kind: 'term', phase: 'began', severity: 'OK', code: '', subject: leader, text, by: '' }];
 }
@@ -85,7 +87,19 @@ function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
       const isStillOpen = phase === 'began' && previous?.phase === 'began';
       latest.set(findingKey(record), isStillOpen ? { ...record, at: previous.at } : record);
       const kind = node === '' ? 'finding' : 'node';
-      return [{ at, kind, phase, severity, code, subject: node, ...(about && { about }), text: eventText(record, previous), by }];
+      return [
+        {
+          at,
+          kind,
+          phase,
+          severity,
+          code,
+          subject: node,
+          ...(about && { about }),
+          text: eventText(record, previous),
+          by,
+        },
+      ];
     });
 }
 
@@ -96,7 +110,10 @@ function isDuplicate({ phase, at, by, severity }: EventRecord, previous: EventRe
 
 type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'at'>;
 
-export function eventText({ phase, code, node, message, at }: DescribedEvent, began: DescribedEvent | undefined): string {
+export function eventText(
+  { phase, code, node, message, at }: DescribedEvent,
+  began: DescribedEvent | undefined,
+): string {
   switch (phase) {
     case 'began':
       return `${code} began: ${message}`;

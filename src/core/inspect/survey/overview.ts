@@ -36,6 +36,7 @@ export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | '
   /** Sequencers that announce themselves in the lane. */
   sequencers: number;
   settings: ReportedSettings | null;
+  freeze?: ClusterView['freeze'];
 }
 
 /** In how many lanes a sequencer has each role. */
@@ -173,6 +174,7 @@ function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): L
     lag: view.committed === null ? null : Math.max(0, ...lags),
     sequencers: view.sequencers.length,
     settings: view.settings,
+    freeze: view.freeze,
   };
 }
 

@@ -71,7 +71,9 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   ownLane(reading?: Reading): LaneSet {
-    return oneLane(this.options(reading), async (verdict, coverage) => isWorse({ verdict }, { verdict: 'WARN' }) ? null : this.readOthersInTime(verdict, coverage));
+    return oneLane(this.options(reading), async (verdict, coverage) =>
+      isWorse({ verdict }, { verdict: 'WARN' }) ? null : this.readOthersInTime(verdict, coverage),
+    );
   }
 
   /** Reads all lanes of the scope, and ranks their findings. */
@@ -85,7 +87,12 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       listed.reader.hosts = view.sequencers;
       const survey = await (await import('./overview.js')).overviewOf(listed.lanes(listing));
       const { sources, whole } = survey;
-      return { own, others: { survey, sources }, isPattern: true, report: reportForPattern(sources, whole.counts, view) };
+      return {
+        own,
+        others: { survey, sources },
+        isPattern: true,
+        report: reportForPattern(sources, whole.counts, view),
+      };
     }
     // The list of lanes needs the quorum of the default lane, but not its leader.
     const canList = !isWorse(lane.view, { verdict: 'WARN' }) || view.reasonCode === 'NO_LEADER';
@@ -143,19 +150,30 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   }
 
   /** `own`: the verdict on the default lane. Null where there are no other lanes. */
-  private async readOthersInTime(own: Verdict, coverage: Coverage = 'all', hosts: readonly SequencerRow[] = []): Promise<OtherLanes | null> {
+  private async readOthersInTime(
+    own: Verdict,
+    coverage: Coverage = 'all',
+    hosts: readonly SequencerRow[] = [],
+  ): Promise<OtherLanes | null> {
     // A warning may be about a node that hangs. It must still be shown within the time of the command.
     const late = AbortSignal.timeout(own === 'OK' ? SURVEY_MS : Math.ceil(Math.min(SURVEY_MS, this.timeoutMs / 4)));
     const notRead = { survey: null, sources: own === 'OK' ? [{ lane: null, findings: [NOT_READ] }] : [] };
-    const reading = this.readOthers(own, coverage, hosts, AbortSignal.any([this.signal, late])).catch((error: unknown) => {
-      if (error !== late.reason) throw error;
-      return notRead;
-    });
+    const reading = this.readOthers(own, coverage, hosts, AbortSignal.any([this.signal, late])).catch(
+      (error: unknown) => {
+        if (error !== late.reason) throw error;
+        return notRead;
+      },
+    );
     // A call to a node is not interrupted.
     return Promise.race([reading, aborted(late).then(() => notRead)]);
   }
 
-  private async readOthers(own: Verdict, coverage: Coverage, hosts: readonly SequencerRow[], signal: AbortSignal): Promise<OtherLanes | null> {
+  private async readOthers(
+    own: Verdict,
+    coverage: Coverage,
+    hosts: readonly SequencerRow[],
+    signal: AbortSignal,
+  ): Promise<OtherLanes | null> {
     const reader = (await this.others(signal, { skipsSilent: own !== 'OK' }))?.reader;
     if (reader === undefined) return null;
     reader.hosts = hosts;

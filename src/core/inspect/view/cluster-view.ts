@@ -213,6 +213,10 @@ export interface SummarizeOptions {
   sharedRoster?: Posts;
   /** The running processes of the fleet whose pattern fits the lane. Read only where nobody is seen to lead it. */
   fitting?: readonly string[];
+  /** The running processes of the fleet, if the pattern of none of them matches the lane. */
+  unmatching?: readonly { id: string; pattern: string }[];
+  /** The sequencers of the default lane, when this is one of many lanes. */
+  hosts?: readonly SequencerRow[];
   /** The start reports, with what other lanes add to them. Without it, only the lane's own nodes count. */
   start?: StartFacts;
   /** The id to suggest where no sequencer is known. */

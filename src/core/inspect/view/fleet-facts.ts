@@ -18,7 +18,10 @@ interface Asking {
   clock: Clock;
 }
 
-type FleetFacts = Pick<SummarizeOptions, 'fitting' | 'unmatching' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start'>;
+type FleetFacts = Pick<
+  SummarizeOptions,
+  'fitting' | 'unmatching' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start'
+>;
 
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
@@ -105,9 +108,7 @@ async function processesOfUnledLane(view: ClusterView, asking: Asking): Promise<
   if (processes.length === 0 || isListed || lane === DEFAULT_LANE) return processes;
   // A lane of `cluster init --lane` is a cluster of its own, which no fleet runs.
   const home = await viewsIn(DEFAULT_LANE, admitted, asking);
-  return home.some(({ cluster }) => clusterIdOf(cluster) === clusterIdOf(view.cluster))
-    ? processes
-    : [];
+  return home.some(({ cluster }) => clusterIdOf(cluster) === clusterIdOf(view.cluster)) ? processes : [];
 }
 
 function viewsIn(lane: string, nodes: readonly NodePort[], asking: Asking): Promise<NodeView[]> {

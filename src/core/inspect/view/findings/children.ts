@@ -97,7 +97,13 @@ export function childFindings({ sequencers, lane, leader }: Facts): Observation[
     ),
     ...each(
       ({ behind }) => behind,
-      (ids, why) => observed('PRODUCER_BEHIND', `the child process of ${ids} is behind: ${why}`, [], [advice(`if the child process of ${ids} does not catch up, check its host, or submit fewer items`)]),
+      (ids, why) =>
+        observed(
+          'PRODUCER_BEHIND',
+          `the child process of ${ids} is behind: ${why}`,
+          [],
+          [advice(`if the child process of ${ids} does not catch up, check its host, or submit fewer items`)],
+        ),
     ),
   ];
 }

@@ -12,7 +12,12 @@ import { handOverSteps, withHostLinks } from './hand-over.js';
 import { locateSlowness } from './links.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
-const SLOW = { kind: 'service', severity: 'WARN', impact: 'callers', alert: { runbook: 'Submissions are slow' } } as const;
+const SLOW = {
+  kind: 'service',
+  severity: 'WARN',
+  impact: 'callers',
+  alert: { runbook: 'Submissions are slow' },
+} as const;
 const HAND_OVER = 'if the sequencer leads and a standby is healthy, run `seq stepdown` (in a fleet, `seq cordon ID`)';
 
 const FINDINGS = {
@@ -137,7 +142,11 @@ const FINDINGS = {
   },
 } satisfies Declarations;
 
-export const SLOWNESS: Topic<typeof FINDINGS> = { findings: FINDINGS, rule: ({ facts, options }) => facts.sequencers.some(hasProblem) ? slownessFindings(withHostLinks(facts, options)) : [] };
+export const SLOWNESS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, options }) =>
+    facts.sequencers.some(hasProblem) ? slownessFindings(withHostLinks(facts, options)) : [],
+};
 
 const MIN_FORWARDING_OVERHEAD_MS = 500;
 
@@ -169,7 +178,10 @@ function slownessFindings(facts: Facts): Observation[] {
     // A leader renews its lease with each block, so a leader that rarely runs renews it late.
     ...ofLeader.map((one): Observation => (one.code === 'CPU_STARVED' ? { ...one, explains: ['LEASE_CLOSING'] } : one)),
     ...backlog(leader),
-    ...standbys.flatMap((one) => [...standbyFindings(one, running, facts), ...forwarding(one, leader, handOver).map((found) => aboutSequencer(one.id, found))]),
+    ...standbys.flatMap((one) => [
+      ...standbyFindings(one, running, facts),
+      ...forwarding(one, leader, handOver).map((found) => aboutSequencer(one.id, found)),
+    ]),
     ...running.flatMap(failingSubmissions),
   ];
 }
@@ -182,12 +194,15 @@ function asMargin(found: Observation): Observation {
 function standbyFindings(standby: SequencerRow, running: readonly SequencerRow[], facts: Facts): Observation[] {
   const isOnlyOneBehind = running.every((one) => (one.child?.behind !== undefined) === (one === standby));
   // A fleet's process leads other lanes, which show no symptom while they are idle.
-  const findings = standby.lanes === 'many'
+  const findings =
+    standby.lanes === 'many'
       ? hostFindings(standby, standby.id, handOverSteps(standby, running, facts))
       : hostFindings(standby, `the standby ${standby.id}`, []);
-  return findings.map(asMargin).map((found) =>
-    found.code === 'DISK_SLOW' && isOnlyOneBehind ? { ...found, explains: ['PRODUCER_BEHIND'] } : found,
-  );
+  return findings
+    .map(asMargin)
+    .map((found) =>
+      found.code === 'DISK_SLOW' && isOnlyOneBehind ? { ...found, explains: ['PRODUCER_BEHIND'] } : found,
+    );
 }
 
 function hasProblem({ load, diskLow, outOfDescriptors, lostLeaders }: SequencerRow): boolean {
@@ -251,11 +266,14 @@ function slowChild(leader: SequencerRow, standbys: readonly SequencerRow[], fact
   const reason =
     `the child process of the leader ${id} is slow; it causes waits of up to ${latencyText(delayMs)}` +
     (lanes === 'many' ? `, and spends ${load!.childPercent} % of its time on this lane` : '');
-  const faster = standbys.filter((one) => one.child && !one.child.behind && one.load && one.load.childPercent < load!.childPercent / 2);
+  const faster = standbys.filter(
+    (one) => one.child && !one.child.behind && one.load && one.load.childPercent < load!.childPercent / 2,
+  );
   const [handOver] = handOverSteps(leader, faster, facts);
   const check = `check the child process of ${id} and the services that it calls`;
   // Only the leader's child produces blocks, so the others prove nothing by being idle.
-  const next = isSeq(handOver) && facts.producer.startsWith('exec:')
+  const next =
+    isSeq(handOver) && facts.producer.startsWith('exec:')
       ? [advice(`${check}; if only its host is affected`, handOver)]
       : [...(handOver ? [handOver] : []), advice(check)];
   return [aboutSequencer(id, observed('PRODUCER_SLOW', reason, [], next))];

@@ -14,7 +14,8 @@ export function describeUnmatched(
   const [first] = unmatching;
   const isRunning = (id: unknown): boolean => unmatching.some((one) => one.id === id);
   if (first === undefined || [...sequencers, ...absent].some(({ id }) => !isRunning(id))) return undefined;
-  const idsWith = (pattern: string): string => namesText(unmatching.flatMap((one) => (one.pattern === pattern ? one.id : [])));
+  const idsWith = (pattern: string): string =>
+    namesText(unmatching.flatMap((one) => (one.pattern === pattern ? one.id : [])));
   const patterns = [...new Set(unmatching.map(({ pattern }) => pattern))];
   const widen = advice(
     `restart ${idsWith(first.pattern)} (one at a time) with --lanes ${shellWord(`${first.pattern},${lane}`)} and ` +
@@ -24,7 +25,9 @@ export function describeUnmatched(
     if (!isSeq(step, 'run')) return [step];
     if (isBlank(step.flags['store'])) return isRunning(step.flags['id']) ? [] : [step];
     // With a wider pattern, a new process would take over healthy lanes, at an address that their callers do not know.
-    return [{ ...step, flags: { id: blank('NEW'), http: blank('HOST:PORT'), producer: step.flags['producer'], lanes: lane } }];
+    return [
+      { ...step, flags: { id: blank('NEW'), http: blank('HOST:PORT'), producer: step.flags['producer'], lanes: lane } },
+    ];
   });
   const running = namesText(patterns.map((pattern) => `${shellWord(pattern)} on ${idsWith(pattern)}`));
   return { why: `the lane matches the --lanes of no running process (${running})`, next: [widen, ...others] };

@@ -216,7 +216,12 @@ function pendingFindings(facts: Facts, blocker: Observation | undefined): Observ
   const { height, nodes } = pending;
   const needsRepair = nodes.length < quorum && needsManualRepair(facts, blocker);
   const next = needsRepair ? seq('repair') : seq('stream inspect', { from: height, to: height });
-  return [{ ...observed('PENDING_BLOCK', pendingText(pending, facts), nodes, [next]), subject: { kind: 'lane', id: facts.lane } }];
+  return [
+    {
+      ...observed('PENDING_BLOCK', pendingText(pending, facts), nodes, [next]),
+      subject: { kind: 'lane', id: facts.lane },
+    },
+  ];
 }
 
 function holdFindings({ hold, heldOn, leader }: Facts): Observation[] {
@@ -247,9 +252,13 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined) {
-    const fix = s.backupFailure === undefined ? [] : [advice(`fix the --backup target of ${s.id}, which retries by itself`)];
+    const fix =
+      s.backupFailure === undefined ? [] : [advice(`fix the --backup target of ${s.id}, which retries by itself`)];
     const reason = `${s.id} has written no backup ${s.backupBehind}`;
-    found.push({ ...observed('BACKUP_BEHIND', reason, [], [...fix, seq('explain', 'BACKUP_BEHIND')]), subject: { kind: 'backup', id: s.id } });
+    found.push({
+      ...observed('BACKUP_BEHIND', reason, [], [...fix, seq('explain', 'BACKUP_BEHIND')]),
+      subject: { kind: 'backup', id: s.id },
+    });
   }
   if (s.overBound !== undefined)
     found.push(
