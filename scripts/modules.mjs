@@ -108,6 +108,7 @@ export const PUBLIC_FILES = {
   'core/inspect': `
     report/doctor-registry view/findings/registry view/findings/topic view/service view/cluster-report view/in-flight
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
+    report/status survey/scoped-report view/observable view/report-text view/callers
     report/history report/timeline report/trace report/wait
     stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey

@@ -42,5 +42,6 @@ const LATE_STEP: Partial<Record<Step, string>> = {
 export function describeUnknown({ step, cause, limitMs, late }: Unknown): string {
   if (late === undefined) return `${FAILED_STEP[step]}: ${cause}`;
   const missing = LATE_STEP[step] ?? 'no response';
-  return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${late === 'twice' ? ' in 2 attempts' : ''}`;
+  const attempts = late === 'twice' ? ' in 2 attempts' : '';
+  return `${missing} ${limitMs === undefined ? 'in time' : `within ${limitMs} ms`}${attempts}`;
 }
