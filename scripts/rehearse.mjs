@@ -9,7 +9,8 @@ import { REHEARSED_COMMANDS as files } from './rehearsed-commands.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const ids = files.map((file) => file.replace(/(\/index)?\.ts$/, '').replaceAll('/', ':'));
-const stories = process.argv.includes('--purges') ? 'scenarios/purges/stories' : 'rehearsal/run';
+const feature = ['purges', 'cordons'].find((name) => process.argv.includes(`--${name}`));
+const stories = feature ? `scenarios/${feature}/stories` : 'rehearsal/run';
 const contents = [
   `import { rehearse } from './test/${stories}.ts';`,
   ...files.map((file, at) => `import command${at} from './src/commands/${file}';`),

@@ -29,6 +29,7 @@ const COMBINATIONS = 'the same mechanism as a file of npm test, in more combinat
 const SEARCH = 'a search: how much it finds depends on how long it runs';
 const DETAILS = 'covers one feature in depth, which does not fit the five minutes of npm test';
 export const LONG = {
+  'test/scenarios/cordons.test.ts': DETAILS,
   'test/sim/broken.test.ts': SEARCH,
   'test/scenarios/deploys-from-snapshots.test.ts': COMBINATIONS,
   'test/integration/check-scope.test.ts': COMMANDS,

@@ -84,6 +84,18 @@ function play(lines: Line[]): typeof NEW_ELECTION {
 
 // prettier-ignore
 const STORIES: Record<string, Line[]> = {
+  'cordoned → the others get one lease, however often they try and fail': [
+    [0,    probed(3, { yieldsAt: 7 }),                'probe in 3000'],
+    [1000, probed(0, { yieldsAt: 7 }),                '-'],
+    [2000, probed(3, { yieldsAt: 7 }),                'probe in 1000'],
+    [3000, probed(3, { yieldsAt: 7 }),                'queue'],
+  ],
+  'cordoned → a new block renews that lease; no wait if it is named, or nobody else is ready': [
+    [0,    probed(3, { yieldsAt: 7 }),                'probe in 3000'],
+    [9000, probed(3, { yieldsAt: 8 }),                'probe in 3000'],
+    [9001, probed(3, { yieldsAt: 8, named: true }),   'queue first'],
+    [9002, probed(3),                                 'queue'],
+  ],
   'fewer than a quorum are free, or it is not ready → no attempt': [
     [0,    probed(1),                                 '-'],
     [1,    probed(3, { ready: false }),               '-'],

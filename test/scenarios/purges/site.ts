@@ -1,14 +1,9 @@
 // A fleet with the lanes `gone` and `live` on the rehearsal's stage, and what the stories of purges do to it.
 import assert from 'node:assert/strict';
-import type { Answer } from '../../rehearsal/answer.js';
-import { Ledger } from '../../rehearsal/ledger.js';
-import { Site, type Service } from '../../rehearsal/site.js';
+import { ScriptedSite } from '../../rehearsal/scripted.js';
+import type { Service } from '../../rehearsal/site.js';
 
-const PATIENCE_MS = 60_000;
-
-export class PurgeSite extends Site {
-  readonly ledger: Ledger = new Ledger(this);
-
+export class PurgeSite extends ScriptedSite {
   async setUp(): Promise<void> {
     for (const id of ['r1', 'r2', 'r3']) this.listed.set(id, await this.startServer(id));
     await this.succeed('cluster', 'init', ...(this.deployment.autoRecover ? ['--auto-recover'] : []));
@@ -19,30 +14,9 @@ export class PurgeSite extends Site {
     await this.until('both stores have the lane', () => this.services.slice(0, 2).every((one) => this.holds(one)));
   }
 
-  async succeed(...words: string[]): Promise<Answer> {
-    const answer = await this.type([...words, '-o', 'json']);
-    assert.equal(answer.exit, 0, `${words.join(' ')}: ${answer.text}`);
-    return answer;
-  }
-
-  /** The command with the digest of its dry run. */
-  async confirmed(...words: string[]): Promise<string[]> {
-    return [...words, '--confirm', String((await this.succeed(...words, '--dry-run')).data!['digest'])];
-  }
-
   /** Returns the stores that have not deleted the lane. */
   async purge(lane = 'gone'): Promise<unknown> {
     return (await this.succeed(...(await this.confirmed('lane', 'rm', lane, '--purge')))).data!['pendingStores'];
-  }
-
-  /** Also checks that every earlier receipt of the lane still stands. */
-  async commit(lane: string): Promise<void> {
-    assert(await this.ledger.submit(lane, PATIENCE_MS, true), `${lane} does not commit`);
-  }
-
-  async until(what: string, holds: () => boolean | Promise<boolean>, everyMs = 200): Promise<void> {
-    for (const endAt = this.stage.now() + PATIENCE_MS; !(await holds()); await this.stage.sleep(everyMs))
-      assert(this.stage.now() < endAt, `timed out: ${what}`);
   }
 
   holds(service: Service): boolean {
@@ -51,26 +25,6 @@ export class PurgeSite extends Site {
 
   hasMark({ dir }: Service): boolean {
     return this.stage.readStore(dir)?.tombstones?.get('gone')?.purge !== undefined;
-  }
-
-  startAll(): void {
-    for (const service of this.services) this.start(service);
-  }
-
-  async killAll(): Promise<void> {
-    await Promise.all(this.services.map((service) => this.end(service, 'SIGKILL')));
-  }
-
-  /** Only the nodes start again. */
-  async cutPower(): Promise<void> {
-    await Promise.all([this.killAll(), ...this.members().map((name) => this.killServer(name))]);
-    for (const name of this.members()) await this.startServer(name);
-  }
-
-  async recover(from: readonly Service[]): Promise<void> {
-    const flags = ['--old-server-is-gone', 'r1,r2,r3'];
-    const words = await this.confirmed('cluster', 'recover', ...from.flatMap(({ dir }) => ['--store', dir]), ...flags);
-    await this.succeed(...words, '--accept-possible-loss');
   }
 
   async untilListed(): Promise<void> {

@@ -1,31 +1,15 @@
 // Purges and PUTs with the shipped commands and hosts in virtual time: `npm run rehearse -- --purges [TEXT] [--verbose]` plays
 // the stories whose names contain TEXT.
 import assert from 'node:assert/strict';
-import { writeSync } from 'node:fs';
-import { captureOutput, type Commands } from '../../rehearsal/memory/commands.js';
-import { MemoryStage } from '../../rehearsal/memory/stage.js';
-import { useNoFiles } from '../../rehearsal/memory/time.js';
-import type { Deployment, Story } from '../../rehearsal/story.js';
+import type { Commands } from '../../rehearsal/memory/commands.js';
+import type { MemoryStage } from '../../rehearsal/memory/stage.js';
+import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
 import type { MemoryNodeState } from '../../support/memory-node.js';
 import { PurgeSite } from './site.js';
 
-type PurgeStory = [name: string, deployment: Partial<Deployment>, play: (site: PurgeSite) => Promise<void>];
+type PurgeStory = ScriptedStory<PurgeSite>;
 
 const FLEET = { lanes: '*' };
-const DEPLOYMENT: Deployment = {
-  nodes: 3,
-  persistence: 'dumps',
-  autoRecover: true,
-  lanes: [],
-  ownLanes: [],
-  sequencers: [FLEET, FLEET],
-  initFlags: [],
-  runFlags: ['--eager'],
-  namesWindow: false,
-  fleetAloneMs: 0,
-  isSpread: true,
-  itemBytes: 16,
-};
 const SETTLE_MS = 8000;
 
 function statesOf({ stage }: PurgeSite, lane: string): MemoryNodeState[] {
@@ -269,27 +253,6 @@ const STORIES: PurgeStory[] = [
 ];
 
 /** Returns the exit code. */
-export async function rehearse(args: string[], commands: Commands): Promise<number> {
-  const print = (line: string): void => void writeSync(1, `${line}\n`);
-  const tell = args.includes('--verbose') ? print : undefined;
-  const chosen = STORIES.filter(([name]) => name.includes(args.find((arg) => !arg.startsWith('--')) ?? ''));
-  captureOutput();
-  useNoFiles();
-  process.env = { ...process.env };
-  let failed = 0;
-  for (const story of chosen) {
-    const [name, own, play] = story;
-    const deployment = { ...DEPLOYMENT, ...own };
-    const stage = new MemoryStage({ seed: STORIES.indexOf(story), deployment } as Story, commands, tell);
-    const site = new PurgeSite(stage, deployment, tell);
-    try {
-      await stage.during(() => site.setUp().then(() => play(site)));
-      assert.equal(site.bug, undefined);
-    } catch (error) {
-      failed += 1;
-      print(`${name}: ${(error as Error).message}`);
-    }
-  }
-  print(`${chosen.length - failed} passed, ${failed} failed`);
-  return failed === 0 ? 0 : 1;
+export function rehearse(args: string[], commands: Commands): Promise<number> {
+  return playStories(STORIES, PurgeSite, args, commands);
 }
