@@ -4,6 +4,7 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { until } from '../support/patience.js';
+import { rollingPatch, underKeyedLoad } from '../support/rolling-patch.js';
 import { bin, environment, newHome, root, runSeq } from '../support/spawn-seq.js';
 import { Redis } from 'ioredis';
 
@@ -13,7 +14,7 @@ const NO_JQ = 'jq is not installed: apt-get install jq';
 /** A busy machine must not make a healthy node look silent. */
 const env = { SEQ_NODE_TIMEOUT: '5s', SEQ: join(home, 'seq'), PATIENCE: '10m' };
 interface Data {
-  processes: { name: string; pid: number }[];
+  processes: { name: string; pid: number; url: string }[];
   nodes: { url: string }[];
   leader: unknown;
 }
@@ -78,4 +79,13 @@ test('runbook: an entry is gone on one node and nobody leads → repaired, prove
   expect(repaired.code, `${repaired.stdout}\n${repaired.stderr}`).toBe(0);
   expect((await seq('stream', 'verify', '-c', 'lab')).code).toBe(0);
   expect((await runbook('repair-divergent-stream.sh', 'lab')).code).toBe(0);
+}, 600_000);
+
+test('runbook: a rolling patch of one host under load → no call fails, and no cordon remains', async (context) => {
+  if (!jq) return context.skip(NO_JQ);
+  await seq('lab', 'start', 'seq-a');
+  expect((await seq('lab', 'up', '--sequencers', '2')).code).toBe(0);
+  const urls = (await seq('lab', 'status')).data.processes.flatMap(({ url }) => (url.startsWith('http') ? url : []));
+  await underKeyedLoad(urls, [''], () => rollingPatch(home, ['seq-a:r1']));
+  expect((await seq('cordon', 'seq-a', '--undo', '--dry-run', '-c', 'lab')).data).toMatchObject({ changed: false });
 }, 600_000);

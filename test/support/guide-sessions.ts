@@ -81,7 +81,7 @@ export const SESSIONS: Session[] = [
       { page: 'docs/UPGRADING.md', block: 'add --lane for a lane', replace: { DIR: 'restored' } },
       'seq lab kill seq-b',
       retry('seq store forget --dry-run | grep absent'),
-      { page: 'docs/RECOVERY.md', block: 'seq store forget seq-c', replace: { 'seq-c': 'seq-b' } },
+      { page: 'docs/RECOVERY.md', block: 'seq store forget seq-c', replace: { ...LAB, 'seq-c': 'seq-b' } },
       'seq lab kill seq-a && seq lab wipe r1 && seq lab wipe r2',
       {
         page: 'docs/LOCKS.md',

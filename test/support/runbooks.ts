@@ -1,6 +1,6 @@
 // Do the runbooks of the manual work? Each page is read from the Markdown, and the lab is brought into the state
 // that the page is about. Then its lines are run as they stand. A comment in the page says what to expect (`# exits 1,
-// shows r3`). Without a comment, the line must exit 0.
+// shows r3`). Without a comment, the line must exit 0. The lab stands in for the hosts and their systemd.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Redis } from 'ioredis';
@@ -69,6 +69,8 @@ const home = newHome();
 // settings.)
 const env = { SEQ_NODE_TIMEOUT: '700ms' };
 const SEQUENCERS = ['seq-a', 'seq-b'];
+/** Its store is forgotten, so it must not start again. */
+const LOST = 'seq-c';
 const UP = [
   'lab up --ttl 1500ms --block-time 200ms --persist everysec',
   'context use lab',
@@ -253,6 +255,17 @@ export const STATES: Record<string, () => Promise<unknown>> = {
   'A node was wiped, or restored from an old dump': () => done('lab wipe r3'),
   'A node is out of memory': () => onNode('r3', (redis) => redis.config('SET', 'maxmemory', '1mb')),
   'A clock was wrong': () => clockOf({ clockOffMs: '-90000000' }, 120_000),
+  'A host is gone for good': async () => {
+    const untilStore = (state: string) =>
+      waitUntil({ what: `the store of ${LOST} to be ${state}`, timeoutMs: 120_000, everyMs: 500 }, async () => {
+        const { stores } = (await data('store forget --dry-run')) as unknown as { stores: Record<string, string>[] };
+        return stores.find((one) => one['sequencer'] === LOST && one['state'] === state);
+      });
+    await done('lab up --sequencers 3');
+    await untilStore('running');
+    await done(`lab kill ${LOST}`);
+    await untilStore('absent');
+  },
   'Grow and shrink a cluster': async () => {
     spareServer = await startRedis();
     for (const name of ['r1', 'r2', 'r3'])
@@ -275,13 +288,13 @@ export const pages = allPages
 
 /** What must have happened before a block can be run. A person would see it happen. */
 const BEFORE: Record<string, () => Promise<unknown>> = {
-  'Submissions are slow: seq stepdown --to seq-b --yes': async () => {
+  'Submissions are slow: seq stepdown --to seq-b --yes -c prod': async () => {
     endStarvation?.();
     await untilStarved(false);
     await ledBySeqA();
   },
-  'A clock was wrong: seq wait --for healthy --timeout 1m': () => clockOf({}, 1000),
-  'A quorum lost its data: seq lab start seq-a': () =>
+  'A clock was wrong: seq wait --for healthy --timeout 1m -c prod': () => clockOf({}, 1000),
+  'A quorum lost its data: ssh seq-a systemctl start seq-prod': () =>
     waitUntil({ what: 'the old generation to end', timeoutMs: 120_000, everyMs: 200 }, async () => {
       const processes = await rows();
       return SEQUENCERS.every((name) => processes.get(name)?.state === 'dead') ? true : undefined;
@@ -301,7 +314,7 @@ const noLeader = () =>
 
 /** The state in which every page finds the lab, and in which it leaves the lab. */
 export async function healthy(): Promise<void> {
-  const all = [...(await rows()).values()];
+  const all = [...(await rows()).values()].filter(({ name }) => name !== LOST);
   const fix = all.flatMap(({ name, state }) =>
     state === 'paused' ? [`lab unpause ${name}`] : state === 'dead' ? [`lab start ${name}`] : [],
   );
@@ -310,6 +323,26 @@ export async function healthy(): Promise<void> {
   if (waited?.code === 0) return;
   await seq('lab down');
   await done(...UP);
+}
+
+/** What each use of systemctl does to the process NAME of the lab. */
+const SYSTEMCTL: Record<string, string[]> = {
+  start: ['start NAME'],
+  restart: ['kill NAME --signal SIGTERM', 'start NAME'],
+  'kill --signal SIGKILL': ['kill NAME'],
+  'kill --signal SIGCONT': ['unpause NAME'],
+  'enable --now': ['up --sequencers 3'],
+  'disable --now': ['kill NAME --signal SIGTERM'],
+  disable: [],
+};
+
+function inLab(step: Step): Step[] {
+  expect(step.line, 'a runbook must work in production').not.toMatch(/\blab\b/);
+  const [, name, action = '', unit] = /^ssh (\S+) systemctl (.+) (\S+)$/.exec(step.line) ?? [];
+  if (name === undefined) return [step];
+  expect(unit, step.line).toBe(name.startsWith('seq-') ? 'seq-prod' : 'redis-server');
+  expect(Object.keys(SYSTEMCTL), step.line).toContain(action);
+  return SYSTEMCTL[action]!.map((words) => ({ ...step, line: `seq lab ${words.replace('NAME', name)}` }));
 }
 
 async function run(steps: readonly Step[]): Promise<void> {
@@ -338,8 +371,10 @@ async function run(steps: readonly Step[]): Promise<void> {
 
 /** Follows one page from its first line to its last. */
 export async function follow({ title, blocks }: Page): Promise<void> {
+  const nodes = [...(await rows()).values()].filter(({ url }) => url.startsWith('redis:'));
+  const line = `seq context set prod ${nodes.map(({ name, url }) => `--node ${name}=${url}`).join(' ')}`;
   // Blocks that wait for nothing run together, because each start of the program takes time.
-  let pending: Step[] = [];
+  let pending: Step[] = [{ line, exits: 0, shows: null }];
   for (const block of blocks) {
     const before = BEFORE[`${title}: ${block[0]?.line}`];
     if (before) {
@@ -347,7 +382,7 @@ export async function follow({ title, blocks }: Page): Promise<void> {
       pending = [];
       await before();
     }
-    pending.push(...block);
+    pending.push(...block.flatMap(inLab));
   }
   await run(pending);
 }

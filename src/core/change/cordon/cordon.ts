@@ -35,6 +35,8 @@ export interface CordonResult {
   /** False if the sequencer was in that state already. */
   changed: boolean;
   running: boolean;
+  /** The sequencer is running, and could lead each of its lanes. */
+  ready: boolean;
   /** The lanes that the sequencer led, each with its new leader. That is null in a dry run. */
   lanes: { lane: string; to: string | null }[];
   /** The sequencers that can take over those lanes. */
@@ -71,12 +73,14 @@ export async function setCordon(options: CordonOptions): Promise<CordonResult> {
 function planOf(lanes: readonly SequencerLane[], marks: readonly CordonMark[], options: CordonOptions): CordonResult {
   const { id, undo, dryRun } = options;
   const led = undo ? [] : lanes.filter(({ leader }) => leader === id);
+  const affected = affectedLanes(id, lanes);
   const running = lanes.some(({ own }) => own !== undefined);
   return {
     id,
     cordoned: !undo,
     changed: marks.some(({ cordon }) => (cordon === undefined) !== undo) || lanes.some((lane) => isUnaware(lane, undo)),
     running,
+    ready: affected.length > 0 && affected.every(({ own }) => own?.ready),
     lanes: led.map(({ lane }) => ({ lane, to: null })),
     successors: [...new Set(led.flatMap(successorsIn))].sort(),
     dryRun,
