@@ -266,6 +266,7 @@ export const STATES: Record<string, () => Promise<unknown>> = {
     await done(`lab kill ${LOST}`);
     await untilStore('absent');
   },
+  'Freezing a lane': () => Promise.resolve(),
   'Grow and shrink a cluster': async () => {
     spareServer = await startRedis();
     for (const name of ['r1', 'r2', 'r3'])

@@ -11,7 +11,7 @@ export const FREEZE: Topic<typeof FINDINGS> = {
     const effect =
       freeze.remainingMs === 0 && leader === null
         ? 'the freeze has expired, and the next leader ends it'
-        : 'new items are refused until then, or until seq lane freeze --undo';
+        : 'new items get 503 LANE_FROZEN';
     return [observed('LANE_FROZEN', `${describeFreeze(freeze)}; ${effect}`, [], [])];
   },
 };
