@@ -124,6 +124,7 @@ export const LONG = {
   'test/integration/ops-stepdown.test.ts': LEASES,
   'test/integration/readyz.test.ts': LEASES,
   'test/integration/recover.test.ts': LEASES,
+  'test/integration/groups.test.ts': COMMANDS,
   'test/integration/recover-lanes.test.ts': COMMANDS,
   'test/integration/change-lanes.test.ts': COMMANDS,
   'test/integration/repair-leader.test.ts': LEASES,

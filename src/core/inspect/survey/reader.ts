@@ -70,6 +70,7 @@ export class LaneReader {
   private readonly access: LaneAccess;
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
+  private members: Promise<FleetMember[]> | undefined;
   private roster: Promise<Posts> | undefined;
   /** A fault has outlasted its grace period in this reading. It may affect too many lanes to wait for each. */
   private hasLastingFault = false;
@@ -191,6 +192,7 @@ export class LaneReader {
   each<R>(entries: readonly LaneEntry[], take: (lane: ListedLane) => R | Promise<R>, atOnce = AT_ONCE): Promise<R[]> {
     this.infos.clear();
     this.roster = undefined;
+    this.members = undefined;
     this.hasLastingFault = false;
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
@@ -224,7 +226,7 @@ export class LaneReader {
       hosts: this.hosts,
       infoOf,
       isListed,
-      ...(isListed && { readSharedRoster: this.readRoster }),
+      ...(isListed && { entry, readProcesses: this.readProcesses, readSharedRoster: this.readRoster }),
       ...options,
       nodes,
     });
@@ -233,6 +235,8 @@ export class LaneReader {
       judged.next = this.stepsOf(entry.name, judged.next);
     return { name: entry.name, entry, isListed, nodes, view, probes };
   }
+
+  private readonly readProcesses = (): Promise<FleetMember[]> => (this.members ??= this.processes());
 
   private readonly readRoster = (): Promise<Posts> => {
     const { options, cluster, hanging } = this;

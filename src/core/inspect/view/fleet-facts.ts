@@ -1,7 +1,8 @@
 // What the fleet knows of a lane whose own records do not explain its state. It is read only then.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
-import { entriesOf, hasEnded, judgeLanes, type Lanes } from '../../fleet/entries.js';
+import { entriesOf, hasEnded, judgeLanes, type LaneEntry, type Lanes } from '../../fleet/entries.js';
+import { GROUP_LEVEL, runsLane } from '../../fleet/groups.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -10,7 +11,13 @@ import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
 import { readStartFacts } from './start-facts.js';
 
-interface Asking {
+/** What a survey of many lanes reads once for all of them. */
+export interface SurveyedLane {
+  entry?: LaneEntry;
+  readProcesses?: () => Promise<FleetMember[]>;
+}
+
+interface Asking extends SurveyedLane {
   nodes: readonly NodePort[];
   lane: string;
   isListed?: boolean;
@@ -20,12 +27,14 @@ interface Asking {
 
 type FleetFacts = Pick<
   SummarizeOptions,
-  'fitting' | 'unmatching' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start'
+  'fitting' | 'unmatching' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start' | 'group'
 >;
 
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
-  const facts = await processFacts(view, asking);
+  const group = await groupOf(view, asking);
+  const ofProcesses = await processFacts(view, asking, group?.runners);
+  const facts = group ? { ...ofProcesses, group } : ofProcesses;
   // A fleet reports only in the default lane. A survey of listed lanes reads those reports once for all of them.
   const isOneLaneOfFleet = asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
   const needsOtherLanes =
@@ -38,14 +47,41 @@ export async function fleetFacts(view: ClusterView, asking: Asking): Promise<Fle
   return start.reports.length === 0 ? facts : { ...facts, start };
 }
 
-async function processFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+/** Undefined for a lane without a group, and for one that has a leader and a standby. */
+async function groupOf(view: ClusterView, asking: Asking): Promise<FleetFacts['group']> {
+  const { lane, isListed, entry: listed } = asking;
+  const known = [...view.sequencers, ...view.absent];
+  const admitted = admittedNodes(view, asking);
+  if (lane === DEFAULT_LANE || admitted.length < view.quorum || (view.format?.level ?? 0) < GROUP_LEVEL)
+    return undefined;
+  if (view.verdict === 'OK' && view.sequencers.length > 1) return undefined;
+  const mayBeOfFleet = known.length === 0 || known.some(({ lanes }) => lanes === 'many');
+  if (isListed === undefined ? !mayBeOfFleet : listed?.group === undefined) return undefined;
+  const processes = (await asking.readProcesses?.()) ?? liveProcesses(await viewsIn(PROCESS_LANE, admitted, asking));
+  if (processes.length > 0 && processes.every(({ group }) => group === undefined)) return undefined;
+  const entry = listed ?? judgeLanes(await readLists(admitted, asking), asking.nodes.length).lanes.get(lane);
+  if (entry?.group === undefined || entry.state !== 'open') return undefined;
+  const runners = processes.filter((one) => runsLane(one, entry));
+  return {
+    // During a move, the lane may be left with only its old group.
+    name: runners.find(({ id }) => id === view.leader?.id)?.group ?? entry.group,
+    runners: runners.map(({ id }) => id),
+    hasOthers: processes.some((one) => one.runs(lane) && !runners.includes(one)),
+  };
+}
+
+async function processFacts(
+  view: ClusterView,
+  asking: Asking,
+  runners: readonly string[] | undefined,
+): Promise<FleetFacts | undefined> {
   if (view.reasonCode === 'NOT_INITIALISED') return (await isListedToo(view, asking)) ? { isListed: true } : undefined;
   if (view.reasonCode === 'NO_QUORUM')
     return (await wasRemoved(view, asking)) ? { wasRemoved: true } : waitingProcesses(view, asking);
   const processes = await processesOfUnledLane(view, asking);
   const matching = processes.filter((one) => one.runs(asking.lane));
   if (matching.length === 0) return processes.length > 0 ? { unmatching: processes } : undefined;
-  const fitting = matching.flatMap(({ id, draining }) => (draining ? [] : id));
+  const fitting = matching.flatMap(({ id, draining }) => (draining || runners?.includes(id) === false ? [] : id));
   return fitting.length > 0 ? { fitting, waiting: fitting, isHomeLost: await isHomeLost(view, asking) } : undefined;
 }
 
@@ -87,11 +123,15 @@ async function listsOn(
   view: ClusterView,
   asking: Asking,
 ): Promise<Lanes[]> {
-  const { nodes, lane, isListed, limitMs } = asking;
+  const { nodes, lane, isListed } = asking;
   if (lane === DEFAULT_LANE || isListed !== undefined) return [];
   const asked = nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && states.includes(state)));
+  return readLists(asked, asking);
+}
+
+async function readLists(nodes: readonly NodePort[], { limitMs }: Asking): Promise<Lanes[]> {
   // Only the list is wanted, so the scan ends after its first page.
-  const replies = await Promise.all(asked.flatMap((node) => node.scanLanes?.(limitMs, 0) ?? []));
+  const replies = await Promise.all(nodes.flatMap((node) => node.scanLanes?.(limitMs, 0) ?? []));
   return replies.flatMap((reply) => (reply.outcome === 'accepted' ? entriesOf(reply.value.listed) : []));
 }
 

@@ -15,7 +15,7 @@ import { newest } from '../../protocol/configuration.js';
 import { commonCluster, markForeign } from '../../nodes/cluster-name.js';
 import { membershipOf } from '../../nodes/membership.js';
 import { findDistantLeader, hasCommittedSince } from './distant-leader.js';
-import { fleetFacts } from './fleet-facts.js';
+import { fleetFacts, type SurveyedLane } from './fleet-facts.js';
 import { findForks, hasDivergence } from './forks.js';
 import { gracePeriodMs, mayBeInFlight } from './in-flight.js';
 import { summarize } from './model.js';
@@ -31,7 +31,7 @@ const MAX_WATCH_MS = 2500;
 const WATCH_POLL_MS = 100;
 const MIN_SETTLE_POLL_MS = 15;
 
-export interface InspectOptions extends SummarizeOptions {
+export interface InspectOptions extends SummarizeOptions, SurveyedLane {
   nodes: readonly NodePort[];
   /** Limit for each call (nodeTimeout). */
   limitMs: number;

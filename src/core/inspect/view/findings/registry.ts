@@ -7,6 +7,7 @@ import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
 import { FREEZE } from './freeze.js';
+import { GROUPS } from './groups.js';
 import { LEADER } from './leader.js';
 import { LINKS } from './links.js';
 import { NODES } from './nodes.js';
@@ -37,6 +38,7 @@ export const TOPICS = [
   ERRORS,
   CORDON,
   FREEZE,
+  GROUPS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

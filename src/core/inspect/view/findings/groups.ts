@@ -1,0 +1,49 @@
+// A lane's group has no standby, or no process at all. No other group takes over, so the steps must name the group.
+import { advice, blank, isSeq, seq, type NextStep } from '../../../base/steps.js';
+import type { SummarizeOptions } from '../cluster-view.js';
+import { runStep } from './facts.js';
+import { withoutRetired } from './known-stores.js';
+import { observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  GROUP_NO_STANDBY: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    alert: { runbook: 'No standby' },
+    explanation: {
+      meaning: 'Only one process of a group is running. If it fails, no other group takes over its lanes.',
+      causes: ['the second process was never started, or has another `--group`'],
+      todo: ['start another process with the same `--lanes` and `--group`'],
+    },
+  },
+} satisfies Declarations;
+
+export const GROUPS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts, options }) => {
+    const { leader, sequencers, absent } = withoutRetired(facts, options);
+    // NO_STANDBY reports a standby that the lane remembers.
+    if (options.group?.runners.length !== 1 || leader === null || sequencers.length + absent.length > 1) return [];
+    const start = runStep(facts, { id: blank('NEW'), http: blank('HOST:PORT') });
+    return [observed('GROUP_NO_STANDBY', `no sequencer can take over if ${leader.id} fails`, [], [start])];
+  },
+};
+
+/** Names the lane's group in a finding about its missing sequencers. */
+export function withGroup(finding: Observation, { group }: SummarizeOptions): Observation {
+  if (group === undefined) return finding;
+  const { name, runners, hasOthers } = group;
+  // Without --group, the process would copy the lanes of all groups.
+  const next = finding.next.map((step): NextStep =>
+    isSeq(step, 'run') ? { ...step, flags: { lanes: blank('PATTERN'), ...step.flags, group: name } } : step,
+  );
+  const { code, reason } = finding;
+  const subject = { kind: 'group', id: name } as const;
+  if (code === 'NO_STANDBY' || code === 'GROUP_NO_STANDBY')
+    return { ...finding, subject, next, reason: `group ${name} has no standby; ${reason}` };
+  if (runners.length > 0 || (code !== 'NO_LEADER' && code !== 'LEADER_SILENT')) return { ...finding, next };
+  const empty = seq('lane balance', { 'across-groups': true, empty: name });
+  if (hasOthers) next.push(advice('if the group is lost, move its lanes to the other groups', empty));
+  return { ...finding, subject, next, reason: `group ${name} has no running process; ${reason}` };
+}

@@ -1,0 +1,73 @@
+// Groups on real servers: assignment, moves, a lost group, and what backups and recoveries make of an old copy.
+// test/sim/lanes interrupts the moves.
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { ALL, cluster, done, LONG_MS, run, seq, typed, type Nodes } from '../support/fleet-operator.js';
+import { eventually } from '../support/patience.js';
+import { newHome } from '../support/spawn-seq.js';
+
+type Process = Awaited<ReturnType<typeof run>>;
+const ACROSS = ['--across-groups', '--timeout', '100s'];
+
+const start = (nodes: Nodes, group: string): Promise<Process> => run(nodes, ALL, undefined, ['--group', group]);
+
+async function expectRunning({ address }: Process, names: string[]): Promise<void> {
+  await eventually(async () => {
+    const { lanes } = (await (await fetch(`${address}/v1/lanes`)).json()) as { lanes: { lane: string }[] };
+    expect(lanes.map(({ lane }) => lane).sort()).toEqual(names);
+  });
+}
+
+/** A starved process may miss its heartbeat, and a command then refuses to count on it. */
+const steer = (nodes: Nodes, ...args: string[]): Promise<unknown> =>
+  eventually(() => done(nodes, 'lane', ...args, ...ACROSS));
+
+/** The lane `a` has a block in each group. Group `one` has its old copy. */
+async function afterMove(): Promise<{ nodes: Nodes; one: Process; two: Process; heights: number[] }> {
+  const nodes = await cluster(['a', 'b']);
+  const one = await start(nodes, 'one');
+  const before = await one.submit('a', 'before');
+  await steer(nodes, 'balance');
+  const two = await start(nodes, 'two');
+  await steer(nodes, 'move', 'a', '--to', 'two');
+  await expectRunning(one, ['b']);
+  await expectRunning(two, ['a']);
+  return { nodes, one, two, heights: [before, await two.submit('a', 'after')] };
+}
+
+test('a group is lost → status names it, and its lanes move with their keys', { timeout: LONG_MS }, async () => {
+  const { nodes, one, two, heights } = await afterMove();
+  const expectStatus = (data: object): Promise<unknown> =>
+    eventually(async () => expect((await seq(nodes, 'status', '--lane', 'a')).data).toMatchObject(data));
+  const findings: unknown = expect.arrayContaining([expect.objectContaining({ code: 'GROUP_NO_STANDBY' })]);
+  await expectStatus({ findings, absent: [] });
+  await two.kill();
+  await expectStatus({ reasonCode: 'NO_LEADER', reason: expect.stringContaining('group two') as string });
+  await expectRunning(one, ['b']);
+  await steer(nodes, 'balance', '--empty', 'two');
+  expect([await one.submit('a', 'before'), await one.submit('a', 'after')]).toEqual(heights);
+});
+
+test('an old copy → neither a backup nor a recovery takes it for the lane', { timeout: LONG_MS }, async () => {
+  const { nodes, one, two, heights } = await afterMove();
+  await Promise.all([one.kill(), two.kill()]);
+  const target = join(newHome(), 'backup');
+  const warningsAfterSaving = async ({ store }: Process): Promise<string> => {
+    expect((await typed(['backup', 'create', target, '--store', store, '-o', 'json'])).error).toBeNull();
+    return (await typed(['backup', 'verify', target, '-o', 'json'])).warnings?.join() ?? '';
+  };
+  expect(await warningsAfterSaving(one)).toContain('only an old copy of lane a');
+  expect(await warningsAfterSaving(two)).toBe('');
+
+  await Promise.all(Object.values(nodes).map((node) => node.restart({ wipe: true })));
+  const recover = async ({ store }: Process): Promise<string | undefined> => {
+    const command = ['cluster', 'recover', '--store', store, '--old-server-is-gone', 'r1,r2,r3'];
+    const { digest } = (await done(nodes, ...command, '--dry-run')).data!;
+    return (await seq(nodes, ...command, '--accept-possible-loss', '--confirm', digest)).error?.message;
+  };
+  expect(await recover(one)).toContain('has moved to group two');
+  expect(await recover(two)).toBeUndefined();
+  const restarted = await run(nodes, ALL, two.store, ['--group', 'two']);
+  expect(await restarted.submit('a', 'after')).toBe(heights[1]);
+  await expectRunning(restarted, ['a']);
+});
