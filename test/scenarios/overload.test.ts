@@ -83,6 +83,8 @@ describe.each(KINDS)('%s', (kind) => {
     { times: 10, busy: 1, ids: 'a' },
     { times: 10, busy: 1, ids: 'ab' },
     { times: 10, busy: 4, ids: 'ab' },
+    // The leaders have unequal shares of these lanes, and must still divide the child's time equally among them.
+    { times: 2, busy: 8, ids: 'ab', receiptsMs: 3500 },
     // One round of turns takes a second, and so does each request at its lane's share of the child.
     { times: 10, busy: 20, ids: 'a', receiptsMs: 6000 },
   ])(

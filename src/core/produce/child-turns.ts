@@ -10,6 +10,9 @@ export const WINDOW_MS = 200;
 /** A lane with this much work takes a full share of the child. */
 export const BUSY_LANE_MS = 50;
 
+/** A lane that another process leads competes for this long after its last block, because its queue is not visible. */
+const FOLLOWED_FOR_MS = 1000;
+
 export interface TurnTaker {
   /** On the virtual clock, the end of the lane's last turn. */
   finishedAt: number;
@@ -30,7 +33,9 @@ export class ChildTurns {
   /** With the start of each turn on the virtual clock. */
   private readonly waiting = new Map<TurnTaker, number>();
   private readonly loads = new Map<TurnTaker, { grantedMs: number; demandMs: number }>();
-  private readonly total = { grantedMs: 0, demandMs: 0 };
+  /** The last block of each lane that another process leads, the oldest first. */
+  private readonly followed = new Map<TurnTaker, { ms: number; at: number }>();
+  private readonly total = { grantedMs: 0, demandMs: 0, followedMs: 0 };
   private virtualNow = 0;
 
   constructor(private readonly traits: ChildTraits) {}
@@ -42,10 +47,19 @@ export class ChildTurns {
 
   /** How many lanes compete for the child, this one included. A lane with little work counts as a fraction. */
   countCompetitors(lane: TurnTaker): number {
-    return 1 + Math.max(0, this.total.demandMs - (this.loads.get(lane)?.demandMs ?? 0)) / BUSY_LANE_MS;
+    const { demandMs, followedMs } = this.total;
+    return 1 + Math.max(0, demandMs + followedMs - (this.loads.get(lane)?.demandMs ?? 0)) / BUSY_LANE_MS;
   }
 
-  /** `demandMs` also covers queued items, and the blocks of another leader. */
+  /** The child has worked for `ms` on a block of another leader. */
+  recordFollowed(lane: TurnTaker, ms: number, now: number): void {
+    this.forgetFollowed(lane, now);
+    const block = { ms: Math.min(ms, BUSY_LANE_MS), at: now };
+    this.followed.set(lane, block);
+    this.total.followedMs += block.ms;
+  }
+
+  /** For the lanes that this process leads. `demandMs` also covers queued items. */
   setLoad(lane: TurnTaker, grantedMs: number, demandMs: number): void {
     const before = this.loads.get(lane);
     // One lane alone never fills the window, so a quiet lane beside it does not wait.
@@ -57,7 +71,8 @@ export class ChildTurns {
   }
 
   /** A lane that was quiet has a little credit, so that it goes ahead of all busy lanes. */
-  enqueue(lane: TurnTaker): void {
+  enqueue(lane: TurnTaker, now: number): void {
+    this.forgetFollowed(lane, now);
     this.waiting.set(lane, Math.max(lane.finishedAt, this.virtualNow - WINDOW_MS));
     this.dispatch();
   }
@@ -67,7 +82,7 @@ export class ChildTurns {
   }
 
   dispatch(): void {
-    while (this.isParallel || this.total.grantedMs < WINDOW_MS) {
+    while (this.isParallel || this.total.grantedMs < this.windowMs) {
       let next: { lane: TurnTaker; startsAt: number } | undefined;
       for (const [lane, startsAt] of this.waiting)
         if (startsAt < (next?.startsAt ?? Infinity) && lane.hasRoom()) next = { lane, startsAt };
@@ -75,6 +90,25 @@ export class ChildTurns {
       this.waiting.delete(next.lane);
       this.virtualNow = Math.max(this.virtualNow, next.startsAt);
       next.lane.finishedAt = next.startsAt + next.lane.grant();
+    }
+  }
+
+  /** Every child applies the blocks of all leaders, so they divide one window by their busy lanes. */
+  private get windowMs(): number {
+    const { demandMs, followedMs } = this.total;
+    return followedMs < 1 ? WINDOW_MS : Math.max(BUSY_LANE_MS, (WINDOW_MS * demandMs) / (demandMs + followedMs));
+  }
+
+  /** Forgets this lane, and those that have fallen quiet. */
+  private forgetFollowed(lane: TurnTaker, now: number): void {
+    const forget = (one: TurnTaker): void => {
+      this.total.followedMs -= this.followed.get(one)?.ms ?? 0;
+      this.followed.delete(one);
+    };
+    forget(lane);
+    for (const [other, { at }] of this.followed) {
+      if (now - at < FOLLOWED_FOR_MS) return;
+      forget(other);
     }
   }
 }

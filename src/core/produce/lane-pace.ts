@@ -71,7 +71,7 @@ export class LanePace implements ChildPace, TurnTaker {
     this.isLimited = this.needsLimit(request);
     let immediate: number | undefined;
     const waiting = (this.waiting = { request, resolve: (items: number): void => void (immediate = items) });
-    turns.enqueue(this);
+    turns.enqueue(this, clock.now());
     if (immediate !== undefined) return immediate;
     this.publishLoad();
     const { progress } = turns;
@@ -141,13 +141,14 @@ export class LanePace implements ChildPace, TurnTaker {
 
   /** The child has acknowledged a block after working on it for `ms`. */
   applied(height: Height, items: number, ms: number): void {
-    const { turns, produces } = this.options;
+    const { turns, produces, clock } = this.options;
     const { lastBuilt } = this;
     this.workedMs += ms;
     // A producer's time includes building the block, which only the leader sees.
     if (!produces) this.record(items, ms);
     else if (lastBuilt?.height === height) this.record(lastBuilt.items, lastBuilt.ms + ms);
     if (items > 0) turns.progress++;
+    if (items > 0 && !this.takesTurns) turns.recordFollowed(this, ms, clock.now());
   }
 
   /** The child was sent a block or has applied one. Its state includes the blocks up to `height`. */
@@ -167,7 +168,11 @@ export class LanePace implements ChildPace, TurnTaker {
     const { turns, unackedItems } = this.options;
     const { grantedMs } = this;
     const otherMs = this.estimateMs(unackedItems() + (this.waiting?.request.queued() ?? 0));
-    turns.setLoad(this, grantedMs, Math.max(grantedMs, otherMs));
+    turns.setLoad(this, grantedMs, this.takesTurns ? Math.max(grantedMs, otherMs) : 0);
+  }
+
+  private get takesTurns(): boolean {
+    return this.granted.length > 0 || this.waiting !== undefined;
   }
 
   private get grantedItems(): number {
