@@ -66,6 +66,15 @@ test('keyed requests share a connection, and each other one resumes the session 
   expect(connections).toEqual(['full', 'kept', 'resumed', 'resumed', 'kept']);
 });
 
+test('batches whose only key is in the header share a connection', async () => {
+  const { url, connections } = await start();
+  for (const key of 'ab') {
+    const headers = { 'content-type': 'application/x-ndjson', 'idempotency-key': key };
+    expect((await fetch(`${url}/v1/submit`, { method: 'POST', headers, body: '{"data":"x"}' })).status).toBe(200);
+  }
+  expect(connections).toEqual(['full', 'kept']);
+});
+
 test.each(['follower', 'leader'])("the %s's certificate is rotated → a full handshake", async (side) => {
   const { url, connections, outgoing, leader } = await start();
   await post(url, 'a');

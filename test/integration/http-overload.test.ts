@@ -38,5 +38,8 @@ test('?stop=set-aside at a follower → the leader gets the condition', async ()
   const follower = new FakeSequencer('b');
   follower.state = { role: 'follower', leader: { id: 'a', epoch: 7, url } };
   const { status } = await fetch(`${await serve(follower)}/v1/submit?batch=1&stop=set-aside`, BATCH);
-  expect([status, submitInOrder.mock.calls]).toEqual([200, [[leader.calls[0], { stopsAtSetAside: true }]]]);
+  expect([status, submitInOrder.mock.calls]).toEqual([
+    200,
+    [[leader.calls[0], { stopsAtSetAside: true, isForwarded: true }]],
+  ]);
 });

@@ -342,6 +342,8 @@ export interface BatchOrder {
   batch?: string | undefined;
   /** The new items behind one that is set aside are refused, so that a later retry keeps their order. */
   stopsAtSetAside?: boolean;
+  /** It came through another process, so its submitter takes longer to return with the next one. */
+  isForwarded?: boolean;
   /** The items are refused unless this term has taken all items of that batch. */
   after?: string | undefined;
 }

@@ -9,7 +9,7 @@ import type { ServerResponse } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
 import type { LoadApi } from '../../base/load.js';
-import { atOnce, type Interruptible } from '../../base/interruptible.js';
+import { atOnce } from '../../base/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
 import type { BodyReader } from './body.js';
 import type { CallerMeter } from './callers/caller-meter.js';
@@ -24,7 +24,8 @@ import {
   unavailable,
   type HttpFailure,
 } from '../../routing/envelope.js';
-import { HOP_HEADER } from '../../routing/leader-port.js';
+import { forwardDenied } from '../../routing/forwarded-answer.js';
+import { HOP_HEADER, RELAY_HEADER } from '../../routing/leader-port.js';
 import { escapeLineBreaks, jsonLine } from './json-line.js';
 import type { HttpLimits } from './limits.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
@@ -39,8 +40,9 @@ import {
   type RoutedSubmission,
   type RoutingOptions,
 } from '../../routing/submission-routing.js';
-import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
-import { LINES_AT_ONCE, parseSingle, refuseUndeclaredBatch } from './submission.js';
+import { countLines } from './submission-batch.js';
+import { isNdjson, parseBody, rejectEncodedBody, typeOf } from './submission-request.js';
+import { LINES_AT_ONCE, refuseUndeclaredBatch } from './submission.js';
 import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
 
 export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
@@ -90,16 +92,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane, limits: limitsOf(api) });
     const routing = routings.get(api)!;
     const { limits } = routing;
-    if (request.headers['content-encoding'] !== undefined) {
-      throw new HttpError({
-        status: 415,
-        code: 'ENCODED_BODY',
-        message: 'the body is compressed',
-        why: 'the sequencer does not decompress request bodies',
-        next: ['send it without Content-Encoding'],
-        retryable: false,
-      });
-    }
+    rejectEncodedBody(request);
     const type = typeOf(request);
     const batch = isNdjson(type);
     const hopped = request.headers[HOP_HEADER] !== undefined;
@@ -177,25 +170,6 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
   }
 }
 
-function* parseBody(
-  request: FastifyRequest,
-  sent: Buffer,
-  isBatch: boolean,
-  limits: HttpLimits,
-  api: SequencerApi,
-): Interruptible<ParsedBatch> {
-  if (isBatch) return yield* parseBatch(sent, String(request.headers['idempotency-key'] ?? ''), limits);
-  const item = parseSingle(sent, readKeyHeaders(request), limits, api);
-  return { items: [item], body: sent, keysInHeader: false };
-}
-
-/** Node joins repeated headers with commas, so only a value with a comma needs the costly list of all headers. */
-function readKeyHeaders({ raw }: FastifyRequest): string[] {
-  const joined = raw.headers['idempotency-key'];
-  if (joined === undefined) return [];
-  return typeof joined === 'string' && !joined.includes(',') ? [joined] : raw.headersDistinct['idempotency-key']!;
-}
-
 /** Only a submission that is held or forwarded watches its caller, so the signal is made on first use. */
 class Caller {
   #controller: AbortController | undefined;
@@ -217,25 +191,16 @@ class Caller {
 function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
   const { batch, after, stop = request.headers[STOP_HEADER] } = request.query as Record<string, unknown>;
   const stopsAtSetAside = stop === 'set-aside';
+  const isForwarded = HOP_HEADER in request.headers || RELAY_HEADER in request.headers;
   if (batch === undefined && after === undefined && !isConditional)
-    return stopsAtSetAside ? { stopsAtSetAside } : undefined;
+    return stopsAtSetAside || isForwarded ? { stopsAtSetAside, isForwarded } : undefined;
   const isName = (name: unknown): name is string => typeof name === 'string' && /^[\w.-]{1,64}$/.test(name);
-  if (isName(batch) && !isConditional && after === undefined) return { batch, stopsAtSetAside };
+  if (isName(batch) && !isConditional && after === undefined) return { batch, stopsAtSetAside, isForwarded };
   if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after, stopsAtSetAside };
   throw malformed('invalid batch name', 'a batch name is 1 to 64 letters, digits, dots, dashes or underscores', [
     'POST /v1/submit?batch=NAME',
     'POST /v1/submit/after?batch=NAME&after=NAME',
   ]);
-}
-
-/** Without its parameters; '' when there is none. */
-function typeOf(request: FastifyRequest): string {
-  const type = request.headers['content-type'] ?? '';
-  return (type.includes(';') ? type.slice(0, type.indexOf(';')) : type).trim().toLowerCase();
-}
-
-function isNdjson(type: string): boolean {
-  return type === NDJSON || type === 'application/ndjson' || type === 'application/jsonl';
 }
 
 function answer(
@@ -321,16 +286,7 @@ function handBack(
   { id, answer: answered, repeated }: Extract<RoutedSubmission, { by: 'leader' }>,
   self: string,
 ): Buffer {
-  if (answered.status === 401 || answered.status === 403)
-    throw new HttpError({
-      ...unavailable(
-        'FORWARD_DENIED',
-        `the leader ${id} refused the ${answered.status === 401 ? 'token' : 'certificate'} of ${self}`,
-        'all sequencers of a cluster need the same --http-token-file, and certificates signed by the same ' +
-          '--http-client-ca',
-      ).failure,
-      next: [`send the same request to ${id}`, `give ${self} and ${id} the same token and CA files`],
-    });
+  if (answered.status === 401 || answered.status === 403) throw forwardDenied(answered.status, id, self);
   for (const name of ['content-type', 'retry-after', ...(repeated ? [] : ['seq-duplicates'])]) {
     const value = answered.headers[name];
     if (typeof value === 'string') reply.header(name, value);

@@ -21,6 +21,8 @@ const SMALL_BLOCK_ITEMS = 128;
 const LONGEST_WAKE_MS = 3_600_000;
 /** After a fruitless wait, skip batching opportunities. Their number doubles each time, up to this many. */
 const MOST_PASSED = 64;
+/** A submitter behind another process returns later, because that process handles both its answer and its request. */
+const FORWARDED = { waitFactor: 3, rememberedMs: 100 };
 
 export interface BlockBuilderOptions {
   producer: Producer;
@@ -224,7 +226,9 @@ export class BlockBuilder {
     if (this.pass > 0) {
       this.pass--;
     } else if (this.lastTaken > 0 && awaited > 1) {
-      const forMs = Math.min(Math.max(TIMES.batchingMs, (clock.now() - this.lastAt) / 2), blockTimeMs / 10);
+      const now = clock.now();
+      const factor = now - inbox.lastForwardedAt < FORWARDED.rememberedMs ? FORWARDED.waitFactor : 1;
+      const forMs = Math.min(factor * Math.max(TIMES.batchingMs, (now - this.lastAt) / 2), blockTimeMs / 10);
       this.awaited = awaited;
       // Writing the answers may use up the whole wait. The second timer lets the requests that have come be read first.
       this.cancelWait = clock.after(forMs, () => {

@@ -46,6 +46,8 @@ const MOST_BATCHES = 256;
 const SAMPLED_ARRIVALS = 9;
 
 export class Inbox {
+  /** When a submission last came through another process. */
+  lastForwardedAt = -Infinity;
   private queue: Entry[] = [];
   private readonly proposals: Proposals;
   private readonly byKey = new Map<string, Entry>();
@@ -157,6 +159,7 @@ export class Inbox {
       const before = this.queue.length;
       const head = this.options.store.head().height;
       const now = this.options.clock.now();
+      if (order?.isForwarded) this.lastForwardedAt = now;
       // Once one item found no room, no later item is accepted, so that a submitter's order survives its retry.
       let full = false;
       // Decided once for the request, so that either all or none of its new items are refused.
