@@ -19,7 +19,8 @@ export const MOVE_LANES: Fault = {
     // The first lane has most clients and all readers.
     const [first, ...others] = laneNames(cluster.settings.lanes!);
     const lanes = [first!, ...prng.shuffled(others).slice(0, prng.int(0, MAX_OTHER_LANES))];
-    const [firstGroup, finalGroup] = [prng.pick(groups), prng.pick(groups)];
+    const firstGroup = prng.pick(groups);
+    const finalGroup = prng.pick(groups);
     let lastError = '';
     const move = (group: string, timeoutMs: number): Promise<true | undefined> =>
       cluster

@@ -137,6 +137,7 @@ export const SCHEMAS: Record<string, Schema> = {
       'maxFeeds?': whole('How many consumers may read this lane from this sequencer at once.'),
     }),
     features: list(text()),
+    'relayedFrom?': text('This process only relays the lane. The heights and limits are those of this sequencer.'),
   }),
   Terms: object({
     terms: list(
@@ -213,6 +214,7 @@ export const SCHEMAS: Record<string, Schema> = {
         why: text(),
       }),
     ),
+    'cluster?': list(object({ lane: text(), group: orNull(text()), 'movingFrom?': list(text()) })),
     'stored?': list(object({ lane: text(), cluster: text(), height: long(), hash: text(), 'provenance?': PROVENANCE })),
   }),
   Live: object({ live: flag(), loopAgeMs: number(), limitMs: number(), pid: whole() }),
