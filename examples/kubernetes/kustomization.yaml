@@ -16,7 +16,7 @@ resources:
   - rules.yaml
 patches:
   - path: sequencers.yaml
-    target: { kind: StatefulSet, name: seq-prod }
+    target: { kind: StatefulSet, name: 'seq-prod(-group-.+)?' }
   # The storage class is immutable, so set it before the first install. A store needs a block device, not NFS.
   - target: { kind: StatefulSet }
     patch: |-

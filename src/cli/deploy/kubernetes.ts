@@ -10,6 +10,7 @@ import {
   metadataOf,
   restrictedPod,
   statefulSet,
+  type Metadata,
 } from './kubernetes-parts.js';
 import { secretVariables, type Service } from './service.js';
 
@@ -24,6 +25,8 @@ interface KubernetesOptions extends ContainerOptions {
   nodeLabels: Record<string, string>;
   /** Image of Redis servers that are printed, too. '': the context names servers that exist. */
   redisImage: string;
+  /** Each of these groups gets a StatefulSet beside that of the service's own group. */
+  extraGroups: readonly string[];
 }
 
 /** The manifests in the order in which they are applied, and comment lines that say what must exist before. */
@@ -33,7 +36,8 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
   const metadata = metadataOf(service, namespace, 'seq');
   const peers = metadataOf(service, namespace, 'seq', '-peers');
   const port = { name: 'http', port: service.http.port, targetPort: 'http' };
-  const podNames = Array.from({ length: sequencers }, (_, at) => `${service.name}-${at}`);
+  const sets = [undefined, ...options.extraGroups].map((group) => ({ group, own: groupMetadata(metadata, group) }));
+  const podNames = sets.flatMap(({ own }) => Array.from({ length: sequencers }, (_, at) => `${own.name}-${at}`));
   // Servers that somebody else deploys may have sequencers that these manifests do not know.
   const initialises = nodes !== null && !('SEQ_CLUSTER_ID' in service.env);
   const data = {
@@ -46,32 +50,41 @@ export function kubernetesFile(service: Service, options: KubernetesOptions) {
     SEQ_STORE: STORE,
     XDG_CACHE_HOME: TMP,
   };
-  const pod = {
+  const podOf = (group: string | undefined) => ({
     terminationGracePeriodSeconds: service.stopSeconds + 5,
-    ...restrictedPod(service, [sequencerContainer(service, options), toolsContainer(service, options)]),
-  };
+    ...restrictedPod(service, [sequencerContainer(service, options, group), toolsContainer(service, options)]),
+  });
   const manifests = [
     { apiVersion: 'v1', kind: 'ConfigMap', metadata, data },
     ...(nodes?.manifests ?? []),
     headlessService(peers, port),
     { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: metadata.labels, ports: [port] } },
-    statefulSet(metadata, {
-      replicas: sequencers,
-      serviceName: peers.name,
-      pod,
-      annotations: {
-        'kubectl.kubernetes.io/default-container': 'seq',
-        // A pod reads the ConfigMap only when it starts, so a changed setting must change the pod template.
-        'checksum/config': createHash('sha256').update(JSON.stringify(data)).digest('hex'),
-      },
-      storage: formatQuantity(options.volumeBytes),
-      update: 'RollingUpdate',
-    }),
+    ...sets.map(({ group, own }) =>
+      statefulSet(own, {
+        replicas: sequencers,
+        serviceName: peers.name,
+        pod: podOf(group),
+        annotations: {
+          'kubectl.kubernetes.io/default-container': 'seq',
+          // A pod reads the ConfigMap only when it starts, so a changed setting must change the pod template.
+          'checksum/config': createHash('sha256').update(JSON.stringify(data)).digest('hex'),
+        },
+        storage: formatQuantity(options.volumeBytes),
+        update: 'RollingUpdate',
+      }),
+    ),
     // A single sequencer loses nothing by a restart, so it must not block the drain of its host.
     disruptionBudget(metadata, metadata.labels, Math.max(1, sequencers - 1)),
     ...(Object.keys(nodeLabels).length === 0 ? [] : [nodeBudget(service, namespace, nodeLabels)]),
   ];
   return { comments: [...secretCommand(service, namespace), ...(nodes?.comments ?? [])], manifests };
+}
+
+/** The common labels put the pods of all groups into the same Services, disruption budget and network policies. */
+function groupMetadata(metadata: Metadata, group: string | undefined): Metadata {
+  if (group === undefined) return metadata;
+  const labels = { ...metadata.labels, 'app.kubernetes.io/component': `group-${group}` };
+  return { ...metadata, name: `${metadata.name}-group-${group}`, labels };
 }
 
 function secretCommand({ name, secrets }: Service, namespace: string): string[] {
@@ -96,7 +109,7 @@ function toolsContainer({ name }: Service, { image }: KubernetesOptions) {
   };
 }
 
-function sequencerContainer(service: Service, { image, namespace }: KubernetesOptions) {
+function sequencerContainer(service: Service, { image, namespace }: KubernetesOptions, group: string | undefined) {
   const { name, http, adminPort } = service;
   const scheme = http.tls ? 'https' : 'http';
   const live = { path: '/livez', port: adminPort === null ? 'http' : 'admin', scheme: scheme.toUpperCase() };
@@ -113,6 +126,7 @@ function sequencerContainer(service: Service, { image, namespace }: KubernetesOp
     env: [
       { name: 'SEQ_ID', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
       { name: 'SEQ_ADVERTISE', value: `${scheme}://$(SEQ_ID).${name}-peers.${namespace}.svc:${http.port}` },
+      ...(group === undefined ? [] : [{ name: 'SEQ_GROUP', value: group }]),
     ],
     ports: [
       { name: 'http', containerPort: http.port },

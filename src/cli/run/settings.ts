@@ -262,7 +262,7 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
   return text;
 }
 
-function groupOf(name: string, lanes: string): string | undefined {
+export function groupOf(name: string, lanes: string): string | undefined {
   if (name === '') return undefined;
   if (lanes === '') throw usageError('--group needs --lanes', [advice("add --lanes '*', or remove --group")]);
   if (isLaneName(name) && !name.startsWith('-')) return name;

@@ -4,6 +4,7 @@ import { Args, Flags, type Interfaces } from '@oclif/core';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
+import { groupOf } from '../../cli/run/settings.js';
 import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
 import { RUN_GROUPS, type SettingName } from '../../cli/support/settings-table.js';
 import {
@@ -52,6 +53,7 @@ export default class ServicePrint extends SeqCommand {
       exclusive: ['lane'],
       description: 'run every matching lane in each process',
     }),
+    group: Flags.string({ helpValue: 'NAME', description: 'with --lanes: the group of the sequencers' }),
     http: Flags.string({ helpValue: 'HOST:PORT', description: 'address of the HTTP server (127.0.0.1:7070)' }),
     'http-token-file': Flags.string({ helpValue: 'FILE', description: 'path of the bearer token file on the host' }),
     'http-cert': Flags.string({
@@ -77,6 +79,12 @@ export default class ServicePrint extends SeqCommand {
     }),
     sequencers: positiveFlag({ description: 'containers: number of sequencers (compose 2, kubernetes 3)' }),
     namespace: Flags.string({ default: 'default', helpValue: 'NAME', description: 'kubernetes: namespace' }),
+    'extra-group': Flags.string({
+      helpValue: 'NAME',
+      multiple: true,
+      multipleNonGreedy: true,
+      description: 'kubernetes: add a StatefulSet for this group (repeatable)',
+    }),
     'volume-size': sizeFlag({ description: "kubernetes: size of each sequencer's volume (20Gi)" }),
     'node-labels': Flags.string({
       helpValue: 'KEY=VALUE',
@@ -124,9 +132,11 @@ export default class ServicePrint extends SeqCommand {
     // A container serves beyond its own loopback, so it needs what every such sequencer needs.
     const reached = args.kind === 'systemd' ? listen : { ...listen, host: '0.0.0.0' };
     checkListen(reached, { token: files.token !== '', tls: files.cert !== '' });
+    const group = groupOf(get('group'), get('lanes'));
+    checkExtraGroups(flags['extra-group'] ?? [], args.kind === 'kubernetes' ? group : undefined);
     const service = serviceOf({
       settings: around.clusterSettings(),
-      run: { ...runFlagsOf(around.sources), ...withValues({ lanes: get('lanes') }) },
+      run: { ...runFlagsOf(around.sources), ...withValues({ lanes: get('lanes'), group: group ?? '' }) },
       child,
       applies: flags.apply,
       drainTimeoutMs: setting(sources, 'drain-timeout').value,
@@ -182,8 +192,16 @@ async function containerText(kind: string, service: Service, flags: ContainerFla
     volumeBytes: flags.volumeBytes,
     nodeLabels: labelsOf(flags['node-labels'] ?? []),
     redisImage: flags['redis-image'] ?? '',
+    extraGroups: flags['extra-group'] ?? [],
   });
   return [...head, ...comments, manifests.map(yaml).join('---\n')].join('\n');
+}
+
+function checkExtraGroups(names: readonly string[], ownGroup: string | undefined): void {
+  const next = [advice('for kubernetes, write --group one --extra-group two --extra-group three')];
+  if (names.length > 0 && ownGroup === undefined) throw usageError('--extra-group needs kubernetes and --group', next);
+  const distinct = new Set([ownGroup, ...names.flatMap((name) => groupOf(name, '*') ?? [])]);
+  if (distinct.size <= names.length) throw usageError('each group needs a name of its own', next);
 }
 
 const withValues = (record: Record<string, string>) =>

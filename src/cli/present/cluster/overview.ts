@@ -139,6 +139,7 @@ function laneTable(lanes: readonly LaneRow[]): Table {
       { key: 'code' },
       { key: 'by', wide: true },
       { key: 'place', wide: lanes.every(({ place }) => place === undefined) },
+      ...(lanes.some(({ group }) => group !== undefined) ? [{ key: 'group', wide: true }] : []),
     ],
     rows: lanes.map(
       ({
@@ -147,6 +148,7 @@ function laneTable(lanes: readonly LaneRow[]): Table {
         rate,
         reasonCode,
         place,
+        movingFrom,
         next: _,
         load: _load,
         settings: _settings,
@@ -159,6 +161,7 @@ function laneTable(lanes: readonly LaneRow[]): Table {
         rate: rate?.toFixed(1),
         code: reasonCode,
         place: place && `${place.pinned ? 'pinned' : 'moved'} to ${place.on}`,
+        group: movingFrom ? `${row.group} (moving from ${movingFrom.join(', ')})` : (row.group ?? '-'),
       }),
     ),
   };

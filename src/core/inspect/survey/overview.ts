@@ -23,7 +23,8 @@ import { reportForPattern } from './scoped-report.js';
 import { factOf } from '../../format/presence.js';
 import { summarizeGroups, type GroupSummary } from '../../fleet/groups.js';
 
-export interface LaneRow extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place'> {
+export interface LaneRow
+  extends LaneVerdict, Pick<LaneEntry, 'state' | 'by' | 'atMs' | 'place' | 'group' | 'movingFrom'> {
   leader: string | null;
   epoch: number | null;
   height: number | null;
@@ -152,7 +153,7 @@ function retainBytesOf({ probes }: ListedLane): number {
   return Math.max(0, ...records.map((record) => factOf(record, 'retainBytes') ?? 0));
 }
 
-function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): LaneRow {
+function rowOf({ entry: { name, state, by, atMs, place, group, movingFrom }, view }: ListedLane): LaneRow {
   const lags = [...view.nodes, ...view.sequencers.filter(({ alive }) => alive)].map(({ lag }) => lag ?? 0);
   const { verdict, reasonCode, reason, next } =
     state === 'open' ? view : state === 'newer' ? judgeNewer(name) : judgeClosed(view);
@@ -162,6 +163,8 @@ function rowOf({ entry: { name, state, by, atMs, place }, view }: ListedLane): L
     by,
     atMs,
     place,
+    group,
+    movingFrom,
     verdict,
     reasonCode,
     reason,
