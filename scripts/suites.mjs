@@ -36,6 +36,8 @@ export const LONG = {
   'test/integration/client-lanes.test.ts': COMMANDS,
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
+  'test/integration/scale-out.test.ts': COMMANDS,
+  'test/integration/http-relay.test.ts': DETAILS,
   'test/integration/lock.test.ts': LEASES,
   'test/model/locks.test.ts': SEARCH,
   'test/integration/example-postgres.test.ts': LEASES,

@@ -30,6 +30,7 @@ const RUN_BY: [test: string, runs: (block: Block) => boolean][] = [
   ['cli/runbooks', runbook(pages)],
   ['integration/disk-runbooks', runbook(diskPages.filter(({ title }) => DISK_RUNBOOKS.includes(title)))],
   ['integration/purge-runbook', script('docs/PURGE.md', 'Erase the remaining bytes')],
+  ['integration/scale-out', script('docs/SCALE-OUT.md')],
   ['long/fleet-pages', runbook([fleetPage])],
   ['cli/production-checklist', script('docs/OPERATING.md', 'Test the cluster')],
   ['terminal/transcripts', transcript('README.md')],
