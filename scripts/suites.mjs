@@ -42,6 +42,7 @@ export const LONG = {
   'test/model/locks.test.ts': SEARCH,
   'test/integration/example-postgres.test.ts': LEASES,
   'test/integration/lab-scenario.test.ts': LEASES,
+  'test/integration/freeze.test.ts': COMMANDS,
   'test/integration/fence.test.ts': COMMANDS,
   'test/integration/deploys.test.ts': LEASES,
   'test/integration/wrong-snapshots.test.ts': LEASES,
