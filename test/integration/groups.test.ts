@@ -40,7 +40,7 @@ test('a group is lost → status names it, and its lanes move with their keys', 
   const expectStatus = (data: object): Promise<unknown> =>
     eventually(async () => expect((await seq(nodes, 'status', '--lane', 'a')).data).toMatchObject(data));
   const findings: unknown = expect.arrayContaining([expect.objectContaining({ code: 'GROUP_NO_STANDBY' })]);
-  await expectStatus({ findings, absent: [] });
+  await expectStatus({ report: { findings }, absent: [] });
   await two.kill();
   await expectStatus({ reasonCode: 'NO_LEADER', reason: expect.stringContaining('group two') as string });
   await expectRunning(one, ['b']);
