@@ -5,13 +5,14 @@ import { using } from '../client/product.js';
 import { atMost, type Measuring } from '../harness/words.js';
 import { LANES, startBalancedFleet, submit, type BalancedFleet } from './balanced-fleet.js';
 
+const MAX_SHOWN_FAILURES = 10;
 const CALL_PAUSE_MS = 500;
 /** Longer than the old group keeps running a lane that has moved. */
 const SETTLE_MS = 4000;
 
 async function measure(on: Measuring, { cluster, url, running, growTo, command }: BalancedFleet): Promise<void> {
   const over = new AbortController();
-  const failures: string[] = [];
+  let failures = 0;
   let longestMs = 0;
   const callers = LANES.map(async (lane, at) => {
     const keys = ['first'];
@@ -21,7 +22,7 @@ async function measure(on: Measuring, { cluster, url, running, growTo, command }
       keys.push(`k${keys.length}`);
       const failure = await submit(url, lane, keys.at(-1)!, 'x');
       longestMs = Math.max(longestMs, performance.now() - sentAt);
-      if (failure !== '') failures.push(`${lane}: ${failure}`);
+      if (failure !== '' && ++failures <= MAX_SHOWN_FAILURES) on.say(`${lane}: ${failure}`);
     }
     return { lane, keys };
   });
@@ -52,8 +53,7 @@ async function measure(on: Measuring, { cluster, url, running, growTo, command }
     calls += keys.length - 1;
     if (items.map(({ key }) => key).join() !== keys.join()) wrongLanes += 1;
   }
-  for (const failure of failures.slice(0, 5)) on.note(failure);
-  on.figure({ what: `failed calls of ${calls}`, value: failures.length, unit: '', goal: atMost(0) });
+  on.figure({ what: `failed calls of ${calls}`, value: failures, unit: '', goal: atMost(0) });
   on.figure({ what: 'lanes with missing, repeated or reordered items', value: wrongLanes, unit: '', goal: atMost(0) });
 }
 

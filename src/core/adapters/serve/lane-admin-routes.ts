@@ -66,6 +66,8 @@ function awaitNewLanes(app: FastifyInstance, directory: LaneDirectory): void {
   app.addHook('onRequest', (request, reply, done) => {
     const lane = laneInPath(request);
     if (!lane || !routeOf(request)?.ofLane || directory.isClosed(lane)) return done();
+    // Another group serves a lane while it is being started here.
+    if (directory.groups?.servesLocally(lane) === false) return done();
     const electing = request.method === 'POST' ? directory.awaitFirstLeader?.(lane) : undefined;
     const waiting = electing ?? (directory.get(lane) === undefined ? directory.awaitLane?.(lane) : undefined);
     if (waiting === undefined) return done();

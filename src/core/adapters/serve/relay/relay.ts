@@ -150,7 +150,6 @@ export class Relay {
   async #stream(call: RelayCall): Promise<unknown> {
     const { directory, leaders, bounds, closing } = this.options;
     const { request, reply, route, lane } = call;
-    if (closing.aborted) throw stopping();
     const outgoing = { ...toOutgoing(request, route, lane, this.#clusterId), idleMs: NO_IDLE_TIMEOUT_MS };
     const draining = route.kind === 'feed' ? directory.draining : undefined;
     let attempt = new AbortController();
@@ -191,6 +190,7 @@ export class Relay {
   ): ReturnType<typeof relayRequest> {
     const { bounds, closing } = this.options;
     const { request, route, lane, isRemoved } = call;
+    if (closing.aborted) throw stopping();
     const endAt = performance.now() + bounds.submitMs;
     // A client waits only briefly for a status.
     const holdMs = isRemoved || route.id === 'getStatus' ? 0 : bounds.holdMs;
