@@ -127,8 +127,8 @@ try {
   }
   const range = { address, start, end: Math.floor(Date.now() / 1000) };
   const { panels } = JSON.parse(seq('dashboard print'));
-  // The last row is for processes of many lanes, and this lab has none.
-  const last = panels.findLast(({ type }) => type === 'row');
+  // The last rows are for many lanes and for consumers, and this lab has neither.
+  const last = panels.find(({ title }) => title === 'Processes with many lanes');
   const drawn = await Promise.all(panels.slice(0, panels.indexOf(last)).map((panel) => draw(panel, range)));
   const size = `width="${24 * COLUMN}" height="${last.gridPos.y * ROW}"`;
   const head = `<svg xmlns="http://www.w3.org/2000/svg" ${size} font-family="sans-serif"><rect ${size} fill="#0d1117"/>`;

@@ -273,6 +273,14 @@ describe('alerts in virtual time', () => {
         [`seq_lanes_ready{${OWN}}`, '9', '8'],
       ],
     },
+    {
+      alert: 'SeqSequencerCutOff',
+      series: [
+        [`seq_reading_failed{${OWN}}`, '0', '0'],
+        [`seq_node_admitted{${OWN},node="r1"}`, '1', '0'],
+        ['seq_node_admitted{job="seq",instance="b",cluster="c.1",node="r1"}', '1', '1'],
+      ],
+    },
     { alert: 'SeqSequencerDown', series: [['up{job="seq",instance="a"}', '1', '0']] },
     { alert: 'SeqStreamDamaged', series: [['seq_check_status{cluster="c.1",check="stream"}', '0', '1']] },
     {

@@ -11,6 +11,8 @@ import type { Listen } from '../../core/adapters/serve/listen.js';
 import { startHttpServer, type HttpServer } from '../../core/adapters/serve/server.js';
 import { advertisedUrl } from '../../core/adapters/serve/advertised-url.js';
 import { clusterReader } from '../../core/adapters/serve/metrics/cluster-reading.js';
+import { FleetReader } from '../../core/adapters/serve/metrics/fleet-reading.js';
+import { laneAccess } from '../../core/fleet/lane-access.js';
 import type { Cluster } from './open-cluster.js';
 import type { RunSettings } from '../run/settings.js';
 import { watchLeaders } from '../../core/adapters/serve/watch-leaders.js';
@@ -40,10 +42,11 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   const { timing, files, admin, version } = settings;
   const expected = (): string => lanes.only?.status().cluster ?? '';
   const apis = () => (lanes.only ? [lanes.only] : lanes.list().map(({ api }) => api));
+  const fleet = lanes.only ? undefined : new FleetReader(await laneAccess(cluster), lanes);
   const http = await startHttpServer({
     lanes,
     listen,
-    metrics: { version, certificates, readCluster: clusterReader(cluster, members, facts, expected) },
+    metrics: { version, certificates, readCluster: clusterReader(cluster, members, facts, expected, fleet) },
     bounds: { holdMs: Math.min(timing.ttlMs + HOLD_BEYOND_LEASE_MS, HOLD_LIMIT_MS) },
     ...(files.tokens === undefined ? {} : { tokens: () => files.tokens!.current() }),
     ...(files.certificate ? { tls: files.certificate } : {}),

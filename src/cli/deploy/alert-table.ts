@@ -3,16 +3,39 @@
 import { blank, seq, type SeqStep } from '../../core/base/steps.js';
 import { FINDINGS } from '../../core/inspect/view/findings/registry.js';
 import { isFault } from '../../core/inspect/view/findings/topic.js';
+import { CLUSTER, cutOffSequencers, LANE, unlessCutOff, withOwnCluster } from './promql.js';
 
 export type Severity = 'critical' | 'warning';
+
+/** The label `page`. `later` means if the alert lasts longer than a planned restart. */
+export type Paging = 'now' | 'later' | 'never';
+
+/** The warnings that page even while callers are served. Every other warning pages only while it harms them. */
+export const PAGING: Partial<Record<string, Paging>> = {
+  // An outage follows without any further fault.
+  SeqDiskLow: 'now',
+  SeqOutOfMemory: 'now',
+  SeqCertificateExpired: 'now',
+  SeqCertificateUntrusted: 'now',
+  SeqFlapping: 'now',
+  // One more failure may stop commits.
+  SeqNoStandby: 'later',
+  SeqGroupNoStandby: 'later',
+  SeqHeld: 'later',
+  SeqNodeDown: 'later',
+  SeqNodeRefused: 'later',
+  SeqNodeNotAdmitted: 'later',
+};
 
 interface FindingAlert {
   /** 'either': a finding of this code is CRIT in one situation and WARN in another. */
   severity: Severity | 'either';
   /** Title of the page in docs/RUNBOOKS.md. null: `seq explain` says all there is. */
-  page: string | null;
+  runbook: string | null;
   /** The flags of the cluster are added. */
   next: SeqStep;
+  /** Assumed for a sequencer of a release before 0.6.0, which does not export `seq_finding_harm`. */
+  harmsCallers: boolean;
 }
 
 /** Prometheus fills in the code. */
@@ -24,7 +47,7 @@ export const FINDING_ALERTS: Record<string, FindingAlert> = Object.fromEntries(
     if (!isFault(declared)) return [];
     const { runbook = null, next = seq('status'), perSeverity } = declared.alert ?? {};
     const severity = perSeverity ? 'either' : declared.severity === 'WARN' ? 'warning' : 'critical';
-    return [[code, { severity, page: runbook, next }]];
+    return [[code, { severity, runbook, next, harmsCallers: declared.impact === 'callers' }]];
   }),
 );
 
@@ -35,7 +58,7 @@ export interface OtherAlert {
   /** The code that `seq explain` knows. '': there is none, or the series has it as its label `code`. */
   code: string;
   severity: Severity;
-  page: string | null;
+  runbook: string | null;
   next: SeqStep;
   /** One sentence. Absent: the meaning of the code. */
   summary?: string;
@@ -46,64 +69,86 @@ export interface OtherAlert {
 
 /** It happened within the last five minutes. A counter would not do: its first step comes with the series itself. */
 const happened = (timestamp: string, labels: string) =>
-  `time() - max by (cluster, lane, code) (${timestamp}{JOB${labels}}) < 300`;
+  `time() - max by (${LANE}, code) (${timestamp}{JOB${labels}}) < 300`;
 
 /** A term that ends for one of these reasons ends as it should. */
 const GOOD_ENDS = ['STOPPED', 'SIGTERM', 'SIGINT', 'SIGHUP', 'INTERRUPTED', 'REQUESTED', 'REPAIRED', 'RECONFIGURED'];
 
 const WON = 'increase(seq_elections_total{JOB,result="won"}[10m])';
 const WON_A_LANE = `${WON} / ignoring (result) group_left () clamp_min(seq_lanes_wanted{JOB}, 1)`;
+/** Older releases export no failovers, so every election counts, and in a fleet those of the average lane. */
+const ELECTIONS_BEFORE_0_6 =
+  `sum by (${LANE}) ((${WON_A_LANE} or ${WON}) ` +
+  'unless on (instance) last_over_time(seq_recent_failovers{JOB}[10m]))';
+
+/** A target that is down has no label of its cluster, so that label comes from its earlier samples. */
+const MEMBERS = 'max_over_time(seq_reading_failed{JOB}[1d])';
+const OWN_MEMBERS = withOwnCluster(MEMBERS);
+const REPORTED_MEMBERS = `${OWN_MEMBERS} and on (cluster, lane) (${OWN_MEMBERS} and on (instance) seq_reading_failed{JOB} == 0)`;
+/** Several clusters may share the job, and a healthy one must not hide one whose sequencers are all down. */
+const SILENT_CLUSTERS =
+  `count by (${LANE}) (${MEMBERS} and on (instance) (up{JOB} or seq_reading_failed{JOB}) ` +
+  `unless on (instance) (${REPORTED_MEMBERS}))`;
+
+/** A process also sees no leader in a lane that it is opening or handing over, so the nodes must confirm it. */
+const NO_LANE_IS_CRITICAL = '(seq_verdict{JOB,verdict="CRIT"} == 0 and on (instance) seq_lanes_evaluated{JOB})';
 
 export const OTHER_ALERTS: readonly OtherAlert[] = [
   {
     name: 'Unknown',
     code: 'UNKNOWN',
     severity: 'critical',
-    page: 'No leader',
+    runbook: 'No leader',
     next: seq('status'),
     summary: 'No sequencer reports the state of the nodes, so it is unknown whether the cluster is committing blocks.',
-    // Several clusters may share the job: a sound one does not hide one that cannot be read.
-    expr:
-      'absent(seq_reading_failed{JOB}) or (count by (cluster, lane) (seq_reading_failed{JOB}) ' +
-      'unless count by (cluster, lane) (seq_reading_failed{JOB} == 0))',
+    expr: `${SILENT_CLUSTERS} or on () absent(seq_reading_failed{JOB})`,
     for: '15s',
   },
   {
     name: 'SequencerDown',
     code: '',
     severity: 'warning',
-    page: 'No standby',
+    runbook: 'No standby',
     next: seq('status', { o: 'wide' }),
     summary: 'The sequencer {{ $labels.instance }} is not responding.',
     expr: 'up{JOB} == 0',
     for: '30s',
   },
   {
+    name: 'SequencerCutOff',
+    code: '',
+    severity: 'warning',
+    runbook: 'No standby',
+    next: seq('status', { o: 'wide' }),
+    summary: 'The sequencer {{ $labels.instance }} cannot use nodes that another sequencer can use.',
+    expr: `seq_reading_failed{JOB} and on (instance) ${cutOffSequencers('JOB')}`,
+    for: '30s',
+  },
+  {
     name: 'Flapping',
     code: '',
     severity: 'warning',
-    page: 'Flapping',
+    runbook: 'Flapping',
     next: seq('history', { limit: 10 }),
-    summary: 'Leadership changed three times or more within ten minutes.',
-    // A process of many lanes counts by its average lane.
-    expr: `sum by (cluster, lane) (${WON_A_LANE} or ${WON}) > 2.5`,
+    summary: 'A lane had three or more unplanned failovers within ten minutes.',
+    expr: `max by (${LANE}) (seq_recent_failovers{JOB}) > 2 or ${ELECTIONS_BEFORE_0_6} > 2.5`,
     for: '0s',
   },
   {
     name: 'LanesLeaderless',
     code: 'NO_LEADER',
     severity: 'critical',
-    page: 'No leader',
+    runbook: 'No leader',
     next: seq('status', { lanes: '*' }),
     summary: '{{ $labels.instance }} sees no leader in {{ $value }} of its lanes.',
-    expr: 'seq_lanes_leaderless{JOB} > 0',
+    expr: unlessCutOff(`seq_lanes_leaderless{JOB} > 0 unless on (instance) ${NO_LANE_IS_CRITICAL}`, 'JOB'),
     for: '15s',
   },
   {
     name: 'LanesNotReady',
     code: '',
     severity: 'warning',
-    page: null,
+    runbook: null,
     next: seq('status', { lanes: '*' }),
     summary: '{{ $labels.instance }} is not ready to lead {{ $value }} of its lanes.',
     expr: 'seq_lanes_wanted{JOB} - seq_lanes_ready{JOB} > 0',
@@ -113,7 +158,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'TermEnded',
     code: '',
     severity: 'warning',
-    page: 'Flapping',
+    runbook: 'Flapping',
     next: EXPLAIN,
     summary: "A leader's term ended unexpectedly with {{ $labels.code }}.",
     expr: happened('seq_stepdown_timestamp_seconds', `,code!~"${GOOD_ENDS.join('|')}"`),
@@ -123,7 +168,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'OutOfMemory',
     code: 'OOM',
     severity: 'warning',
-    page: 'A node is out of memory',
+    runbook: 'A node is out of memory',
     next: seq('doctor'),
     expr: happened('seq_alarm_timestamp_seconds', ',code="OOM"'),
     for: '0s',
@@ -132,17 +177,17 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'MemoryFull',
     code: 'OOM',
     severity: 'warning',
-    page: 'A node is out of memory',
+    runbook: 'A node is out of memory',
     next: seq('doctor'),
     summary: '{{ $labels.node }} is using more than 90% of its maxmemory.',
-    expr: 'max by (cluster, lane, node) (seq_node_memory_used_bytes{JOB} / seq_node_memory_limit_bytes{JOB}) > 0.9',
+    expr: `max by (${LANE}, node) (seq_node_memory_used_bytes{JOB} / seq_node_memory_limit_bytes{JOB}) > 0.9`,
     for: '30s',
   },
   {
     name: 'DamagedEntry',
     code: 'DAMAGED_ENTRY',
     severity: 'warning',
-    page: 'A divergent node',
+    runbook: 'A divergent node',
     next: seq('stream verify'),
     expr: happened('seq_alarm_timestamp_seconds', ',code="DAMAGED_ENTRY"'),
     for: '0s',
@@ -151,17 +196,17 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'StreamDamaged',
     code: '',
     severity: 'warning',
-    page: 'A divergent node',
+    runbook: 'A divergent node',
     next: seq('stream verify'),
     summary: 'The stream check found a consistency violation in the blocks on a node.',
-    expr: 'max by (cluster) (seq_check_status{check="stream"}) > 0 < 3',
+    expr: `max by (${CLUSTER}) (seq_check_status{check="stream"}) > 0 < 3`,
     for: '0s',
   },
   {
     name: 'Alarm',
     code: '',
     severity: 'warning',
-    page: null,
+    runbook: null,
     next: EXPLAIN,
     summary: 'A sequencer raised the alarm {{ $labels.code }}.',
     expr: happened('seq_alarm_timestamp_seconds', ',code!~"OOM|DAMAGED_ENTRY"'),
@@ -171,7 +216,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'LanesSlow',
     code: '',
     severity: 'warning',
-    page: 'Submissions are slow',
+    runbook: 'Submissions are slow',
     next: seq('status', { lanes: '*' }),
     summary: 'Lanes of {{ $labels.instance }} have the sustained symptom {{ $labels.symptom }}.',
     expr: 'seq_load_sustained_lanes{JOB} > 0 and on (instance) seq_lanes_wanted{JOB}',
@@ -181,7 +226,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'LanesUnhealthy',
     code: '',
     severity: 'warning',
-    page: null,
+    runbook: null,
     next: seq('status', { lanes: '*' }),
     summary: 'Lanes of {{ $labels.instance }} are unhealthy ({{ $labels.reason }}).',
     expr: 'seq_lanes_unhealthy{JOB,reason!~"no_leader|not_ready"} > 0',
@@ -191,7 +236,7 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'InboxFull',
     code: 'BUSY',
     severity: 'warning',
-    page: null,
+    runbook: null,
     next: seq('status', { o: 'wide' }),
     summary: 'The inbox of pending items on {{ $labels.instance }} is more than 80% full.',
     expr: 'seq_inbox_bytes{JOB} / seq_inbox_limit_bytes{JOB} > 0.8',
@@ -201,17 +246,17 @@ export const OTHER_ALERTS: readonly OtherAlert[] = [
     name: 'CertificateExpiring',
     code: 'CERTIFICATE_EXPIRING',
     severity: 'warning',
-    page: null,
+    runbook: null,
     next: seq('doctor'),
     summary: 'The certificate {{ $labels.subject }} of {{ $labels.source }} is near its expiry, or past it.',
-    expr: 'min by (cluster, use, source, subject) (seq_certificate_warning_timestamp_seconds{JOB}) <= time()',
+    expr: `min by (${CLUSTER}, use, source, subject) (seq_certificate_warning_timestamp_seconds{JOB}) <= time()`,
     for: '30s',
   },
   {
     name: 'StoreDiskFull',
     code: 'STORE_WRITE_FAILED',
     severity: 'warning',
-    page: 'The disk fills up',
+    runbook: 'The disk fills up',
     next: seq('doctor'),
     summary: 'Less than 1 GiB is free for the store of {{ $labels.instance }}.',
     expr: 'seq_store_free_bytes{JOB} < 1073741824',

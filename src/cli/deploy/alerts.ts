@@ -4,7 +4,8 @@
 import { asksCluster, namesLanes, stepLine } from '../../core/base/step-lines.js';
 import type { SeqStep } from '../../core/base/steps.js';
 import type { Explained } from '../codes/codes.js';
-import { FINDING_ALERTS, OTHER_ALERTS, type Severity } from './alert-table.js';
+import { FINDING_ALERTS, OTHER_ALERTS, PAGING, type Paging, type Severity } from './alert-table.js';
+import { LANE, unlessCutOff } from './promql.js';
 
 export interface AlertOptions {
   /** The name of the job that scrapes the sequencers. */
@@ -19,7 +20,7 @@ export interface AlertRule {
   alert: string;
   expr: string;
   for: string;
-  labels: { severity: Severity; code?: string };
+  labels: { severity: Severity; code?: string; page: string };
   annotations: { summary: string; runbook_url: string; next: string };
 }
 
@@ -33,22 +34,26 @@ const EITHER = [
 export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Explained>): AlertRule[] {
   const job = `job="${options.job}"`;
   const meaning = (code: string) => codes.get(code)?.meaning ?? code;
-  const annotations = (summary: string, page: string | null, next: SeqStep) => ({
+  const annotations = (summary: string, runbook: string | null, next: SeqStep) => ({
     summary,
     // The table at the top says what to do where there is no page.
-    runbook_url: `${options.runbooks}#${anchorOf(page ?? 'Runbooks')}`,
+    runbook_url: `${options.runbooks}#${anchorOf(runbook ?? 'Runbooks')}`,
     next: withTarget(next, options.target),
   });
   const findings = Object.entries(FINDING_ALERTS).flatMap(([code, alert]) => {
     const ways = alert.severity === 'either' ? EITHER : ([[alert.severity, '']] as const);
     return ways.map(([severity, verdict]): AlertRule => {
       const labels = [job, `code="${code}"`, ...(verdict === '' ? [] : [verdict])].join(',');
+      const name = `Seq${nameOf(code)}`;
+      const paging = pagingOf(name, severity);
+      const found = `seq_finding{${labels}}`;
+      const harm = `seq_finding_harm{${labels}} or ${Number(alert.harmsCallers)} * ${found}`;
       return {
-        alert: `Seq${nameOf(code)}`,
-        expr: `max by (cluster, lane) (seq_finding{${labels}}) == 1`,
+        alert: name,
+        expr: `max by (${LANE}) (${unlessCutOff(paging === 'now' ? found : harm, job)})`,
         for: WAIT[severity],
-        labels: { severity, code },
-        annotations: annotations(meaning(code), alert.page, alert.next),
+        labels: { severity, code, page: paging === 'now' ? paging : `{{ if $value }}now{{ else }}${paging}{{ end }}` },
+        annotations: annotations(meaning(code), alert.runbook, alert.next),
       };
     });
   });
@@ -56,10 +61,18 @@ export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Exp
     alert: `Seq${alert.name}`,
     expr: alert.expr.replaceAll('JOB', job),
     for: alert.for,
-    labels: { severity: alert.severity, ...(alert.code === '' ? {} : { code: alert.code }) },
-    annotations: annotations(alert.summary ?? meaning(alert.code), alert.page, alert.next),
+    labels: {
+      severity: alert.severity,
+      ...(alert.code === '' ? {} : { code: alert.code }),
+      page: pagingOf(`Seq${alert.name}`, alert.severity),
+    },
+    annotations: annotations(alert.summary ?? meaning(alert.code), alert.runbook, alert.next),
   }));
   return [...findings, ...others];
+}
+
+function pagingOf(alert: string, severity: Severity): Paging {
+  return severity === 'critical' ? 'now' : (PAGING[alert] ?? 'never');
 }
 
 /** NO_LEADER → NoLeader. */

@@ -1,5 +1,6 @@
 // A Grafana dashboard over the metrics of sequencers. From top to bottom it answers: does the cluster write, how fast,
 // how do the nodes stand, what did leaders do, and what does each process need.
+import { CLUSTER, LANE, unlessCutOff, withOwnCluster } from './promql.js';
 
 interface Panel {
   title: string;
@@ -7,7 +8,7 @@ interface Panel {
   unit?: string;
   /** A stat shows the names of its series, unless their value is what matters. */
   showsValue?: true;
-  /** `SEL` stands for the labels that select job, cluster and lane. */
+  /** `SEL` stands for the labels that select job, cluster and lane, and `JOB` for the first alone. */
   queries: [legend: string, expr: string][];
 }
 
@@ -15,19 +16,42 @@ const RATE = '[$__rate_interval]';
 const quantile = (share: number, name: string, by: string) =>
   `histogram_quantile(${share}, sum by (${by}) (rate(${name}_bucket{SEL}${RATE})))`;
 
+/** The worst verdict of the selected clusters and lanes. */
+const VERDICT = [
+  ...['CRIT', 'UNKNOWN', 'WARN', 'OK'].map(
+    (verdict) => `max by (verdict) (${unlessCutOff(`seq_verdict{SEL,verdict="${verdict}"} == 1`, 'JOB')})`,
+  ),
+  'absent(seq_verdict{SEL,verdict="UNKNOWN"})',
+].join(' or on () ');
+
+/** Every replica counts each item. With groups, no process counts all lanes, so the leaders' counts are added up. */
+const COMMITTED_ITEMS =
+  `sum(max by (cluster, lane) (${withOwnCluster(`rate(seq_committed_items_total{SEL}${RATE})`)} or ` +
+  `sum by (cluster) (${withOwnCluster(`rate(seq_lanes_led_items_total{SEL}${RATE})`)})))`;
+
+const ofNodes = (metric: string): string => `max by (${CLUSTER}, node) (${metric}{SEL})`;
+
 const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
   [
     'Is the cluster committing?',
     [
-      { title: 'Verdict', kind: 'stat', queries: [['{{verdict}}', 'max by (verdict) (seq_verdict{SEL}) == 1']] },
-      { title: 'Findings', kind: 'stat', queries: [['{{code}}', 'max by (code) (seq_finding{SEL})']] },
+      { title: 'Verdict', kind: 'stat', queries: [['{{verdict}}', VERDICT]] },
+      {
+        title: 'Findings',
+        kind: 'stat',
+        queries: [['{{code}}', `max by (code) (${unlessCutOff('seq_finding{SEL} or seq_notice{SEL}', 'JOB')})`]],
+      },
       {
         title: 'Node failures tolerated',
         kind: 'stat',
         showsValue: true,
-        queries: [['margin', 'min(seq_margin{SEL})']],
+        queries: [['margin', `min(${unlessCutOff('seq_margin{SEL}', 'JOB')})`]],
       },
-      { title: 'Who leads', kind: 'state-timeline', queries: [['{{instance}}', 'seq_role{SEL,role="leader"}']] },
+      {
+        title: 'Who leads',
+        kind: 'state-timeline',
+        queries: [['{{instance}}', 'seq_role{SEL,role="leader"} or seq_lanes{SEL,role="leader"} > bool 0']],
+      },
     ],
   ],
   [
@@ -37,7 +61,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         title: 'Committed items',
         kind: 'timeseries',
         unit: 'ops',
-        queries: [['items', `max(rate(seq_committed_items_total{SEL}${RATE}))`]],
+        queries: [['items', COMMITTED_ITEMS]],
       },
       {
         title: 'Commit latency',
@@ -64,14 +88,14 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
   [
     'Nodes',
     [
-      { title: 'Answers', kind: 'state-timeline', queries: [['{{node}}', 'max by (node) (seq_node_up{SEL})']] },
+      { title: 'Answers', kind: 'state-timeline', queries: [['{{node}}', ofNodes('seq_node_up')]] },
       {
         title: 'Latency',
         kind: 'timeseries',
         unit: 's',
         queries: [['{{node}} from {{instance}}', 'seq_node_latency_seconds{SEL}']],
       },
-      { title: 'Lag', kind: 'timeseries', queries: [['{{node}}', 'max by (node) (seq_node_lag_blocks{SEL})']] },
+      { title: 'Lag', kind: 'timeseries', queries: [['{{node}}', ofNodes('seq_node_lag_blocks')]] },
       {
         title: 'Connections lost',
         kind: 'timeseries',
@@ -82,8 +106,8 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         kind: 'timeseries',
         unit: 'bytes',
         queries: [
-          ['{{node}}', 'max by (node) (seq_node_memory_used_bytes{SEL})'],
-          ['{{node}} limit', 'max by (node) (seq_node_memory_limit_bytes{SEL})'],
+          ['{{node}}', ofNodes('seq_node_memory_used_bytes')],
+          ['{{node}} limit', ofNodes('seq_node_memory_limit_bytes')],
         ],
       },
       {
@@ -91,7 +115,7 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         kind: 'timeseries',
         unit: 's',
         queries: [
-          ['{{node}}', 'max by (node) (seq_node_clock_difference_seconds{SEL})'],
+          ['{{node}}', ofNodes('seq_node_clock_difference_seconds')],
           ['{{instance}}', 'seq_clock_difference_seconds{SEL}'],
         ],
       },
@@ -116,7 +140,12 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
           ],
         ],
       },
-      { title: 'Lease left', kind: 'timeseries', unit: 's', queries: [['{{instance}}', 'seq_lease_seconds{SEL}']] },
+      {
+        title: 'Lease left',
+        kind: 'timeseries',
+        unit: 's',
+        queries: [['{{instance}}', 'seq_lease_seconds{SEL} or seq_lanes_lease_seconds{SEL}']],
+      },
       {
         // Not an increase: the series of a code begins with its first end, so that one would not show.
         title: 'Terms ended since process start',
@@ -156,8 +185,8 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         title: 'Height',
         kind: 'timeseries',
         queries: [
-          ['committed', 'max(seq_committed_height{SEL})'],
-          ['store of {{instance}}', 'seq_store_height{SEL}'],
+          ['committed', `max by (${LANE}) (seq_committed_height{SEL} or seq_lanes_committed_height{SEL})`],
+          ['store of {{instance}}', 'seq_store_height{SEL} or seq_lanes_store_height{SEL}'],
         ],
       },
       {
@@ -177,6 +206,29 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         kind: 'timeseries',
         unit: 'ops',
         queries: [['{{lane}}', 'max by (lane) (seq_lane_items_per_second{SEL})']],
+      },
+    ],
+  ],
+  [
+    'Callers and consumers',
+    [
+      {
+        title: 'Submitted items',
+        kind: 'timeseries',
+        unit: 'ops',
+        queries: [['{{caller}}', 'sum by (caller) (seq_caller_items_per_second{SEL})']],
+      },
+      {
+        title: 'Rejected requests',
+        kind: 'timeseries',
+        unit: 'reqps',
+        queries: [['{{caller}}', 'sum by (caller) (seq_caller_errors_per_second{SEL})']],
+      },
+      {
+        title: 'Consumer lag',
+        kind: 'timeseries',
+        unit: 's',
+        queries: [['{{caller}}', 'max by (caller) (seq_consumer_lag_seconds{SEL})']],
       },
     ],
   ],
@@ -218,7 +270,7 @@ export function dashboard(job: string): object {
         : {}),
       targets: panel.queries.map(([legend, expr], index) => ({
         refId: String.fromCharCode(65 + index),
-        expr: expr.replaceAll('SEL', selected),
+        expr: expr.replace(/SEL|JOB/g, (word) => (word === 'SEL' ? selected : `job="${job}"`)),
         legendFormat: legend,
         // Over a range, a stat would still show a verdict that has ended.
         instant: panel.kind === 'stat',
@@ -240,6 +292,8 @@ export function dashboard(job: string): object {
         variable('cluster', `label_values(seq_info{job="${job}"}, cluster)`, '.+'),
         // A cluster without lanes has no such label.
         variable('lane', `label_values(seq_info{job="${job}"}, lane)`, '.*'),
+        // For `exported_cluster`, where the scrape gives several clusters the same label `cluster`.
+        { name: 'filters', type: 'adhoc', datasource: { type: 'prometheus', uid: '${datasource}' } },
       ],
     },
     panels,

@@ -2,6 +2,7 @@
 // node. The sequencer's own events cannot tell this, because a follower asks nodes rarely and a leader asks only what
 // it needs. Several scrapes at a time share one reading.
 import { Counter, Gauge, type Registry } from 'prom-client';
+import type { ExportedFinding } from './lane-sample.js';
 
 /** What is known of one node. null: it did not answer, or did not say. */
 export interface NodeReading {
@@ -24,7 +25,11 @@ export interface NodeReading {
 export interface ClusterReading {
   verdict: string;
   /** All of them, not only the worst one. */
-  findings: readonly { code: string; verdict: string }[];
+  findings: readonly ExportedFinding[];
+  /** How many named lanes of a fleet `findings` covers. */
+  evaluatedLanes?: number | undefined;
+  /** The unplanned failovers of the last ten minutes, in the lane that had most. */
+  failovers?: number;
   nodes: readonly NodeReading[];
   quorum: number;
   /** How many more nodes may fail. */
@@ -42,6 +47,7 @@ export interface ClusterReading {
 }
 
 const VERDICTS = ['OK', 'WARN', 'CRIT', 'UNKNOWN'];
+const FINDING_LABELS = ['code', 'verdict', 'lane'];
 /** However many scrapers there are, the nodes are asked no more often. */
 const EVERY_MS = 1000;
 
@@ -66,7 +72,15 @@ export class ClusterMetrics {
     });
     this.#gauges = {
       verdict: gauge('verdict', '1 for the current verdict of the cluster, as in seq status', ['verdict']),
-      finding: gauge('finding', '1 for each finding code that seq status currently reports', ['code', 'verdict']),
+      finding: gauge('finding', '1 for each finding code that seq status currently reports', FINDING_LABELS),
+      harm: gauge(
+        'finding_harm',
+        'For each finding, 1 if it harms callers now, or 0 if it only costs margin',
+        FINDING_LABELS,
+      ),
+      notice: gauge('notice', '1 for each notice that seq status currently shows', ['code', 'lane']),
+      evaluated: gauge('lanes_evaluated', 'Named lanes of the fleet that were evaluated for this scrape'),
+      failovers: gauge('recent_failovers', 'Unplanned failovers of the last ten minutes, once they repeat'),
       quorum: gauge('quorum', 'Number of nodes required for a quorum'),
       margin: gauge('margin', 'Further node failures tolerated; negative when the cluster is short of a quorum'),
       configuration: gauge(
@@ -123,6 +137,8 @@ export class ClusterMetrics {
       else gauge.set(value);
     };
     setOwn(show.failed, reading === null ? 1 : 0);
+    setOwn(show.evaluated, reading?.evaluatedLanes);
+    setOwn(show.failovers, reading?.failovers);
     setOwn(show.quorum, reading?.quorum);
     setOwn(show.margin, reading?.margin);
     setOwn(show.ownClock, seconds(reading?.clockAheadMs ?? null));
@@ -132,7 +148,10 @@ export class ClusterMetrics {
     setOwn(show.free, reading?.storeFreeBytes);
     if (reading === null) return;
     for (const verdict of VERDICTS) show.verdict.set({ verdict }, verdict === reading.verdict ? 1 : 0);
-    for (const { code, verdict } of reading.findings) show.finding.set({ code, verdict }, 1);
+    for (const { harmsCallers = false, ...labels } of reading.findings) {
+      (labels.verdict ? show.finding : show.notice).set(labels, 1);
+      if (labels.verdict) show.harm.set(labels, Number(harmsCallers));
+    }
     if (reading.configuration !== null)
       for (const [part, value] of Object.entries(reading.configuration)) show.configuration.set({ part }, value);
     for (const node of reading.nodes) {

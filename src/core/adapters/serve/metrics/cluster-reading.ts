@@ -9,7 +9,11 @@ import type { NodeRow } from '../../../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../../nodes/node-probe.js';
 import { inspectWithProbes } from '../../../inspect/view/inspect.js';
 import type { ClusterReading, NodeReading } from './cluster-metrics.js';
-import { withServiceFindings } from '../../../inspect/view/service.js';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { VERDICT_RANK } from '../../../base/verdicts.js';
+import { laneFindings } from '../../../inspect/view/cluster-report.js';
+import { countRecentFailovers, type FleetReader } from './fleet-reading.js';
+import { exportFindings, onePerCode } from './lane-sample.js';
 
 /**
  * `members`: the nodes that count now. `facts`: this sequencer's presence record, for the space on its disk. A process
@@ -19,7 +23,8 @@ export function clusterReader(
   cluster: { clock: Clock; nodeTimeoutMs: number },
   members: () => readonly NodePort[],
   facts: HostFacts,
-  expectedCluster = (): string => '',
+  expectedCluster: () => string,
+  fleet: FleetReader | undefined,
 ): () => Promise<ClusterReading> {
   const { clock } = cluster;
   return async () => {
@@ -29,6 +34,7 @@ export function clusterReader(
       limitMs: cluster.nodeTimeoutMs,
       clock,
       expectedCluster: expectedCluster(),
+      settle: true,
     });
     const clocks = clockReadings(probes);
     const median = medianClock(clocks.values(), view.quorum);
@@ -38,10 +44,15 @@ export function clusterReader(
         .map(({ reply }) => (reply.outcome === 'accepted' ? reply.value.config : ''))
         .filter((one) => one !== ''),
     );
-    const reported = withServiceFindings(view);
+    // Without a quorum, every lane would only repeat the finding of the default lane.
+    const lanes = view.answered >= view.quorum ? await fleet?.read(nodes, view) : undefined;
+    const findings = onePerCode([...exportFindings(laneFindings(DEFAULT_LANE, view)), ...(lanes?.findings ?? [])]);
+    const verdicts = findings.flatMap(({ verdict }) => verdict ?? []);
     return {
-      verdict: reported.verdict,
-      findings: reported.findings.map(({ code, verdict }) => ({ code, verdict })),
+      verdict: verdicts.sort((a, b) => VERDICT_RANK[b] - VERDICT_RANK[a])[0] ?? (fleet && !lanes ? 'UNKNOWN' : 'OK'),
+      findings,
+      evaluatedLanes: lanes?.evaluated,
+      failovers: Math.max(countRecentFailovers(view), lanes?.failovers ?? 0),
       nodes: view.nodes.map((row) => ({
         ...nodeReading(row),
         lostConnections: nodes.find(({ id }) => id === row.id)?.connectionGeneration ?? 0,

@@ -23,6 +23,10 @@ export class FleetMetrics extends ProcessMetrics {
   readonly #wanted = this.gauge('lanes_wanted', 'Lanes that should run in this process');
   readonly #ready = this.gauge('lanes_ready', 'Lanes that this sequencer leads or could lead');
   readonly #leaderless = this.gauge('lanes_leaderless', 'Lanes in which this process sees no leader');
+  readonly #height = this.gauge('lanes_committed_height', 'Sum of the committed heights of the lanes');
+  readonly #stored = this.gauge('lanes_store_height', 'Sum of the heights of the lanes in the local store');
+  readonly #lease = this.gauge('lanes_lease_seconds', 'Shortest remaining lease of the lanes that this process leads');
+  readonly #ledItems = this.counter('lanes_led_items_total', 'Items that this process committed as the leader');
   readonly #rates = this.gauge(
     'lane_items_per_second',
     'Recent commit rate in items per second, for the busiest lanes',
@@ -52,8 +56,9 @@ export class FleetMetrics extends ProcessMetrics {
     if (lane === DEFAULT_LANE && event.type !== 'alarm') return;
     super.observe(event, lane);
     if (event.type === 'fatal-error') this.#failures.inc();
-    if (event.type === 'committed' && event.items > 0)
-      this.#items.set(lane, (this.#items.get(lane) ?? 0) + event.items);
+    if (event.type !== 'committed' || event.items === 0) return;
+    if (event.by === 'leader') this.#ledItems.inc(event.items);
+    this.#items.set(lane, (this.#items.get(lane) ?? 0) + event.items);
   }
 
   /** One child serves all lanes. */
@@ -66,11 +71,20 @@ export class FleetMetrics extends ProcessMetrics {
     for (const role of ['leader', 'follower', 'promoting'] as const) this.#roles.set({ role }, counts[role]);
     this.#wanted.set(counts.wanted);
     this.#ready.set(counts.ready);
-    this.#leaderless.set(this.directory.list().filter(({ api }) => api.status().leader === null).length);
+    this.#showChains();
     this.#showUnhealthy();
     this.#showLoads();
     this.#showBusiest(performance.now());
     return { items: counts.inboxItems, bytes: counts.inboxBytes };
+  }
+
+  #showChains(): void {
+    const lanes = this.directory.list().map(({ api }) => api.status());
+    const leasesMs = lanes.flatMap(({ role, leaseMs }) => (role === 'leader' ? Math.max(0, leaseMs) : []));
+    this.#leaderless.set(lanes.filter(({ leader }) => leader === null).length);
+    this.#height.set(lanes.reduce((sum, { height, seenHeight }) => sum + Math.max(height, seenHeight), 0));
+    this.#stored.set(lanes.reduce((sum, { height }) => sum + height, 0));
+    this.#lease.set(leasesMs.length === 0 ? 0 : Math.min(...leasesMs) / 1000);
   }
 
   #showLoads(): void {
@@ -88,7 +102,7 @@ export class FleetMetrics extends ProcessMetrics {
     const { directory } = this;
     const lanes = [
       ...(directory.failedLanes?.() ?? []).map((lane) => ({ lane, reason: 'lane_failed' })),
-      ...directory.list().map(({ name, api }) => ({ lane: name, reason: reasonOf(api) })),
+      ...directory.list().map(({ name, api }) => ({ lane: name, reason: unhealthyReason(api) })),
     ];
     let room = MAX_UNHEALTHY_NAMED;
     this.#named.reset();
@@ -112,7 +126,7 @@ export class FleetMetrics extends ProcessMetrics {
   }
 }
 
-function reasonOf(api: SequencerApi): Reason | undefined {
+export function unhealthyReason(api: SequencerApi): Reason | undefined {
   const report = api.machine?.replica?.report();
   const failure = lastingFailure(report);
   if (failure !== undefined && failure.otherLane === undefined) return 'child_failed';
