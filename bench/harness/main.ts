@@ -20,6 +20,7 @@ const ORDER = [
   'applications',
   'overload',
   'forwarding',
+  'monitoring',
   'scale-out',
   'replicas',
   'replay',

@@ -7,11 +7,15 @@ export function callerFacts({ callers, consumers }: CallerSummary): [name: strin
   return [
     ...(callers ?? []).map((one): [string, string] => {
       const errors = one.errorCode && `, ${one.errorsPerSecond} errors/s (${one.errorCode})`;
-      return ['caller', `${nameText(one)}: ${one.requestsPerSecond} requests/s, ${rateText(one.itemsPerSecond)}${errors}`];
+      return [
+        'caller',
+        `${nameText(one)}: ${one.requestsPerSecond} requests/s, ${rateText(one.itemsPerSecond)}${errors}`,
+      ];
     }),
     ...(consumers ?? []).map((one): [string, string] => {
       const feeds = `${count(one.feeds, 'feed')}${one.lane && ` of ${one.lane}`} at ${one.sequencer}`;
-      const lag = one.lagBlocks === 0 ? 'no lag' : `${count(one.lagBlocks, 'block')} behind (${latencyText(one.lagMs)})`;
+      const lag =
+        one.lagBlocks === 0 ? 'no lag' : `${count(one.lagBlocks, 'block')} behind (${latencyText(one.lagMs)})`;
       return ['consumer', `${nameText(one)}: ${feeds}, ${one.blocksPerSecond} blocks/s, ${lag}`];
     }),
   ];

@@ -401,10 +401,14 @@ export function pathsOf({ path, ofLane }: Route): string[] {
   return ofLane ? [`/v1${path}`, `${LANE_PREFIX}${path}`] : [path];
 }
 
-const BY_PATH = new Map(ROUTES.flatMap((route) => pathsOf(route).map((path) => [`${route.method} ${path}`, route])));
+const BY_PATH = new Map(
+  ROUTES.flatMap(pathsOf).map((path) => [path, ROUTES.filter((route) => pathsOf(route).includes(path))]),
+);
 
+/** Runs several times for each request, so it builds no key. */
 export function routeAt(method: string, path: string | undefined): Route | undefined {
-  return BY_PATH.get(`${method === 'HEAD' || method === 'OPTIONS' ? 'GET' : method} ${path}`);
+  const declared = method === 'HEAD' || method === 'OPTIONS' ? 'GET' : method;
+  return BY_PATH.get(path ?? '')?.find((route) => route.method === declared);
 }
 
 /** The route that the router chose. The text of the URL decides nothing, because one path has many spellings. */

@@ -424,6 +424,7 @@ export function createApp(
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
   app.decorateRequest('bearer', null);
+  app.decorateRequest('caller', null);
   const guards = guardsOf(options, access, asksClients);
   app.addHook('onRequest', (request, reply, done) => {
     reply.header(ID_HEADER, id);

@@ -7,6 +7,8 @@ const BUCKETS_PER_E = 20;
 const MIN_LATENCY_MS = 0.05;
 /** Bounds the number of buckets. */
 const MAX_LATENCY_MS = 86_400_000;
+/** Filled on demand, because rounding through a string is slow. */
+const BUCKET_VALUES_MS: number[] = [0];
 
 /**
  * `child`, `nodes` and `disk` are the milliseconds for which that stage was working. `childWork` leaves out the wait
@@ -79,8 +81,9 @@ export class LoadWindow {
   observe(name: LatencyName, ms: number, weight = 1): void {
     const { histograms } = this.current;
     const bucket = Math.round(BUCKETS_PER_E * Math.log(Math.max(1, Math.min(ms, MAX_LATENCY_MS) / MIN_LATENCY_MS)));
-    if (!histograms.has(name)) histograms.set(name, new Histogram(bucket));
-    histograms.get(name)!.add(bucket, weight);
+    let histogram = histograms.get(name);
+    if (histogram === undefined) histograms.set(name, (histogram = new Histogram(bucket)));
+    histogram.add(bucket, weight);
   }
 
   latencies(): LoadSummary['latency'] {
@@ -103,5 +106,5 @@ function quantileMs(parts: readonly Histogram[], quantile: number): number {
     for (const part of parts) remaining -= part.weightOf(bucket);
     if (remaining <= 0) break;
   }
-  return bucket === 0 ? 0 : Number((MIN_LATENCY_MS * Math.exp(bucket / BUCKETS_PER_E)).toPrecision(2));
+  return (BUCKET_VALUES_MS[bucket] ??= Number((MIN_LATENCY_MS * Math.exp(bucket / BUCKETS_PER_E)).toPrecision(2)));
 }

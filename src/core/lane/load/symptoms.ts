@@ -60,6 +60,7 @@ export class Symptoms<Name extends string = Symptom> {
   }
 
   sustained(now: number): Partial<Record<Name, SustainedSymptom>> {
+    if (this.episodes.size === 0) return {};
     this.expire(now);
     const sustained: Partial<Record<Name, SustainedSymptom>> = {};
     for (const [symptom, { isSustained, startedAt, seconds }] of this.episodes) {

@@ -7,7 +7,7 @@ import type { HostFacts } from '../../../format/presence.js';
 import { routeOf, type Route } from '../routes.js';
 import { CallerRates } from './caller-rates.js';
 import { ConsumerLags, type Consumer } from './consumer-lags.js';
-import { callerAddress, callerName, isFromSequencer, UNKNOWN_CALLER } from './identity.js';
+import { callerOf } from './identity.js';
 import { PERIOD_MS, Rejections } from './rejections.js';
 
 export type CallerFacts = Pick<HostFacts, 'callers' | 'consumers' | 'httpErrors'>;
@@ -49,10 +49,10 @@ export class CallerMeter {
 
   countError(request: FastifyRequest, code: string): void {
     const route = routeOf(request);
+    const { name, address, isCounted } = callerOf(request);
     // An operator has asked for a freeze, and its callers only wait.
-    if (route === undefined || code === 'LANE_FROZEN' || !isCountedHere(request)) return;
-    const name = callerName(request);
-    const counters = this.#rates.countersFor(name, callerAddress(request));
+    if (route === undefined || code === 'LANE_FROZEN' || !isCounted) return;
+    const counters = this.#rates.countersFor(name, address);
     if (isProbe(route)) counters.requests += 1;
     counters.errors += 1;
     counters.errorCode = code;
@@ -60,21 +60,23 @@ export class CallerMeter {
   }
 
   countItems(request: FastifyRequest, lane: string, items: number): void {
-    if (!isCountedHere(request)) return;
-    const counters = this.#rates.countersFor(callerName(request), callerAddress(request));
+    const { name, address, isCounted } = callerOf(request);
+    if (!isCounted) return;
+    const counters = this.#rates.countersFor(name, address);
     counters.items += items;
     counters.lane = lane;
   }
 
   /** Returns the function to call when the feed has ended. */
   addConsumer(request: FastifyRequest, lane: string, progress: Consumer['progress']): () => void {
-    return this.#consumers.add({ name: callerName(request), address: callerAddress(request), lane, progress });
+    const { name, address } = callerOf(request);
+    return this.#consumers.add({ name, address, lane, progress });
   }
 
   #countRequest(request: FastifyRequest): void {
-    const route = routeOf(request);
-    if (route === undefined || isProbe(route) || !isCountedHere(request)) return;
-    this.#rates.countersFor(callerName(request), callerAddress(request)).requests += 1;
+    const { name, address, isCounted } = callerOf(request);
+    const route = isCounted ? routeOf(request) : undefined;
+    if (route !== undefined && !isProbe(route)) this.#rates.countersFor(name, address).requests += 1;
   }
 
   #publish(): void {
@@ -90,11 +92,6 @@ export class CallerMeter {
   #update<Name extends keyof CallerFacts>(name: Name, value: CallerFacts[Name]): void {
     if (!isDeepStrictEqual(this.facts[name], value)) this.facts[name] = value;
   }
-}
-
-/** A follower of a release before 0.6.0 does not count the submissions that it forwards. */
-function isCountedHere(request: FastifyRequest): boolean {
-  return !isFromSequencer(request) || (request.method === 'POST' && callerName(request) === UNKNOWN_CALLER);
 }
 
 /** Balancers, scrapers and sequencers send these all the time, so they count only when they are rejected. */

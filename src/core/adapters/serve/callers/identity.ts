@@ -6,10 +6,20 @@ import { REPLICATION_HEADER } from '../../../nodes/peer-feed.js';
 import { HOP_HEADER } from '../../../routing/leader-port.js';
 import { limitName } from '../token-names.js';
 
+interface Caller {
+  name: string;
+  /** The other end of the connection. */
+  address: string;
+  /** False for a sequencer's own request, and for one that another sequencer has already counted. */
+  isCounted: boolean;
+}
+
 declare module 'fastify' {
   interface FastifyRequest {
     /** Set by the token check. Null on a server without tokens, and on a route that needs none. */
     bearer: { name: string | undefined; hasFullAccess: boolean } | null;
+    /** The cache of `callerOf`. */
+    caller: Caller | null;
   }
 }
 
@@ -21,22 +31,25 @@ export const UNKNOWN_CALLER = '(forwarded)';
 /** Stands for the addresses beyond a limit on their number. */
 export const OTHER_CALLERS = '(others)';
 
-/** Only a token with full access can be a sequencer's, so a tenant can neither hide nor blame another tenant. */
-export function isFromSequencer({ headers, bearer }: FastifyRequest): boolean {
-  const mark = headers[CALLER_HEADER] ?? headers[HOP_HEADER] ?? headers[REPLICATION_HEADER];
-  return mark !== undefined && bearer?.hasFullAccess !== false;
+/** Call it only after the token check. */
+export function callerOf(request: FastifyRequest): Caller {
+  return (request.caller ??= identifyCaller(request));
 }
 
 export function callerName(request: FastifyRequest): string {
-  if (!isFromSequencer(request)) return request.bearer?.name ?? callerAddress(request);
-  const encoded = request.headers[CALLER_HEADER];
-  if (typeof encoded !== 'string') return UNKNOWN_CALLER;
-  return limitName(unescape(encoded));
+  return callerOf(request).name;
 }
 
-export function callerAddress({ socket }: FastifyRequest): string {
-  const address = socket.remoteAddress ?? OTHER_CALLERS;
-  return address.startsWith('::ffff:') ? address.slice('::ffff:'.length) : address;
+function identifyCaller({ headers, bearer, socket, method }: FastifyRequest): Caller {
+  const remote = socket.remoteAddress ?? OTHER_CALLERS;
+  const address = remote.startsWith('::ffff:') ? remote.slice('::ffff:'.length) : remote;
+  const passedName = headers[CALLER_HEADER];
+  const isMarked = (passedName ?? headers[HOP_HEADER] ?? headers[REPLICATION_HEADER]) !== undefined;
+  // Only a token with full access can be a sequencer's, so a tenant can neither hide nor blame another tenant.
+  if (!isMarked || bearer?.hasFullAccess === false) return { name: bearer?.name ?? address, address, isCounted: true };
+  if (typeof passedName === 'string') return { name: limitName(unescape(passedName)), address, isCounted: false };
+  // A follower of a release before 0.6.0 does not count the submissions that it forwards.
+  return { name: UNKNOWN_CALLER, address, isCounted: method === 'POST' };
 }
 
 /** The headers for forwarding this request to another sequencer. A name may have characters that a header may not. */

@@ -34,6 +34,8 @@ export interface MetricsOptions {
 
 const CERTIFICATE_LABELS = ['use', 'source', 'subject'];
 
+const NO_COUNTS = { leader: 0, follower: 0, items: 0, bytes: 0, submitted: 0 };
+
 type Phase = 'claim' | 'first_block';
 
 export abstract class ProcessMetrics {
@@ -99,6 +101,8 @@ export abstract class ProcessMetrics {
   };
   protected readonly showLoad = loadMetrics((...args) => this.gauge(...args));
   readonly #showCallers = callerMetrics((...args) => this.gauge(...args));
+  /** Added to the counters at the next scrape, because prom-client validates and hashes labels at every increment. */
+  #uncounted = { ...NO_COUNTS };
   readonly #cluster: ClusterMetrics | undefined;
   /** When each block that is not synced yet was committed, by lane and height. */
   readonly #unsynced = new Map<string, number>();
@@ -136,9 +140,9 @@ export abstract class ProcessMetrics {
     const count = this.#counters;
     switch (event.type) {
       case 'committed':
-        count.blocks.inc({ by: event.by });
-        count.items.inc(event.items);
-        count.bytes.inc(event.bytes);
+        this.#uncounted[event.by] += 1;
+        this.#uncounted.items += event.items;
+        this.#uncounted.bytes += event.bytes;
         if (event.by === 'leader') this.#times.commit.observe(event.commitMs / 1000);
         if (this.#unsynced.size >= MOST_NOTED) this.#unsynced.clear();
         this.#unsynced.set(`${lane} ${event.height}`, performance.now());
@@ -174,6 +178,16 @@ export abstract class ProcessMetrics {
       default:
         break;
     }
+  }
+
+  #flushCounts(): void {
+    const { blocks, items, bytes, submissions } = this.#counters;
+    const counts = this.#uncounted;
+    this.#uncounted = { ...NO_COUNTS };
+    for (const by of ['leader', 'follower'] as const) if (counts[by] > 0) blocks.inc({ by }, counts[by]);
+    if (counts.submitted > 0) submissions.inc({ outcome: 'committed' }, counts.submitted);
+    items.inc(counts.items);
+    bytes.inc(counts.bytes);
   }
 
   #showCertificates(): void {
@@ -219,7 +233,8 @@ export abstract class ProcessMetrics {
   }
 
   submitted(outcome: string, items: number): void {
-    this.#counters.submissions.inc({ outcome }, items);
+    if (outcome === 'committed') this.#uncounted.submitted += items;
+    else this.#counters.submissions.inc({ outcome }, items);
   }
 
   /**
@@ -237,6 +252,7 @@ export abstract class ProcessMetrics {
     for (const { phase, seconds } of this.#phases.splice(0)) this.#times.takeover.observe({ phase }, seconds);
     const lane = status.lane === DEFAULT_LANE ? {} : { lane: status.lane };
     this.#registry.setDefaultLabels({ cluster: status.cluster, ...lane });
+    this.#flushCounts();
     const waiting = this.show();
     const show = this.#gauges;
     show.info.set({ id: status.id }, 1);
