@@ -47,7 +47,7 @@ export const DEPENDENCIES = {
   'core/adapters/store': '',
   'core/adapters/produce': '',
   'core/adapters/snapshot': 'core/nodes',
-  'core/adapters/serve': 'core/fleet core/host core/inspect/view core/nodes core/routing',
+  'core/adapters/serve': 'core/fleet core/host core/inspect core/inspect/view core/nodes core/routing',
   'core/adapters/service': '',
   'core/adapters/log': '',
   'core/adapters/lock': '',
@@ -153,7 +153,7 @@ export const PUBLIC_FILES = {
   'core/adapters/produce': 'child-process shown-command',
   'core/adapters/snapshot': 'folder peer scratch',
   'core/adapters/serve': `
-    advertised-url http-files http-peers listen metrics/cluster-reading server tokens waiting-server
+    advertised-url http-files http-peers listen metrics/cluster-reading metrics/fleet-reading server tokens waiting-server
     watch-leaders watch-tokens`,
   'core/adapters/service': 'service-manager',
   'core/adapters/log': 'log',

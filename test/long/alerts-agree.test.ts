@@ -43,7 +43,7 @@ async function expectAgreement(lab: Lab, prometheus: Prometheus, scope: string, 
     expect(await prometheus.firing()).toEqual(expect.arrayContaining(alerts));
     expect(await prometheus.query(panelQueries().get('Verdict')![0]!)).toMatchObject([{ metric: { verdict } }]);
     expect((await prometheus.firing('page="now"')).length > 0).toBe(verdict === 'CRIT');
-    expect(JSON.parse(await seq(lab, `status -o json${scope}`, [0, 1, 2, 3]))).toMatchObject({ verdict });
+    expect(JSON.parse(await seq(lab, `status -o json${scope}`, [0, 1, 2, 3]))).toMatchObject({ data: { verdict } });
   });
 }
 

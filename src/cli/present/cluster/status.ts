@@ -10,6 +10,7 @@ import { powerCutOfAll } from '../../../core/inspect/view/power-cut.js';
 import { restartSafety, unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
 import { asSummary } from '../best-step.js';
 import type { Result } from '../result.js';
+import { callerFacts } from './callers.js';
 import { briefDetails, isShownInDetails, laneDetails, type ClusterFacts } from './cluster-view.js';
 import { withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
@@ -30,13 +31,14 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
     : ownLaneDetails(status, facts, { isBrief, on });
   const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
   const listed = listFindings({ ...report, findings }, own.name);
+  const callers = summarizeCallers(own.view.sequencers);
   const groups = others?.survey?.groups ?? [];
   const { next, ...headline } = report.headline;
   const result: Result = {
     ...details,
     data: {
       ...(details.data as object),
-      ...summarizeCallers(own.view.sequencers),
+      ...callers,
       ...(groups.length > 0 && { groups }),
       report: reportData(report),
     },
@@ -53,7 +55,7 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
       ...listed.filter(({ verdict }) => verdict === 'NOTICE').map(({ text }): [string, string] => ['notice', text]),
     ],
     terminalFacts: { ...details.terminalFacts, notice: null },
-    wideFacts: [...(details.wideFacts ?? []), ...findingFacts(report)],
+    wideFacts: [...(details.wideFacts ?? []), ...findingFacts(report), ...callerFacts(callers)],
     tables: [...(details.tables ?? []), ...(groups.length > 0 ? [groupTable(groups)] : [])],
   };
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
