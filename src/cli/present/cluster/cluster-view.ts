@@ -42,6 +42,7 @@ export function laneDetails(view: ClusterView, cluster: ClusterFacts, only: read
       pending,
       conflicts: view.conflicts,
       hold,
+      ...(view.freeze && { freeze: view.freeze }),
       handover: view.handover,
       notices: view.notices,
       nodes: nodes.map(nodeData),
