@@ -191,6 +191,18 @@ test('relay: it drains → feeds and new requests get the address of the lane', 
   expect(await call(`${relay.lane}/submit`, 'x')).toMatchObject({ status: 307, lines });
 });
 
+test('metrics: every group is shown, also one without a process', async () => {
+  const { relay } = await startPair();
+  const text = await (await fetch(`${relay.url}/metrics`)).text();
+  expect(text.match(/^seq_group_(info|processes|lanes).*/gm)).toEqual([
+    'seq_group_info{group="one"} 1',
+    'seq_group_processes{group="one"} 0',
+    'seq_group_processes{group="two"} 1',
+    'seq_group_lanes{group="one"} 1',
+    'seq_group_lanes{group="two"} 1',
+  ]);
+});
+
 test('a lane has failed in this process → 503, or another process of the group serves it', async () => {
   const lanes = { get: () => undefined, failedLanes: () => ['m-own'] };
   const submit = ({ url }: { url: string }) => call(`${url}/v1/lanes/m-own/submit`, 'x');

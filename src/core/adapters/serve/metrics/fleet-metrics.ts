@@ -3,6 +3,7 @@
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import type { SeqEvent } from '../../../base/events.js';
 import type { SequencerApi } from '../../../base/ports.js';
+import { summarizeGroups } from '../../../fleet/groups.js';
 import { lastingFailure } from '../../../format/child-report.js';
 import type { LaneDirectory } from '../../../host/directory.js';
 import { worstWaitMs } from '../../../inspect/view/lane-load.js';
@@ -39,6 +40,12 @@ export class FleetMetrics extends ProcessMetrics {
     'Constant 1, with one series for each unhealthy lane (at most 20 lanes)',
     ['lane', 'reason'],
   );
+  readonly #ownGroup = this.gauge('group_info', 'Constant 1, labelled with the group of this process', ['group']);
+  readonly #groupGauges = {
+    processes: this.gauge('group_processes', 'Running processes of each group; below 2 it has no standby', ['group']),
+    lanes: this.gauge('group_lanes', 'Open lanes that are assigned to each group', ['group']),
+    moving: this.gauge('group_moving_lanes', 'Lanes that are moving into each group', ['group']),
+  };
   /** Items by lane since `#countedSince`. */
   readonly #items = new Map<string, number>();
   #countedSince = performance.now();
@@ -74,6 +81,7 @@ export class FleetMetrics extends ProcessMetrics {
     this.#showChains();
     this.#showUnhealthy();
     this.#showLoads();
+    this.#showGroups();
     this.#showBusiest(performance.now());
     return { items: counts.inboxItems, bytes: counts.inboxBytes };
   }
@@ -85,6 +93,19 @@ export class FleetMetrics extends ProcessMetrics {
     this.#height.set(lanes.reduce((sum, { height, seenHeight }) => sum + Math.max(height, seenHeight), 0));
     this.#stored.set(lanes.reduce((sum, { height }) => sum + height, 0));
     this.#lease.set(leasesMs.length === 0 ? 0 : Math.min(...leasesMs) / 1000);
+  }
+
+  #showGroups(): void {
+    const { groups } = this.directory;
+    if (groups === undefined) return;
+    const gauges = this.#groupGauges;
+    this.#ownGroup.set({ group: groups.name }, 1);
+    for (const gauge of Object.values(gauges)) gauge.reset();
+    for (const { name: group, ...summary } of summarizeGroups(groups.entries().values(), groups.processes())) {
+      gauges.processes.set({ group }, summary.processes.length);
+      gauges.lanes.set({ group }, summary.lanes);
+      gauges.moving.set({ group }, summary.movingIn);
+    }
   }
 
   #showLoads(): void {
