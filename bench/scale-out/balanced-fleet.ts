@@ -1,6 +1,8 @@
 // A fleet of up to three groups of two processes, behind a real HAProxy with the configuration of docs/HTTP.md.
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
 import { freePort } from '../../src/lab/free-port.js';
 import { laneNames } from '../../src/lab/plan.js';
@@ -16,6 +18,8 @@ export interface BalancedFleet {
   running(): string[];
   /** Starts the processes of the first `groups` groups, and waits until the balancer uses all of them. */
   growTo(groups: number): Promise<void>;
+  /** Takes the process out of the balancer, and then stops it. */
+  retire(name: string): Promise<void>;
   command(...args: string[]): Promise<unknown>;
   stop(): Promise<void>;
 }
@@ -36,7 +40,9 @@ export async function startBalancedFleet(haproxy: string, groups: number, child:
   const file = join(cluster.directory, 'haproxy.cfg');
   const recipe = /^```haproxy\n(.*?)^ {2}server /ms.exec(readFileSync('docs/HTTP.md', 'utf8'))![1]!;
   const servers = cluster.sequencers.map(({ name, port }) => `  server ${name} 127.0.0.1:${port}\n`);
-  writeFileSync(file, recipe.replace(/bind \S+/, `bind ${new URL(url).host}`) + servers.join(''));
+  const socket = join(cluster.directory, 'haproxy.sock');
+  const global = `global\n  stats socket ${socket} level admin\n`;
+  writeFileSync(file, global + recipe.replace(/bind \S+/, `bind ${new URL(url).host}`) + servers.join(''));
   const balancer = spawn(haproxy, ['-db', '-f', file], { env: { METRICS_TOKEN: 'unused' }, stdio: 'ignore' });
   process.once('exit', () => balancer.kill('SIGKILL'));
 
@@ -59,11 +65,15 @@ export async function startBalancedFleet(haproxy: string, groups: number, child:
   for (const lane of LANES)
     await cluster.waitFor(lane, TIMEOUT_MS, async () => (await submit(url, lane, 'first', 'x')) === '' || undefined);
   await growTo(groups);
+  const retire = async (name: string): Promise<void> => {
+    await once(connect(socket).end(`disable server seq/${name}\n`).resume(), 'close');
+    await command('lane', 'drain', name, '--yes');
+  };
   const stop = (): Promise<void> => {
     balancer.kill('SIGKILL');
     return cluster.close();
   };
-  return { cluster, url, running, growTo, command, stop };
+  return { cluster, url, running, growTo, retire, command, stop };
 }
 
 /** One request without retries. Resolves with '' if the item has its result, and otherwise with what went wrong. */

@@ -10,7 +10,7 @@ const CALL_PAUSE_MS = 500;
 /** Longer than the old group keeps running a lane that has moved. */
 const SETTLE_MS = 4000;
 
-async function measure(on: Measuring, { cluster, url, running, growTo, command }: BalancedFleet): Promise<void> {
+async function measure(on: Measuring, { url, running, growTo, retire, command }: BalancedFleet): Promise<void> {
   const over = new AbortController();
   let failures = 0;
   let longestMs = 0;
@@ -26,12 +26,11 @@ async function measure(on: Measuring, { cluster, url, running, growTo, command }
     }
     return { lane, keys };
   });
-  const stop = (name: string): Promise<boolean> => cluster.kill(name, 'SIGTERM', 60_000);
   const steps = {
     'start two groups': () => growTo(3),
     'balance over three groups': () => command('lane', 'balance', '--across-groups'),
     'empty two groups': () => command('lane', 'balance', '--across-groups', '--empty', 'group-2,group-3'),
-    'stop two groups': () => Promise.all(running().slice(2).map(stop)),
+    'stop two groups': () => Promise.all(running().slice(2).map(retire)),
   };
   try {
     for (const [step, run] of Object.entries(steps)) {
