@@ -68,7 +68,7 @@ test.each<[string, ClusterView, string[], string]>([
     ['DISK_SLOW', 'BACKUP_BEHIND'],
     'seq stepdown --to seq-b',
   ],
-  ['a backup and the disk of a standby', viewOf(BACKUP, SLOW), ['BACKUP_BEHIND', 'DISK_SLOW'], 'fix the --backup'],
+  ['a backup and the disk of a standby', viewOf(BACKUP, SLOW), ['BACKUP_BEHIND', 'DISK_SLOW'], 'the --backup target'],
   [
     'a dead node and the disk of the leader',
     viewOf(SLOW, LOST_R3, R3_DOWN),
@@ -120,6 +120,15 @@ test.each<[string, Subject['kind'], string, string, ClusterView, boolean]>([
   ['NO_STANDBY', 'lane', '', 'there is no leader', viewOf({}, {}, NO_LEADER), false],
   ['NO_QUORUM', 'lane', '', 'there is no leader', viewOf({}, {}, NO_LEADER), true],
   ['DISK_LOW', 'sequencer', 'seq-b', 'it is silent', viewOf({}, { alive: false }), false],
+  ['DISK_SLOW', 'sequencer', 'seq-b', 'the disk is idle', viewOf({}, {}), false],
+  [
+    'DISK_SLOW',
+    'sequencer',
+    'seq-b',
+    'syncs are fast',
+    viewOf({}, { load: { ...IDLE_LOAD, latency: { sync: { p50Ms: 2, p99Ms: 9 } } } }),
+    true,
+  ],
   ['DISK_LOW', 'sequencer', 'seq-c', 'it was removed', HEALTHY, true],
   ['DISK_SLOW', 'lane', '', 'an older release recorded it without a subject', viewOf(SLOW, {}), false],
   ['BACKUP_BEHIND', 'backup', 'seq-b', 'its runs still fail', viewOf({}, { backupFailure: 'ENOSPC' }), false],
@@ -129,7 +138,7 @@ test.each<[string, Subject['kind'], string, string, ClusterView, boolean]>([
 
 test('a restarted sequencer ends its findings only after it has had time to measure again', () => {
   const evidence = new EndEvidence('seq-a');
-  const finding = { code: 'DISK_SLOW', node: '', about: 'sequencer seq-b', severity: 'WARN', message: '' } as const;
+  const finding = { code: 'CPU_STARVED', node: '', about: 'sequencer seq-b', severity: 'WARN', message: '' } as const;
   const canEnd = (pid: number, at: number) =>
     evidence.update(viewOf({}, { pid }), [], at)({ ...finding, at: 0, by: 'seq-a', wasSeenHere: true });
   expect([canEnd(1, 0), canEnd(2, 1000), canEnd(2, 15_000), canEnd(2, 21_000)]).toEqual([true, false, false, true]);

@@ -24,6 +24,8 @@ export interface Column {
 export interface Table {
   /** No row needs attention, so a summary that is too long for the terminal leaves the table out. */
   isRoutine?: boolean;
+  /** The same table with one row less, for a summary that is too long for the terminal. */
+  shorter?: () => Table;
   title?: string;
   columns: Column[];
   rows: Record<string, Cell>[];

@@ -238,7 +238,7 @@ function people(result: Result, style: TextStyle, allWarnings: readonly string[]
     return { head: [], warnings: allWarnings, body: bodyLines(result, style, false) };
   const warnings = allWarnings.filter((text) => !result.findings?.some(({ warning }) => warning === text));
   const verdict = [...verdictLines(result.verdict, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
-  const head = [...verdict, ...findingLines(result, style)];
+  const head = [...verdict, ...(result.isSummary ? findingLines(result, style) : [])];
   const body = bodyLines(result, style, true);
   // The prompt takes a line of its own.
   const fits = (shown: readonly string[], rest = body): boolean =>
@@ -246,6 +246,8 @@ function people(result: Result, style: TextStyle, allWarnings: readonly string[]
   if (fits(warnings)) return { head, warnings, body };
   if (result.isSummary && result.tables?.some(({ isRoutine }) => isRoutine))
     return people({ ...result, tables: result.tables.filter(({ isRoutine }) => !isRoutine) }, style, warnings);
+  if (result.isSummary && result.tables?.some(({ shorter }) => shorter))
+    return people({ ...result, tables: result.tables.map((table) => table.shorter?.() ?? table) }, style, warnings);
   for (let kept = warnings.length - 1; result.isSummary && kept >= MIN_WARNINGS; kept -= 1) {
     const shown = [...warnings.slice(0, kept), `${warnings.length - kept} more (-o wide shows all)`];
     if (fits(shown)) return { head, warnings: shown, body };
@@ -318,6 +320,7 @@ function bodyLines(result: Result, style: TextStyle, hasHead: boolean): string[]
   if (result.next && result.next.length > 0 && !only && !result.isSummary) {
     lines.push(...gap(), ...stepLines(result.next, style.aim).flatMap(({ label, text }) => wrap(`${label}: `, text)));
   }
+  if (result.findings?.length && !only && !result.isSummary) lines.push(...gap(), ...findingLines(result, style));
   return lines;
 }
 

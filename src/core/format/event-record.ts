@@ -40,9 +40,10 @@ const SERVER_CODES: ReadonlySet<string> = new Set([
   'NODE_NOT_ADMITTED',
   'EVICTION',
   'CLOCK_OFF',
+  'BACKUP_BEHIND',
 ]);
 
-/** A server's fault affects every lane, so a fleet records such an event only in the default lane. */
+/** The fault of a server or a backup affects every lane, so a fleet records such an event only in the default lane. */
 export function concernsAllLanes({ phase, code }: Pick<EventRecord, 'phase' | 'code'>): boolean {
   return phase === 'readmitted' || SERVER_CODES.has(code);
 }

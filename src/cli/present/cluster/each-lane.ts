@@ -17,6 +17,7 @@ export interface LaneAnswer extends LaneVerdict {
 
 /** A table for a person has this many lanes. Every other format has all of them. */
 const BRIEF_ROWS = 10;
+const MIN_ROWS = 2;
 
 export function eachLaneResult(answers: readonly LaneAnswer[], doubt: SeqError | null, brief: boolean): Result {
   const lanes = [...answers].sort(worstFirst);
@@ -55,9 +56,13 @@ export function troubleTable({ troubles }: Whole): Table {
   };
 }
 
-export function firstRows(table: Table): Table {
-  const { length } = table.rows;
-  if (length <= BRIEF_ROWS) return table;
-  const title = `${BRIEF_ROWS} of ${length} lanes, worst first (-o plain shows all)`;
-  return { ...table, title, rows: table.rows.slice(0, BRIEF_ROWS) };
+export function firstRows(table: Table, maxRows = BRIEF_ROWS): Table {
+  const rows = table.rows.slice(0, maxRows);
+  const title = `${rows.length} of ${table.rows.length} lanes, worst first (-o plain shows all)`;
+  return {
+    ...table,
+    rows,
+    ...(rows.length < table.rows.length && { title }),
+    ...(rows.length > MIN_ROWS && { shorter: () => firstRows(table, rows.length - 1) }),
+  };
 }

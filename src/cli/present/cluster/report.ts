@@ -1,5 +1,6 @@
 // The findings and notices of the cluster report, as `seq status` and `seq check all` list them. Pure.
 import { duration } from '../../../core/base/duration.js';
+import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import type { ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import type { ClusterFinding, ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
 import { findingText } from '../../../core/inspect/view/report-text.js';
@@ -26,10 +27,15 @@ export function listFindings({ findings, notices, counted, headline }: ScopedRep
         text: verdict === 'NOTICE' ? text : withAge(text, one),
         ...(verdict !== 'NOTICE' && { warning }),
         // Until the operator has chosen a chain, any other step could extend the wrong one.
-        next: headline.reasonCode === 'FORKED' ? [] : one.next,
+        next: headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? one.next.map(withCondition) : one.next,
         isPinned: PINNED_CODES.includes(code),
       };
     });
+}
+
+/** An operator had a reason for a cordon or a freeze, which another finding may still show. */
+function withCondition(step: NextStep): NextStep {
+  return isSeq(step) && step.flags['undo'] ? advice('when it is no longer needed', step) : step;
 }
 
 export function withAge(text: string, found: ClusterNotice | undefined): string {

@@ -80,24 +80,25 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
   async read(listing: Listing, reading?: Reading): Promise<ClusterReading> {
     const { cluster, listed } = this;
     const defaults = { known: cluster.views, twice: true, expectedCluster: cluster.settings.cluster };
-    const lane = await readLane(this.options({ ...defaults, ...reading }));
+    const ownLane = readLane(this.options({ ...defaults, ...reading }));
+    const [lane, survey] = await Promise.all([ownLane, listed && this.readListed(listed, listing, ownLane)]);
     const view = withServiceFindings(lane.view);
     const own = { ...lane, view };
-    if (listed !== null) {
-      listed.reader.hosts = view.sequencers;
-      const survey = await (await import('./overview.js')).overviewOf(listed.lanes(listing));
-      const { sources, whole } = survey;
-      return {
-        own,
-        others: { survey, sources },
-        isPattern: true,
-        report: reportForPattern(sources, whole.counts, view),
-      };
+    if (survey !== null) {
+      const report = reportForPattern(survey.sources, survey.whole.counts, view);
+      return { own, others: { survey, sources: survey.sources }, isPattern: true, report };
     }
     // The list of lanes needs the quorum of the default lane, but not its leader.
     const canList = !isWorse(lane.view, { verdict: 'WARN' }) || view.reasonCode === 'NO_LEADER';
     const others = canList ? await this.readOthersInTime(view.verdict, 'all', view.sequencers) : null;
     return { own, others, isPattern: false, report: reportForLane(own.name, view, others?.sources) };
+  }
+
+  private async readListed(fleet: Fleet, listing: Listing, ownLane: Promise<ReadLane>): Promise<Overview> {
+    const { overviewOf } = await import('./overview.js');
+    // With a hanging node, two readings in a row could outlast the command.
+    if (![...this.cluster.views.values()].some(isLate)) fleet.reader.hosts = (await ownLane).view.sequencers;
+    return overviewOf(fleet.lanes(listing));
   }
 
   options(reading?: Reading): LaneOptions {

@@ -7,6 +7,8 @@ import { declarationOf } from './findings/registry.js';
 import { activeLeader } from './leader-view.js';
 import { canVote, whyNoWrites } from './write-refusal.js';
 
+const FAST_SYNC_MS = 250;
+
 /** Also true when the subject was removed from the cluster, which ends its findings. */
 export function isObservable({ code, subject }: { code: string; subject: Subject }, view: ClusterView): boolean {
   if (isCoveredByAnother(code, subject, view)) return false;
@@ -16,7 +18,7 @@ export function isObservable({ code, subject }: { code: string; subject: Subject
   }
   if (code === 'NODES_UNREACHED') return view.answered >= view.quorum;
   if (view.nodes.filter(canVote).length < view.quorum) return false;
-  if (subject.kind === 'sequencer' || subject.kind === 'backup') return showsSequencer(subject, view);
+  if (subject.kind === 'sequencer' || subject.kind === 'backup') return showsSequencer(code, subject, view);
   const declared = declarationOf(code);
   const isAboutQuorum = declared !== undefined && 'check' in declared && declared.check === 'quorum';
   return isAboutQuorum || hasWorkingLeader(view) || (code === 'LEADER_UNKNOWN' && view.leaderKnown);
@@ -38,11 +40,15 @@ function showsNode(code: string, node: NodeRow, view: ClusterView): boolean {
   return node.state === 'OK' && hasWorkingLeader(view);
 }
 
-function showsSequencer({ kind, id }: Subject, { sequencers, absent }: ClusterView): boolean {
+function showsSequencer(code: string, { kind, id }: Subject, { sequencers, absent }: ClusterView): boolean {
   const row = sequencers.find((one) => one.id === id);
   if (row === undefined) return !absent.some((one) => one.id === id);
+  if (!row.alive || row.role === 'stopping') return false;
+  // A disk without work has no symptom.
+  if (code === 'DISK_SLOW')
+    return (row.load?.latency.sync?.p50Ms ?? Infinity) < Math.max(FAST_SYNC_MS, (row.blockTimeMs ?? 0) / 4);
   // A restarted process counts the lag of a failing backup from its own start.
-  return row.alive && row.role !== 'stopping' && (kind !== 'backup' || row.backupFailure === undefined);
+  return kind !== 'backup' || row.backupFailure === undefined;
 }
 
 function hasWorkingLeader(view: ClusterView): boolean {

@@ -252,11 +252,10 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined) {
-    const fix =
-      s.backupFailure === undefined ? [] : [advice(`fix the --backup target of ${s.id}, which retries by itself`)];
+    const fix = advice(`check the --backup target of ${s.id}; the sequencer retries by itself`);
     const reason = `${s.id} has written no backup ${s.backupBehind}`;
     found.push({
-      ...observed('BACKUP_BEHIND', reason, [], [...fix, seq('explain', 'BACKUP_BEHIND')]),
+      ...observed('BACKUP_BEHIND', reason, [], [fix, seq('explain', 'BACKUP_BEHIND')]),
       subject: { kind: 'backup', id: s.id },
     });
   }
