@@ -102,6 +102,10 @@ test('a lane that nobody runs → no command says OK or WARN, also without --lan
     await ask('lane add t-1');
     const { told } = await verdicts('NO_LEADER');
     expect(told).toEqual(['CRIT', 'CRIT', 'CRIT', 'not-met', "seq run --id seq-new --http 127.0.0.1 --lanes '*'"]);
+    expect(await ask('history --since 1h')).toMatchObject({
+      verdict: 'CRIT',
+      timeline: expect.arrayContaining([expect.objectContaining({ lane: 't-1', severity: 'CRIT' })]) as unknown,
+    });
 
     execSync(`redis-cli -p ${stage.servers[0]!.port} config set maxmemory-policy allkeys-lru`);
     const warned = await verdicts('NO_LEADER');
