@@ -361,7 +361,7 @@ function plain(result: Result, style: TextStyle): string[] {
   const stepRow = ({ label, text }: StepLine): string => `${label}\t${text}`;
   lines.push(...stepLines(result.next ?? [], style.aim).map(stepRow));
   for (const { finding, lines: steps } of stepsOfFindings(result, { aim: style.aim, all: false }))
-    lines.push(['finding', finding.verdict, finding.code, flat(finding.text)].join('\t'), ...steps.map(stepRow));
+    lines.push(['finding', finding.verdict, flat(finding.text)].join('\t'), ...steps.map(stepRow));
   return lines;
 }
 
