@@ -33,6 +33,9 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
   const listed = listFindings({ ...report, findings }, own.name);
   const callers = summarizeCallers(own.view.sequencers);
   const groups = others?.survey?.groups ?? [];
+  const tables = [...(details.tables ?? [])];
+  // A full screen loses its last tables first, and the groups name their sequencers.
+  if (groups.length > 0) tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups));
   const { next, ...headline } = report.headline;
   const result: Result = {
     ...details,
@@ -56,7 +59,7 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
     ],
     terminalFacts: { ...details.terminalFacts, notice: null },
     wideFacts: [...(details.wideFacts ?? []), ...findingFacts(report), ...callerFacts(callers)],
-    tables: [...(details.tables ?? []), ...(groups.length > 0 ? [groupTable(groups)] : [])],
+    tables,
   };
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
 }
