@@ -9,6 +9,8 @@ import { durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags.js'
 import { advice } from '../core/base/steps.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 import { fleetEvents, laneEvents, type ClusterEvent } from '../tui/event-feed.js';
+import { FleetSource } from '../tui/sources/fleet-source.js';
+import { LaneSource } from '../tui/sources/lane-source.js';
 
 export default class Events extends SeqCommand {
   static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
@@ -52,19 +54,20 @@ export default class Events extends SeqCommand {
     const fleet = await this.namedLanes(flags.lanes);
     const cluster = fleet?.cluster ?? (await this.cluster());
     this.step('reading the nodes');
+    const { signal } = this;
+    const { clock, nodeTimeoutMs: limitMs } = cluster;
+    const pace = { clock, signal, count, intervalMs: interval.from === 'default' ? undefined : interval.value };
     if (fleet === null) {
-      const { signal } = this;
       const lane = watchedLane(cluster, {
         signal,
         surroundings: this.surroundings.bind(this),
         onClose: this.onClose.bind(this),
       });
-      const pace = { limitMs: cluster.nodeTimeoutMs, clock: cluster.clock, intervalMs: interval.value, count, signal };
-      await laneEvents({ ...lane, ...pace, check: flags.follow ? () => undefined : refuseNoAnswer }, emit);
+      const source = new LaneSource({ ...lane, clock, limitMs });
+      await laneEvents(source, { ...pace, check: flags.follow ? () => undefined : refuseNoAnswer }, emit);
     } else {
       await (flags.follow ? fleet.refuseMistakes('closed too') : fleet.list('closed too'));
-      const intervalMs = interval.from === 'default' ? undefined : interval.value;
-      await fleetEvents({ reader: fleet.reader, aim: aimAt(cluster), intervalMs, count, bell: false }, emit);
+      await fleetEvents(new FleetSource({ reader: fleet.reader, aim: aimAt(cluster) }), pace, emit);
     }
     this.signal.throwIfAborted();
     return flags.follow ? null : eventsResult(present);

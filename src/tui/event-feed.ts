@@ -3,10 +3,10 @@
 import type { Verdict } from '../core/base/verdicts.js';
 import type { ClusterView } from '../core/inspect/view/cluster-view.js';
 import type { LaneRow, NodeShare, Overview } from '../core/inspect/survey/overview.js';
-import { pause } from '../core/nodes/pause.js';
-import { Readings, type FleetReading } from './fleet/readings.js';
-import { watchLoop, type LoopOptions } from './loop.js';
-import { levelOf, type Change } from './model-events.js';
+import { levelOf, type Change } from './model/lane-events.js';
+import type { FleetSource } from './sources/fleet-source.js';
+import type { LaneSource } from './sources/lane-source.js';
+import { eachReading, type Pace } from './sources/source.js';
 
 export interface ClusterEvent extends Change {
   /** When it was seen, in ISO 8601. */
@@ -24,14 +24,15 @@ type Emit = (events: ClusterEvent[]) => Promise<void>;
 
 /** Resolves when aborted, or after `count` probes. `check` sees the first probe, and may throw. */
 export async function laneEvents(
-  options: LoopOptions & { name: string; check(view: ClusterView): void },
+  source: LaneSource,
+  options: Pace & { check(view: ClusterView): void },
   emit: Emit,
 ): Promise<void> {
   let told = -1;
-  await watchLoop(options, async ({ data: { view, events }, wall }) => {
-    if (view === null) return;
+  await eachReading(source, options, async ({ cluster: view, lane, wall }) => {
+    const { events } = lane!;
     const { verdict, leader } = view;
-    const state = { lane: options.name, verdict, leader: leader?.id ?? null, epoch: leader?.epoch ?? null };
+    const state = { lane: source.scope, verdict, leader: leader?.id ?? null, epoch: leader?.epoch ?? null };
     if (told < 0) options.check(view);
     const found =
       told < 0
@@ -44,16 +45,12 @@ export async function laneEvents(
 }
 
 /** As `laneEvents`, for the lanes that fit a pattern. */
-export async function fleetEvents(watch: FleetReading, emit: Emit): Promise<void> {
-  const { clock, signal } = watch.reader.options;
-  const readings = new Readings(watch);
-  while (!signal.aborted) {
-    const before = readings.last?.survey;
-    const { reading } = await readings.take();
-    await emit(dated(fleetChanges(before, reading.survey), clock.wall()));
-    if (readings.areEnough) return;
-    await pause(clock, readings.intervalMs, signal);
-  }
+export async function fleetEvents(source: FleetSource, pace: Pace, emit: Emit): Promise<void> {
+  let before: Overview | undefined;
+  await eachReading(source, pace, async ({ fleet, wall }) => {
+    await emit(dated(fleetChanges(before, fleet!), wall));
+    before = fleet!;
+  });
 }
 
 /** One lost node changes the verdict of every lane, so nodes and the verdict are told once for the whole fleet. */

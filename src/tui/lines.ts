@@ -1,36 +1,46 @@
-// The watch as lines that are only appended: for screen readers and for terminals without cursor movement. Each line
-// says what changed.
+// The watch as lines that are only appended, for screen readers and for terminals without cursor movement.
 import { stepTexts } from '../core/base/step-lines.js';
-import { watchLoop, type LoopOptions } from './loop.js';
-import { noQuorumText } from './margin.js';
-import { isWorse } from './model-since.js';
-import { clockOf, clean } from './text.js';
-import type { WatchState } from './model-state.js';
+import { isWorse } from '../core/base/verdicts.js';
+import type { Reading } from './model/reading.js';
+import { leaderText, marginText, summaryLines } from './model/summary.js';
+import { eachReading, type Pace, type Source } from './sources/source.js';
+import { clean, clockOf } from './text.js';
 
-/** Resolves when aborted, or after `count` probes. */
-export async function watchLines(
-  options: LoopOptions & { label?: string; bell?: boolean; write(text: string): Promise<void> },
-): Promise<void> {
-  let said = 0;
-  let summary = '';
-  let verdict = '';
-  await watchLoop(options, async (state: WatchState) => {
-    const { view, events } = state.data;
-    if (view === null) return;
-    const fresh = events.filter((event) => event.seq > said).reverse();
-    said = events[0]?.seq ?? 0;
-    const now = `${view.verdict} ${view.reasonCode} ${view.margin}`;
-    const lines = fresh.map((event) => `${clockOf(event.wall)} ${event.text}`);
-    if (now !== summary)
-      lines.push(
-        `${clockOf(state.wall)} ${view.verdict}: ${view.reason}; ` +
-          `${view.margin < 0 ? noQuorumText(view) : `${view.margin} of the nodes can fail`}; next: ` +
-          `${stepTexts(view.next, state.options.aim)[0] ?? 'nothing to do'}`,
-      );
-    summary = now;
-    const bell = options.bell === true && isWorse(verdict, view.verdict) ? '\u0007' : '';
-    verdict = view.verdict;
-    const label = options.label === undefined ? '' : `[${options.label}] `;
-    if (lines.length > 0) await options.write(`${bell}${lines.map((line) => clean(label + line)).join('\n')}\n`);
-  });
+interface LineOptions extends Pace {
+  bell: boolean;
+  write(text: string): Promise<void>;
+}
+
+export async function watchLines(sources: readonly Source[], options: LineOptions): Promise<void> {
+  const follow = (source: Source): Promise<void> => {
+    const label = sources.length > 1 ? `[${source.scope || 'default'}] ` : '';
+    let before: Reading | undefined;
+    return eachReading(source, options, async (reading) => {
+      const lines = changedLines(before, reading).map((line) => `${clean(label + line)}\n`);
+      const bell = options.bell && before && isWorse(reading, before) ? '\u0007' : '';
+      before = reading;
+      if (lines.length > 0) await options.write(bell + lines.join(''));
+    });
+  };
+  await Promise.all(sources.map(follow));
+}
+
+function changedLines(before: Reading | undefined, reading: Reading): string[] {
+  const printed = before?.lane?.events[0]?.seq ?? 0;
+  const events = (reading.lane?.events ?? []).filter(({ seq }) => seq > printed).reverse();
+  const lines = events.map(({ wall, text }) => `${clockOf(wall)} ${text}`);
+  if (before && signatureOf(before) === signatureOf(reading)) return lines;
+  return [...lines, `${clockOf(reading.wall)} ${verdictLine(reading)}`];
+}
+
+function signatureOf(reading: Reading): string {
+  const { verdict, reasonCode, margin, fleet } = reading;
+  return JSON.stringify([verdict, reasonCode, fleet ? [fleet.whole.counts, leaderText(reading)] : margin]);
+}
+
+function verdictLine(reading: Reading): string {
+  const { verdict, reason, next, aim, cluster, fleet } = reading;
+  if (fleet) return summaryLines(reading).join('; ');
+  const margin = cluster.margin < 0 ? marginText(reading) : `${cluster.margin} of the nodes can fail`;
+  return `${verdict}: ${reason}; ${margin}; next: ${stepTexts(next, aim)[0] ?? 'nothing to do'}`;
 }

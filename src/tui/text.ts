@@ -18,11 +18,11 @@ export function widthOf(text: string): number {
 }
 
 /** Cuts to `width` cells and marks the cut. */
-export function cut(text: string, width: number, mark = '~'): string {
+export function cut(text: string, width: number): string {
   const safe = clean(text);
   if (widthOf(safe) <= width) return safe;
   if (width <= 0) return '';
-  if (PLAIN.test(safe)) return safe.slice(0, width - 1) + mark;
+  if (PLAIN.test(safe)) return safe.slice(0, width - 1) + '…';
   let out = '';
   let used = 0;
   for (const { segment } of graphemes.segment(safe)) {
@@ -31,14 +31,7 @@ export function cut(text: string, width: number, mark = '~'): string {
     out += segment;
     used += cells;
   }
-  return out + mark;
-}
-
-/** Cuts or pads to exactly `width` cells. */
-export function fit(text: string, width: number, align: 'left' | 'right' = 'left', mark = '~'): string {
-  const short = cut(text, width, mark);
-  const gap = ' '.repeat(Math.max(0, width - widthOf(short)));
-  return align === 'left' ? short + gap : gap + short;
+  return out + '…';
 }
 
 /** Splits into lines of at most `width` cells, at spaces where there are any. */
@@ -94,7 +87,7 @@ export function clockOf(wallMs: number): string {
   return `${new Date(wallMs).toISOString().slice(11, 19)}Z`;
 }
 
-export function bytes(text: string | undefined): string {
+export function bytes(text: string | number | undefined): string {
   const n = Number(text);
   if (text === undefined || text === '' || !Number.isFinite(n)) return '?';
   if (n < 1024) return `${n}B`;
@@ -111,4 +104,17 @@ export function bytes(text: string | undefined): string {
 export function duration(ms: number | null): string {
   if (ms === null) return '?';
   return ms < 9.95 ? `${ms.toFixed(1)}ms` : ms < 1000 ? `${Math.round(ms)}ms` : `${(ms / 1000).toFixed(1)}s`;
+}
+
+export function countText(value: number): string {
+  if (value >= 99_999.5) return `${Math.round(value / 1000)}k`;
+  return String(value < 10 ? Number(value.toFixed(1)) : Math.round(value));
+}
+
+export function plural(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+export function laneName(lane: string): string {
+  return lane || '(default)';
 }

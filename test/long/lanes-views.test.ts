@@ -114,11 +114,11 @@ test('watch → the worst lane first; Enter opens a lane, Esc comes back, q rest
     terminal.keys('/', '0003');
     await shows(/filter: 0003_/);
     terminal.keys('Enter');
-    await shows(/next:|advice:/);
+    await shows(/Enter open/);
     terminal.keys('Enter');
-    await shows(/lab:tile-0003.*LEASE/s);
+    await shows(/lab:tile-0003.*BLOCKS/s);
     terminal.keys('Escape');
-    await shows(/MAP.*with "0003"/s);
+    await shows(/MAP.*\/0003/s);
     terminal.keys('q');
     await shows(/CRIT +4 lanes.*leaders: .*exit 0/s);
     expect([terminal.fact('alternate_on'), terminal.fact('cursor_flag')]).toEqual(['0', '1']);

@@ -29,8 +29,8 @@ import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import { restartSafety } from '../../src/core/inspect/view/restart-safety.js';
 import { saidByAll, standstill } from '../../src/core/inspect/view/standstill.js';
-import { initialState, reduce } from '../../src/tui/model.js';
-import { Poller } from '../../src/tui/poll.js';
+import { initialState, reduce } from '../../src/tui/model/lane.js';
+import { Poller } from '../../src/tui/sources/poller.js';
 import {
   cluster,
   hash,
@@ -128,10 +128,8 @@ test('verdicts: 3,000 generated states → no verb contradicts another, none say
 });
 
 /** What `seq watch` shows of these nodes, after it has asked them a few times. */
-async function watched(nodes: readonly NodePort[], size: { columns: number; rows: number }): Promise<ClusterView> {
-  let state = initialState({
-    title: 'x', nodes, size, at: 0, wall: 0, intervalMs: 1000, summarize: {},
-  }); // prettier-ignore
+async function watched(nodes: readonly NodePort[], newestEntries: boolean): Promise<ClusterView> {
+  let state = initialState({ nodes, at: 0, wall: 0, summarize: {} });
   const poller = new Poller({
     nodes,
     identified: true,
@@ -139,6 +137,7 @@ async function watched(nodes: readonly NodePort[], size: { columns: number; rows
     still: true,
     clock: stillClock,
     state: () => state,
+    demand: () => ({ newestEntries }),
     dispatch: (input) => (state = reduce(state, input)),
   });
   for (let polls = 0; polls < 4; polls += 1) await poller.poll();
@@ -186,13 +185,11 @@ async function readyz(ports: readonly NodePort[], id: string): Promise<boolean> 
   return eligibility.ready && blockedBy(seen, ports, id, { configuration, ttlMs: TTL_MS, quorum }) === '';
 }
 
-const sizes = fc.constantFrom({ columns: 140, rows: 40 }, { columns: 80, rows: 24 }, { columns: 60, rows: 16 });
-
 test('verdicts: 1,000 generated states → recover, repair plan, watch and readyz agree with status', async () => {
   const reached = new Map<string, number>();
   const count = (what: string) => reached.set(what, (reached.get(what) ?? 0) + 1);
   await fc.assert(
-    fc.asyncProperty(cluster, sizes, async (made, size) => {
+    fc.asyncProperty(cluster, fc.boolean(), async (made, isShown) => {
       const ports = made.nodes.map((node, at) => portOf(node, at, made));
       const probes = made.nodes.map((node, at) => probeOf(node, at, made));
       const asked = { nodes: ports, limitMs: LIMIT_MS, clock: stillClock };
@@ -210,7 +207,7 @@ test('verdicts: 1,000 generated states → recover, repair plan, watch and ready
       ];
 
       // The screen says what `seq status` says.
-      expect(told(await watched(ports, size))).toEqual(told(status));
+      expect(told(await watched(ports, isShown))).toEqual(told(status));
 
       // A repair of the streams is no good news while nothing can be committed.
       if (status.answered > 0) {

@@ -24,8 +24,9 @@ import { oneLane } from '../../src/core/inspect/survey/survey.js';
 import { CHECKS } from '../../src/core/inspect/view/check-answer.js';
 import type { Finding } from '../../src/core/inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../src/core/inspect/view/inspect.js';
-import { watchOnce } from '../../src/tui/once.js';
-import { themeOf } from '../../src/tui/theme.js';
+import { renderOnce } from '../../src/tui/once.js';
+import { LaneSource } from '../../src/tui/sources/lane-source.js';
+import { themeOf } from '../../src/tui/terminal/theme.js';
 import { stillClock } from '../support/made-states.js';
 import { MemoryNode, type MemoryServer } from '../support/memory-node.js';
 import { IDENTITY, seededRandom, VirtualCluster } from '../support/virtual-cluster.js';
@@ -132,16 +133,16 @@ async function everyCommand(staged: Staged) {
     probes.map(({ id, url, reply }) => ({ id, url, view: reply, checkup: unexamined })),
     { nodeTimeoutMs: 100, ttlMs: 3000, retainBytes: 1, maxBlockBytes: 1, judged: status.findings },
   );
-  const screen = { title: 't', summarize: {}, still: true, size: { columns: 80, rows: 24 }, theme: themeOf({}, false) };
+  const screen = { title: 't', scope: '', isBundle: false, size: { columns: 80, rows: 24 }, theme: themeOf({}, false) };
   const { plan } = await plannedRepair(planning);
-  const { state: watched, text } = await watchOnce({ clean: (value) => value, ...asked, ...screen });
+  const watched = await new LaneSource({ ...asked, name: '', summarize: {}, still: true }).read({ intervalMs: 1000 });
   return {
     status,
     answers,
     doctor,
     plan,
-    watch: watched.data.view!,
-    screen: text,
+    watch: watched!.cluster,
+    screen: renderOnce(watched, screen),
     check: checkResult('all', status, answers),
     streams: {
       inspect: await inspect(staged),

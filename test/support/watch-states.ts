@@ -3,8 +3,8 @@
 // `e7` node epoch 7.
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import type { Entry, NodeView, Presence } from '../../src/core/protocol/types.js';
-import { initialState, reduce } from '../../src/tui/model.js';
-import type { WatchState } from '../../src/tui/model-state.js';
+import { initialState, reduce } from '../../src/tui/model/lane.js';
+import type { LaneState } from '../../src/tui/model/lane-state.js';
 
 export const hash = (letter: string, height: number) => `${letter}${height}`.padEnd(64, '0');
 export const block = (letter: string, height: number, parent: string): Entry => ({
@@ -85,29 +85,29 @@ export function observe(word: string, index: number, name = `r${index + 1}`, seq
   };
 }
 
-export function start(count: number, names = Array.from({ length: count }, (_, i) => `r${i + 1}`)): WatchState {
+export function start(count: number, names = Array.from({ length: count }, (_, i) => `r${i + 1}`)): LaneState {
   return initialState({
-    title: 'lab',
     nodes: names.map((id, i) => ({ id, url: `redis://127.0.0.1:${7000 + i}` })),
-    size: { columns: 80, rows: 24 },
     at: 0,
     wall: 1_700_000_000_000,
-    intervalMs: 1000,
     summarize: { aim: { cluster: { c: 'lab' } } },
   });
 }
 
+export interface ProbeOptions {
+  sequencers?: number;
+  /** Changes each node's answer. */
+  change?(view: NodeView): void;
+}
+
 /** One second later, every node has answered. */
-export function probe(state: WatchState, words: string, sequencers = 2): WatchState {
-  const at = state.now + 1000;
+export function probe(state: LaneState, words: string, { sequencers = 2, change }: ProbeOptions = {}): LaneState {
+  const at = state.data.at + 1000;
   let next = state;
   for (const [i, word] of words.split(' ').entries()) {
-    next = reduce(next, {
-      type: 'probed',
-      probe: observe(word, i, state.data.nodes[i]!.id, sequencers),
-      askedAt: at - 2,
-      at: at - 1,
-    });
+    const seen = observe(word, i, state.data.nodes[i]!.id, sequencers);
+    if (seen.reply.outcome === 'accepted') change?.(seen.reply.value);
+    next = reduce(next, { type: 'probed', probe: seen, askedAt: at - 2, at: at - 1 });
   }
-  return reduce(next, { type: 'settled', at, wall: state.wall + 1000 });
+  return reduce(next, { type: 'settled', at, wall: state.data.wall + 1000 });
 }

@@ -42,7 +42,7 @@ async function open(lab: Lab): Promise<Terminal> {
 /** `OK`, '3/3 can vote', and the state of each node. */
 function picture(screen: string[]): string {
   const [first = ''] = screen;
-  const nodes = screen.flatMap((row) => /^│ [ ›] (r\d) +([A-Z]+) /.exec(row)?.slice(1, 3).join(' ') ?? []);
+  const nodes = screen.flatMap((row) => /^│[ ›] (r\d) +([A-Z]+) /.exec(row)?.slice(1, 3).join(' ') ?? []);
   return [/ (OK|WARN|CRIT|UNKNOWN) /.exec(first)?.[1], /\S+ can vote/.exec(first)?.[0], ...nodes.sort()].join(', ');
 }
 

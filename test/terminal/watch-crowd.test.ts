@@ -89,7 +89,7 @@ async function announce(): Promise<void> {
 
 /** All events: those that are shown, and those for which there is no room. */
 const eventsOn = (screen: string[]) =>
-  screen.filter((row) => /\d\d:\d\d:\d\d (ok|-|WARN|CRIT) /.test(row)).length +
+  screen.filter((row) => /\d\d:\d\d:\d\d (OK|-|WARN|CRIT) /.test(row)).length +
   Number(/EVENTS \(\+(\d+) more\)/.exec(screen.join('\n'))?.[1] ?? 0);
 
 test('watch: lanes as tabs → ] and [ and the arrows change the lane, its chain and its verdict', async () => {
@@ -127,7 +127,7 @@ test('watch: a crowd with wide names, at every size → what was written cell by
   terminal.type(`clear; ${process.execPath} ${bin} watch --interval 250ms --node-timeout 1s`);
   // The findings take rows from the panels, so the first wide name is below the visible part of the list.
   await terminal.until('the list', (s) => s.some((row) => row.includes('seq-11-')));
-  terminal.keys('4', ...Array<string>(6).fill('Down'));
+  terminal.keys('4');
   await terminal.until('the sequencers', (s) => s.some((row) => row.includes('日本-0-')));
   for (const [columns, rows] of [
     [80, 24],
@@ -137,10 +137,10 @@ test('watch: a crowd with wide names, at every size → what was written cell by
     terminal.resize(columns, rows);
     await terminal.until(
       `${columns}x${rows}`,
-      (s) => s.length === rows && s.some((row) => row.includes('NODES')) && s[0]!.trimEnd().endsWith('Z'),
+      (s) => s.length === rows && s.some((row) => /SEQUENCERS|EVENTS/.test(row)) && s[0]!.trimEnd().endsWith('Z'),
     );
     terminal.keys('6', 'g');
-    const before = eventsOn(terminal.screen());
+    const before = await terminal.until('the events', (s) => s[2]!.includes('EVENTS') && eventsOn(s));
     await announce();
     // Each of them is an event now, drawn over names of another width.
     await terminal.until('their events', (s) => eventsOn(s) >= before + 10);

@@ -172,7 +172,12 @@ const rows: Row[] = [
       await release();
     },
     code: 'NO_LEADER',
-    shows: [/CRIT {3}there is no leader; seq-a and seq-b are ready/, /leader none/, /next: seq status --watch/],
+    shows: [
+      /CRIT {3}there is no leader/,
+      /no leader; seq-a and seq-b are ready/,
+      /leader none/,
+      /next: seq status --watch/,
+    ],
   },
   { state: 'a leader again', change: () => newTerm(nodes), code: 'OK', shows: [/seq-a leads in epoch 2/] },
   {
@@ -233,6 +238,13 @@ test('watch: each state of a live cluster → verdict, reason, margin and next o
     await change();
     await terminal.until(state, (screen) => shows.every((pattern) => pattern.test(screen.join('\n'))));
     await agrees(state, code);
+    if (code === 'NODE_ORPHAN') {
+      terminal.keys('d');
+      await terminal.until('both payloads', (screen) =>
+        /BLOCK A.*BLOCK B.*items +0 .*items +unreadable/s.test(screen.join('\n')),
+      );
+      terminal.keys('0');
+    }
   }
 }, 300_000);
 

@@ -83,7 +83,7 @@ describe('watch: a real terminal', () => {
       await agrees(t, 'OK');
       t.keys('6');
       t.keys('g', 'Enter');
-      await t.until('an event opened', (s) => s.some((row) => row.includes('the cluster at that moment')));
+      await t.until('an event opened', (s) => s.some((row) => row.includes('at that moment')));
       t.keys('Escape');
       await t.until('and closed', (s) => s.some((row) => row.includes('EVENTS')));
       t.keys('o');
@@ -127,13 +127,13 @@ describe('watch: a real terminal', () => {
       'OK',
       (s) =>
         verdict(s) === 'OK' &&
-        s.some((row) => row.includes('AGREEMENT')) &&
+        s.some((row) => row.includes('BLOCKS')) &&
         s.some((row) => /A +A +A +committed/.test(row)),
     );
     t.keys('Space');
     const before = await t.until('frozen', (s) => s[0]?.includes('FROZEN') && s);
     for (const [columns, rows, seen] of [
-      [60, 16, '┌› NODES'],
+      [60, 16, '─ NODES'],
       [40, 8, 'NODE STATE'],
       [20, 4, 'OK'],
     ] as const) {
@@ -141,11 +141,7 @@ describe('watch: a real terminal', () => {
       const small = await t.until(
         `${columns}×${rows}`,
         (s) =>
-          s.length === rows &&
-          s.at(-1) === '' &&
-          s.some((row) => row.includes(seen)) &&
-          !s.some((row) => row.includes('LEASE')) &&
-          s,
+          s.length === rows && s.some((row) => row.includes(seen)) && !s.some((row) => row.includes('SEQUENCERS')) && s,
       );
       expect(Math.max(...small.map((row) => [...row].length))).toBeLessThanOrEqual(columns);
     }
@@ -164,11 +160,11 @@ describe('watch: a real terminal', () => {
     ['a throw', 7],
     ['a throw in a panel', 70],
   ])('watch: %s → terminal restored, three lines, exit %i', async (way, code) => {
-    // On a signal: while nothing is drawn, or while a panel is drawn (or the last lines, which also draw the banner).
+    // On a signal: while nothing is drawn, or while a panel is drawn.
     const thrown = 'throw new Error(`boom`)';
     const inPanel =
       'const own = Date.prototype.toISOString; Date.prototype.toISOString = function () { if ' +
-      `(/\\bbanner\\b/.test(new Error().stack)) ${thrown}; return own.call(this); }`;
+      `(/\\bVitals\\b/.test(new Error().stack)) ${thrown}; return own.call(this); }`;
     const throws = way.startsWith('a throw');
     const t = await open(
       80,
@@ -234,7 +230,7 @@ describe('watch: a real terminal', () => {
   test('watch: no colour and no Unicode where they are not wanted', async () => {
     const t = await open(80, 24, { NO_COLOR: '1', LANG: 'C' });
     t.type(command('--count 4'));
-    await t.until('a drawn frame in ASCII', (s) => s.some((row) => /^\+- LEASE -+\+/.test(row)));
+    await t.until('a drawn frame in ASCII', (s) => s.some((row) => /^- NODES -+$/.test(row)));
     await t.until('its end', (s) => t.fact('alternate_on') === '0' && s.some((row) => row.startsWith('leader: ')));
   });
 });
@@ -259,7 +255,7 @@ describe('watch: no terminal', () => {
 
   test("watch: --lanes '*' on a cluster without named lanes → the default lane", async () => {
     const ran = await runSeq(home, ['watch', ...flags(), '--lanes', '*', '--once']);
-    expect([ran.code, ran.stdout]).toEqual([0, expect.stringContaining('LEASE')]);
+    expect([ran.code, ran.stdout]).toEqual([0, expect.stringContaining('BLOCKS')]);
   });
 
   test('watch: --once → one frame as text; -o json → the envelope of status', async () => {

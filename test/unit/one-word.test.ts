@@ -85,7 +85,7 @@ describe('words: one for one thing', () => {
   test('the marks of a matrix are the same in `stream inspect` and in `watch`', () => {
     const read = (file: string): string => readFileSync(join(root, file), 'utf8');
     const legend = /no block.*- (= )?trimmed.*_ (= )?hole.*! (= )?damaged.*\? (= )?unknown/s;
-    for (const file of ['src/cli/present/stream/stream-matrix.ts', 'src/tui/panels/detail.ts'])
+    for (const file of ['src/cli/present/stream/stream-matrix.ts', 'src/tui/views/help.tsx'])
       expect(legend.test(read(file)), file).toBe(true);
     expect(read('docs/WATCH.md')).toMatch(/\| `_` \| a hole \|[\s\S]*\| `!` \| a damaged entry \|/);
   });

@@ -4,8 +4,8 @@ import { systemClock } from '../../src/core/nodes/system-clock.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import type { NodeReply } from '../../src/core/protocol/types.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
-import { initialState, reduce } from '../../src/tui/model.js';
-import { Poller, type Budget } from '../../src/tui/poll.js';
+import { initialState, reduce } from '../../src/tui/model/lane.js';
+import { Poller, type Budget } from '../../src/tui/sources/poller.js';
 import { ChainWriter } from '../support/chain-writer.js';
 import { MemoryNode, MemoryServer } from '../support/memory-node.js';
 import { probe, start } from '../support/watch-states.js';
@@ -83,12 +83,9 @@ test.each([
 async function watching(held: NodeReply<never>[], budget: () => boolean) {
   const { nodes, asked, write, close } = await threeNodes(held);
   let state = initialState({
-    title: 'lab',
     nodes,
-    size: { columns: 80, rows: 24 },
     at: systemClock.now(),
     wall: systemClock.wall(),
-    intervalMs: 1000,
     summarize: {},
   });
   const poller = new Poller({

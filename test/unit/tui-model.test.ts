@@ -1,43 +1,38 @@
-// The watch as a pure function: probes in, screen out. One word per node and probe. No screen exceeds its size.
+// The watch as a pure function: probes in, readings out. One word per node and probe.
 import { describe, expect, test } from 'vitest';
 import { summarize } from '../../src/core/inspect/view/model.js';
 import type { NodeView, Presence } from '../../src/core/protocol/types.js';
-import { frame } from '../../src/tui/frame.js';
-import { bands, panelsOf } from '../../src/tui/layout.js';
-import { sizeClass } from '../../src/tui/size.js';
-import { addEvents } from '../../src/tui/model-events.js';
-import { isWorse, since } from '../../src/tui/model-since.js';
-import { addEntries, checked, NO_ENTRIES, wantedEntries } from '../../src/tui/model-entries.js';
-import { eventList, nodeList } from '../../src/tui/model-lists.js';
+import { addEntries, checked, NO_ENTRIES, wantedEntries } from '../../src/tui/model/entries.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import { systemClock } from '../../src/core/nodes/system-clock.js';
-import { Poller } from '../../src/tui/poll.js';
-import { reduce } from '../../src/tui/model.js';
-import { press, type Key } from '../../src/tui/model-ui.js';
-import { lastWords } from '../../src/tui/panels/banner.js';
-import { age, clean, cut, fit, widthOf, wrap } from '../../src/tui/text.js';
-import { sparkline, themeOf } from '../../src/tui/theme.js';
+import { Budget, Poller } from '../../src/tui/sources/poller.js';
+import { reduce } from '../../src/tui/model/lane.js';
+import { age, clean, cut, widthOf, wrap } from '../../src/tui/text.js';
+import { themeOf } from '../../src/tui/terminal/theme.js';
+import { addSample, condense, type Sample } from '../../src/tui/model/chart.js';
+import { listEvents, withTimeline } from '../../src/tui/model/event-log.js';
+import { CHAIN_FIGURES, peakOf } from '../../src/tui/model/figures.js';
+import { loadSample } from '../../src/tui/model/load.js';
+import { nextLaneReading, type Reading } from '../../src/tui/model/reading.js';
+import { IDLE_LOAD } from '../../src/core/base/load.js';
 import { block, entry, hash, observe, start, probe } from '../support/watch-states.js';
-import type { WatchState } from '../../src/tui/model-state.js';
-
-const PLAIN = { colour: false, unicode: false };
-const screen = (state: WatchState) => frame(state, PLAIN).join('\n');
+import type { LaneState } from '../../src/tui/model/lane-state.js';
 
 describe('tui: text of an exact width', () => {
   test.each([
-    ['abc', 5, 'abc  '],
-    ['abcdef', 4, 'abc~'],
+    ['abc', 5, 'abc'],
+    ['abcdef', 4, 'abc…'],
     ['日本語', 6, '日本語'],
-    ['日本語', 5, '日本~'],
-    ['日本語', 4, '日~ '],
+    ['日本語', 5, '日本…'],
+    ['日本語', 4, '日…'],
     ['👩‍👩‍👧x', 3, '👩‍👩‍👧x'],
-    ['é', 2, 'é '],
-    ['', 2, '  '],
+    ['é', 2, 'é'],
+    ['', 2, ''],
     ['\u001b[31mred', 8, ' [31mred'],
     ['a\nb', 3, 'a b'],
   ])('text: %j in %d cells → %j', (text, width, expected) => {
-    expect(fit(text, width)).toBe(expected);
-    expect(widthOf(fit(text, width))).toBe(width);
+    expect(cut(text, width)).toBe(expected);
+    expect(widthOf(expected)).toBeLessThanOrEqual(width);
   });
 
   test('text: nothing that moves the cursor gets through', () => {
@@ -61,7 +56,6 @@ describe('tui: text of an exact width', () => {
     expect(themeOf({ LANG: 'en_US.UTF-8', TERM: 'xterm' }, true)).toEqual({ colour: true, unicode: true });
     expect(themeOf({ LANG: 'C', TERM: 'xterm' }, true).unicode).toBe(false);
     expect(themeOf({ LANG: 'C.UTF-8', TERM: 'linux' }, false)).toEqual({ colour: false, unicode: false });
-    expect(sparkline(PLAIN, [0, 1, 2, 4], 6, 4)).toBe('  _.=#'.replace('=', '='));
   });
 });
 
@@ -141,7 +135,6 @@ describe('tui: what the looks add up to', () => {
   test('watch: one look alone → no verdict yet; the second gives it', () => {
     const first = probe(start(3), 'x9@3 x9@3 x9@3');
     expect(first.data.view).toBeNull();
-    expect(screen(first)).toContain('connecting to 3 nodes');
     expect(probe(first, 'x9@3 x9@3 x9@3').data.view?.verdict).toBe('OK');
   });
 
@@ -191,16 +184,6 @@ describe('tui: what the looks add up to', () => {
     expect(state.data.events.length).toBeLessThanOrEqual(1000);
   });
 
-  test('watch: a silent node keeps its last facts, marked, with their age', () => {
-    let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
-    for (let i = 0; i < 7; i++) state = probe(state, 'x9@3 x9@3 ?');
-    const row = screen(state)
-      .split('\n')
-      .find((line) => / r3 /.test(line) && line.includes('DOWN'))!;
-    expect(row).toMatch(/r3 +DOWN +seq-a\? +\? +3\? +9\? +\? +\? +7s/);
-    expect(screen(probe(probe(start(3), '? ? ?'), '? ? ?'))).toMatch(/CRIT.*this command cannot reach/);
-  });
-
   test.each([
     ['a word from before only', { role: 'leader', seenAtMs: '900000' }, [1, 0, 0], /seq-b leads in epoch 4/],
     [
@@ -214,8 +197,8 @@ describe('tui: what the looks add up to', () => {
   ] as const)(
     'watch: another leads; the one before: %s → elections, stepdowns, leaders gone',
     (_, before, counts, event) => {
-      const say = (state: WatchState, words: string) => {
-        const at = state.now + 1000;
+      const say = (state: LaneState, words: string) => {
+        const at = state.data.at + 1000;
         let next = state;
         for (const [i, word] of words.split(' ').entries()) {
           const seen = observe(word, i);
@@ -235,7 +218,7 @@ describe('tui: what the looks add up to', () => {
           view.sequencers = [...then, { ...b, role: 'leader', extra: { ...b.extra, seenAtMs: '999900' } }];
           next = reduce(next, { type: 'probed', probe: seen, askedAt: at - 2, at: at - 1 });
         }
-        return reduce(next, { type: 'settled', at, wall: state.wall + 1000 });
+        return reduce(next, { type: 'settled', at, wall: state.data.wall + 1000 });
       };
       let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
       expect([state.data.elections, state.data.stepdowns, state.data.gone]).toEqual([0, 0, 0]);
@@ -245,71 +228,6 @@ describe('tui: what the looks add up to', () => {
       expect(state.data.events.map((one) => one.text).join('\n')).toMatch(event);
     },
   );
-
-  test(
-    'watch: 60x16 → why a node is down, and the reason in whole; with tabs the title does not repeat ' + 'the lane',
-    () => {
-      let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
-      state = reduce(probe(probe(state, 'x9@3 x9@3 ?'), 'x9@3 x9@3 ?'), { type: 'resized', columns: 60, rows: 16 });
-      expect(screen(state)).toMatch(/r3 +DOWN .*\d+s request failed/);
-      expect(screen(state).split('\n').slice(0, 2).join(' ').replace(/ +/g, ' ')).toContain(
-        state.data.view!.reason.split(' ').at(-1),
-      );
-      const tabs = [
-        { name: '', verdict: 'OK' },
-        { name: 'orders', verdict: 'OK' },
-      ];
-      expect(screen({ ...state, title: 'lab:orders', tabs, tab: 1 })).toMatch(/> orders[\s\S]* \[lab\] +WARN/);
-      expect(screen({ ...state, title: 'lab:orders', tabs, tab: 1, size: { columns: 60, rows: 6 } })).toMatch(
-        /^ \[lab:orders\]/,
-      );
-    },
-  );
-
-  test(
-    'watch: keys go to panels that can be seen; a filter is dropped by Esc; what a key brought about ' +
-      'is told in whole',
-    () => {
-      const keys = (state: WatchState, ...pressed: Key[]) => pressed.reduce((at, key) => press(at, key).state, state);
-      const at80 = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
-      expect([1, 2, 3, 4, 5, 6].map((n) => keys(at80, ...Array<Key>(n).fill('tab')).ui.panel)).toEqual([
-        'sequencers',
-        'agreement',
-        'events',
-        'lease',
-        'chain',
-        'nodes',
-      ]);
-      const at60 = reduce(at80, { type: 'resized', columns: 60, rows: 16 });
-      expect(screen(keys(at60, '5'))).toContain('AGREEMENT needs a larger terminal');
-      const at140 = keys(reduce(at80, { type: 'resized', columns: 140, rows: 40 }), '5');
-      expect(at140.ui.panel).toBe('agreement');
-      expect(reduce(at140, { type: 'resized', columns: 80, rows: 24 }).ui.panel).toBe('agreement');
-      expect(reduce(at140, { type: 'resized', columns: 60, rows: 16 }).ui.panel).toBe('nodes');
-      const filtered = keys(at80, '/', 'r', '2', 'enter');
-      expect(nodeList(filtered).length).toBe(1);
-      expect([nodeList(keys(filtered, '/', 'escape')).length, nodeList(keys(filtered, 'escape')).length]).toEqual([
-        3, 3,
-      ]);
-      const told = reduce(at80, { type: 'told', text: `written: seq-watch-${'2'.repeat(40)}.json`, at: at80.now });
-      expect(screen(told)).toContain(`${'2'.repeat(40)}.json`);
-    },
-  );
-
-  test('watch: 80x24, long names of sequencers → their numbers are whole', () => {
-    const look_ = (state: WatchState) => {
-      const at = state.now + 1000;
-      let next = state;
-      for (let i = 0; i < 3; i += 1) {
-        const seen = observe('x9@3', i);
-        const view = (seen.reply as unknown as { value: NodeView }).value;
-        view.sequencers = view.sequencers.map((one) => ({ ...one, id: `${one.id}-${'n'.repeat(50)}`, height: 8 }));
-        next = reduce(next, { type: 'probed', probe: seen, askedAt: at - 2, at: at - 1 });
-      }
-      return reduce(next, { type: 'settled', at, wall: state.wall + 1000 });
-    };
-    expect(screen(look_(look_(start(3))))).toMatch(/\| {3}seq-b-~ follower {6}8 {3}\d {3}0s \|/);
-  });
 
   test('watch: a renewed term is no election', () => {
     let state = probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3');
@@ -346,287 +264,113 @@ describe('tui: entries are read once', () => {
   });
 });
 
-describe('tui: keys', () => {
-  const ready = () => {
-    let s = start(3);
-    for (let i = 0; i < 3; i++) s = probe(s, 'x9@3 x9@3 x5@3');
-    return s;
-  };
-  const keys = (state: WatchState, ...pressed: Key[]) => pressed.reduce((s, key) => press(s, key).state, state);
-  test('keys: move, open, back, panels', () => {
-    const state = keys(ready(), 'j', 'j', 'j', 'enter');
-    expect(state.ui.detail).toEqual({ of: 'node', id: 'r3' });
-    expect(screen(state)).toContain('NODE r3');
-    expect(keys(state, 'escape').ui.detail).toBeNull();
-    expect(keys(ready(), 'tab').ui.panel).toBe('sequencers');
-    expect(keys(ready(), '6', 'enter').ui.detail).toMatchObject({ of: 'event' });
-    expect(screen(keys(ready(), '2', 'enter'))).toContain('HEIGHT 9');
-    expect(screen(keys(ready(), '?'))).toContain('No key changes the cluster');
-  });
-  test('keys: filter while typing, keep, drop; q is text then', () => {
-    const typing = keys(ready(), '/', 'r', '3', 'q');
-    expect([typing.ui.typing, press(typing, 'q').effect]).toEqual(['r3q', null]);
-    const kept = keys(typing, 'backspace', 'enter');
-    expect(nodeList(kept).map((one) => one.value.track.id)).toEqual(['r3']);
-    expect(nodeList(keys(kept, 'escape')).length).toBe(3);
-  });
-  test('keys: sort, freeze, rate, copy, effects', () => {
-    expect(nodeList(keys(ready(), 's')).map((one) => one.value.track.id)).toEqual(['r3', 'r1', 'r2']);
-    const frozen = probe(probe(keys(ready(), ' '), '? ? ?'), '? ? ?');
-    expect(screen(frozen)).toMatch(/FROZEN 2\.0s/);
-    expect(screen(frozen)).toContain('WARN');
-    expect(screen(keys(frozen, ' '))).toContain('CRIT');
-    expect(press(ready(), '+')).toMatchObject({
-      state: { ui: { intervalMs: 500 } },
-      effect: { do: 'interval', ms: 500 },
-    });
-    expect(press(ready(), 'y').effect).toEqual({ do: 'copy', text: 'seq wait --for healthy --timeout 30s -c lab' });
-    expect((['q', 'ctrl-c', 'ctrl-z', 'r', 'o'] as const).map((key) => press(ready(), key).effect?.do)).toEqual([
-      'quit',
-      'interrupt',
-      'suspend',
-      'probe',
-      'snapshot',
-    ]);
-  });
-});
-
-describe('tui: since, and the bell', () => {
-  const keys = (state: WatchState, ...pressed: Key[]) => pressed.reduce((s, key) => press(s, key).state, state);
-  const marked = () => keys(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), 'm');
-
-  test.each([
-    ['nothing', ['x9@3 x9@3 x9@3'], [], []],
-    ['two blocks', ['x11@3 x11@3 x11@3'], ['committed: 9, now 11'], []],
-    [
-      'a node gone',
-      ['x9@3 x9@3 ?'],
-      ['verdict: OK, now WARN NODE_DOWN', 'can fail: 1, now 0', 'node r3: OK, now DOWN'],
-      [/^r3 is unreachable /, /^verdict WARN \(was OK\): /],
-    ],
-    ['a node gone and back', ['x9@3 x9@3 ?', 'x9@3 x9@3 x9@3'], [], [/^r3 is unreachable /, /^r3 is back after /]],
-    [
-      'another leader',
-      ['-x9@3 -x9@3 -x9@3', 'b:x9@4 b:x9@4 b:x9@4'],
-      ['leader: seq-a, epoch 3, now seq-b, epoch 4', 'elections: 0, now 1', 'seq seq-b: follower, pid 11, now LEADER'],
-      [/^seq-a is no longer the leader/, /^seq-b leads in epoch 4/],
-    ],
-  ] as [string, string[], string[], RegExp[]][])('since: m, then %s → %j is told', (_, looks, facts, events) => {
-    const state = looks.reduce((s, words) => probe(s, words), marked());
-    const found = since(state.ui.mark!, state.data);
-    const told = found.facts.map(({ what, was, is }) => `${what}: ${was}, now ${is}`);
-    for (const fact of facts)
-      expect(
-        told.some((line) => line.startsWith(fact)),
-        told.join('\n'),
-      ).toBe(true);
-    if (facts.length === 0) expect(told).toEqual([]);
-    for (const event of events) expect(found.events.map((one) => one.text).join('\n')).toMatch(RegExp(event, 'm'));
-    if (events.length === 0) expect(found.events).toEqual([]);
-    const seen = screen(keys(state, 'm'));
-    expect(seen).toMatch(/SINCE[\s\S]* since 22:13:22Z, \d\.0s ago/);
-    for (const fact of facts) expect(seen).toContain(fact.replace(': ', ' '.repeat(14 - fact.indexOf(':'))));
-    if (facts.length === 0) expect(seen).toContain('the state is unchanged');
-    if (events.length === 0) expect(seen).toContain('no events');
-  });
-
-  test('since: m marks, m shows, m there marks anew; Esc keeps the mark; EVENTS counts', () => {
-    expect(screen(marked())).toContain('marked 22:13:22Z; press m again to see what has changed');
-    const later = probe(marked(), 'x9@3 x9@3 ?');
-    expect(screen(later)).toMatch(/EVENTS \(2 since 22:13:22Z/);
-    const open = keys(later, 'm');
-    expect([open.ui.detail, open.ui.mark === marked().data]).toEqual([{ of: 'since' }, false]);
-    expect(keys(open, 'escape').ui).toMatchObject({ detail: null, mark: open.ui.mark });
-    const anew = keys(open, 'm');
-    expect([anew.ui.detail, since(anew.ui.mark!, anew.data).events]).toEqual([null, []]);
-  });
-
-  test('since: more events than are kept → it says so', () => {
-    let state = marked();
-    const event = { level: 'info', kind: 'node', subject: 'r1' } as const;
-    const many = Array.from({ length: 1200 }, (_, at) => ({ ...event, text: `event ${at}` }));
-    const events = addEvents(state.data.events, many, { at: state.now, wall: state.wall }, []);
-    state = { ...state, data: { ...state.data, events } };
-    expect(since(state.ui.mark!, state.data)).toMatchObject({ forgotten: true });
-    expect(screen(keys(state, 'm', 'G'))).toContain('earlier events are no longer kept');
-  });
-
-  test.each([
-    ['?', 'CRIT', false],
-    ['OK', 'OK', false],
-    ['OK', 'WARN', true],
-    ['OK', 'UNKNOWN', true],
-    ['WARN', 'UNKNOWN', true],
-    ['WARN', 'CRIT', true],
-    ['UNKNOWN', 'CRIT', true],
-    ['CRIT', 'UNKNOWN', false],
-    ['CRIT', 'WARN', false],
-    ['WARN', 'OK', false],
-  ])('bell: %s, then %s → rings: %s', (before, after, rings) => {
-    expect(isWorse(before, after)).toBe(rings);
-  });
-});
-
-describe('tui: sizes', () => {
-  const sizes: [number, number, string][] = [
-    [200, 60, 'full'],
-    [140, 40, 'full'],
-    [100, 30, 'large'],
-    [80, 24, 'normal'],
-    [60, 16, 'small'],
-    [40, 8, 'tiny'],
-    [39, 8, 'line'],
-    [20, 3, 'line'],
-  ];
-  const cases = sizes.flatMap(([columns, rows, kind]) =>
-    ['x9@3 x9@3 x9@3', 'x9@3 x9@3 ?', '? ? ?'].map((words) => [columns, rows, kind, words] as const),
-  );
-  test.each(cases)(
-    'frame: %d×%d (%s), %s → every row as wide as the terminal, one row fewer than it has',
-    (columns, rows, kind, words) => {
-      for (const theme of [PLAIN, { colour: true, unicode: true }]) {
-        for (const pressed of [[], ['?'], ['enter'], ['2', 'enter'], ['/'], [' ']] as Key[][]) {
-          let state = reduce(probe(probe(start(3), words), words), { type: 'resized', columns, rows });
-          for (const key of pressed) state = press(state, key).state;
-          const drawn = frame(state, theme);
-          expect(sizeClass(state.size)).toBe(kind);
-          expect(drawn.length).toBeLessThanOrEqual(rows - 1);
-          // eslint-disable-next-line no-control-regex
-          expect([...new Set(drawn.map((row) => widthOf(row.replace(/\u001b\[[\d;]*m/g, ''))))]).toEqual([columns]);
-        }
-      }
-    },
-  );
-
-  test('frame: each size shows what it promises', () => {
-    const shows = (columns: number, rows: number) =>
-      bands(reduce(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), { type: 'resized', columns, rows }))
-        .map((band) => band.kind)
-        .join(' ');
-    expect(shows(140, 40)).toBe('banner load top nodes bottom next');
-    expect(shows(100, 30)).toBe('banner load-line top nodes bottom next');
-    expect(shows(80, 24)).toBe('banner load-line top nodes bottom next');
-    expect(shows(60, 16)).toBe('banner lease nodes plain-events next');
-    expect(shows(40, 8)).toBe('banner plain-nodes next');
-    expect(shows(30, 5)).toBe('banner');
-  });
-
-  test.each([
-    [80, 24, 2, 'lease chain nodes sequencers agreement events', 2],
-    [80, 24, 20, 'lease chain nodes sequencers agreement events', 2],
-    [100, 30, 2, 'lease chain nodes sequencers agreement events', 3],
-    [100, 30, 20, 'lease chain nodes sequencers agreement events', 5],
-    [140, 40, 2, 'lease chain nodes sequencers agreement events', 3],
-    [140, 40, 20, 'lease chain nodes sequencers agreement events', 9],
-    [60, 16, 2, 'lease nodes events', 0],
-  ])('frame: %d×%d, %d sequencers → %s; AGREEMENT has %d heights', (columns, rows, sequencers, panels, heights) => {
-    const words = 'x99@3 x99@3 x99@3';
-    const state = reduce(probe(probe(start(3), words, sequencers), words, sequencers), {
-      type: 'resized',
-      columns,
-      rows,
-    });
-    expect(panelsOf(state).join(' ')).toBe(panels);
-    const drawn = frame(state, PLAIN);
-    expect(drawn.some((row) => row.includes(' AGREEMENT '))).toBe(heights > 0);
-    expect(drawn.filter((row) => /\|\| +\d+ [A?.] +[A?.] +[A?.] /.test(row)).length).toBe(heights);
-    expect(drawn.filter((row) => /\|\| +HEIGHT r1 r2 r3 CLASS /.test(row)).length).toBe(heights > 0 ? 1 : 0);
-  });
-
-  test.each([
-    ['x99@3 x99@3 x99@3', '', 3],
-    ['x99@3 x99@3 x99@3', '5', 7],
-    ['x99@3 x99@3 y99@3', '', 7],
-  ])('frame: 160×50, heads %s, key "%s" → AGREEMENT has %d heights', (words, key, heights) => {
-    const state = reduce(probe(probe(start(3), words), words), { type: 'resized', columns: 160, rows: 50 });
-    expect(frame(press(state, key).state, PLAIN).filter((row) => /\|\|[ >]+\d+ [AB?] /.test(row))).toHaveLength(
-      heights,
-    );
-  });
-
-  test('frame: many nodes need the rows of AGREEMENT → the keys leave it', () => {
-    const words = Array(9).fill('x99@3').join(' ');
-    const large = reduce(probe(probe(start(9), words), words), { type: 'resized', columns: 140, rows: 40 });
-    const on = press(large, '5').state;
-    expect([on.ui.panel, reduce(on, { type: 'resized', columns: 80, rows: 24 }).ui.panel]).toEqual([
-      'agreement',
-      'nodes',
-    ]);
-  });
-
-  test('frame: 9 nodes, 20 sequencers, names of 60 characters, CJK and emoji → still aligned, nothing lost', () => {
-    const names = Array.from({ length: 9 }, (_, i) =>
-      i % 3 === 0 ? `節点${i}`.repeat(15) : i % 3 === 1 ? `r${i}`.padEnd(60, 'x') : `🚀${i}`,
-    );
-    let state = start(9, names);
-    const words = Array.from({ length: 9 }, () => 'x9@3').join(' ');
-    for (let i = 0; i < 3; i++) state = probe(state, words, 20);
-    for (const [columns, rows] of [
-      [140, 40],
-      [100, 30],
-      [80, 24],
-      [60, 16],
-      [40, 8],
-    ] as const) {
-      const drawn = frame(reduce(state, { type: 'resized', columns, rows }), PLAIN);
-      expect([...new Set(drawn.map(widthOf))]).toEqual([columns]);
-    }
-    expect(frame(reduce(state, { type: 'resized', columns: 140, rows: 40 }), PLAIN).join('\n')).toMatch(
-      /SEQUENCERS \(\+\d+ more\)/,
-    );
-    expect(eventList(state).length).toBeGreaterThan(0);
-    expect(lastWords(state, PLAIN)).toHaveLength(3);
-  });
-});
-
 describe('tui: what is not known is not made up', () => {
-  test(
-    'watch: two of three fall silent → the committed height stays, marked; counts are ?; no alarm ' +
-      'about lost blocks',
-    () => {
-      const state = probe(probe(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), 'x9@3 ? ?'), 'x9@3 ? ?');
-      const drawn = screen(state);
-      expect(drawn).toMatch(/committed 9\?/);
-      expect(drawn).toMatch(/pending \? +diverged \? +conflict \?/);
-      expect(drawn).toMatch(/locks +\?\/3/);
-      expect(state.data.events.map((one) => one.text).join('\n')).not.toContain('the committed height fell');
-    },
-  );
   test('watch: every node answers and shows less than before → an alarm', () => {
     const state = probe(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x9@3 x9@3 x9@3'), 'x7@3 x7@3 x7@3');
     expect(state.data.events.map((one) => one.text)).toContain('the committed height fell from 9 to 7');
-    expect(screen(state)).toMatch(/committed 7 /);
   });
   test('watch: two blocks under one epoch → a conflict, never called an orphan that is replaced', () => {
     const state = probe(probe(probe(start(3), 'x9@3 x9@3 x9@3'), 'x10@3 x10@3 y10@3'), 'x10@3 x10@3 y10@3');
     expect(state.data.view).toMatchObject({ verdict: 'CRIT', reasonCode: 'CONFLICT' });
     expect(state.data.view?.findings.map((one) => one.code)).not.toContain('NODE_ORPHAN');
     expect(state.data.view?.nodes[2]?.note).toContain('conflicts with another node at height 10');
-    expect(screen(state)).toMatch(/diverged 0 +conflict 1/);
   });
 });
 
-describe('tui: history', () => {
-  test('history: h opens it → three series with their scales and a time axis; h or Esc closes it', () => {
+test('budget: lanes on one server share five commands a second', () => {
+  const budget = new Budget();
+  expect([0, 100, 200, 300, 400, 500].map((at) => budget.spend('redis://a', at))).toEqual([
+    true,
+    true,
+    true,
+    true,
+    true,
+    false,
+  ]);
+  expect([budget.spend('redis://b', 500), budget.spend('redis://a', 1000)]).toEqual([true, true]);
+});
+
+test('a fleet sums its counts, takes the worst times, and counts lanes without a report', () => {
+  const fast = { ...IDLE_LOAD, itemsPerSecond: 30, latency: { receipt: { p50Ms: 1, p99Ms: 2 } } };
+  const slow = { ...IDLE_LOAD, itemsPerSecond: 120, latency: { receipt: { p50Ms: 2100, p99Ms: 4000 } } };
+  expect(loadSample([fast, slow, null], [{ alive: false, storeFreeBytes: 1 }])).toMatchObject({
+    itemsPerSecond: 150,
+    latency: slow.latency,
+    freeBytes: null,
+    unknownLanes: 1,
+  });
+});
+
+describe('tui: findings as events', () => {
+  function readingAfter(...probes: string[]): Reading {
     let state = start(3);
-    for (let head = 9; head < 40; head += 1) state = probe(state, `x${head}@3 x${head}@3 x${head - 2}@3`);
-    state = press(state, 'h').state;
-    const drawn = screen(state);
-    expect(drawn).toContain('HISTORY');
-    expect(drawn).toMatch(/commit latency +now 1\.5ms +p50 1\.5ms +p99 1\.5ms +max 1\.5ms/);
-    expect(drawn).toMatch(/blocks per second +now 1\.0 /);
-    expect(drawn).toMatch(/maximum lag in blocks +now [12] /);
-    expect(drawn).toMatch(/29s ago +now/);
-    expect(press(state, 'h').state.ui.detail).toBeNull();
-    for (const [columns, rows] of [
-      [140, 40],
-      [100, 30],
-      [60, 16],
-      [40, 8],
-    ] as const) {
-      expect([...new Set(frame(reduce(state, { type: 'resized', columns, rows }), PLAIN).map(widthOf))]).toEqual([
-        columns,
-      ]);
+    let reading: Reading | undefined;
+    for (const words of ['x9@3 x9@3 x9@3', 'x9@3 x9@3 x9@3', ...probes]) {
+      state = probe(state, words);
+      reading = nextLaneReading(reading, state, 1000);
     }
+    return reading!;
+  }
+  const lagging = (reading: Reading): string[] =>
+    listEvents(reading)
+      .filter(({ text }) => text.startsWith('NODE_LAGGING'))
+      .map(({ transition, count }) => `${transition} x${count}`);
+
+  test.each([
+    ['it begins behind another finding', ['x9@3 x9@3r x9@3', 'x9@3 x9@3 x5@3'], ['began x1']],
+    ['it ends', ['x9@3 x9@3 x5@3', 'x9@3 x9@3 x6@3', 'x9@3 x9@3 x9@3'], ['ended x1', 'began x1']],
+    ['its node falls silent', ['x9@3 x9@3 x5@3', 'x9@3 x9@3 ?', '? ? ?', 'x9@3 x9@3 x5@3'], ['began x1']],
+    ['it flaps', ['x9@3 x9@3 x5@3', 'x9@3 x9@3 x9@3', 'x9@3 x9@3 x5@3'], ['began x2', 'ended x1']],
+  ])('%s', (_, probes, expected) => {
+    expect(lagging(readingAfter(...probes))).toEqual(expected.map((text) => `NODE_LAGGING ${text}`));
+  });
+
+  test('the cluster has recorded the same start → listed once', () => {
+    const reading = readingAfter('x9@3 x9@3 x5@3');
+    const entry = {
+      kind: 'node',
+      phase: 'began',
+      severity: 'WARN',
+      code: 'NODE_LAGGING',
+      subject: 'r3',
+      by: '',
+      text: 'NODE_LAGGING',
+    } as const;
+    const log = withTimeline(
+      reading.log,
+      [500, -3_600_000].map((offset) => ({ ...entry, at: reading.wall + offset })),
+    );
+    expect(log.recorded.map(({ wall }) => wall - reading.wall)).toEqual([-3_600_000]);
+  });
+});
+
+describe('tui: charts', () => {
+  const sample = (second: number, lag = 0): Sample => ({
+    at: 1000 * second,
+    validMs: 2500,
+    hasNewLeader: lag > 0,
+    load: null,
+    blocksPerSecond: 0,
+    lag,
+    commitMs: 0,
+  });
+  const lags = (columns: Sample[][]) => columns.map((column) => peakOf(CHAIN_FIGURES[2]!, column));
+
+  test.each([2, 10, 76, 156])(
+    '20 minutes in %i columns → the last 15, with their one peak and leader change',
+    (width) => {
+      const samples = Array.from({ length: 1200 }, (_, at) => sample(at, { 290: 99, 310: 7 }[at])).reduce(
+        addSample,
+        [],
+      );
+      const { columns, spanMs } = condense(samples, width);
+      expect(lags(columns).filter(Boolean)).toEqual([7]);
+      expect(columns.flat().filter(({ hasNewLeader }) => hasNewLeader)).toHaveLength(1);
+      expect(Math.floor(spanMs / 60_000)).toBe(15);
+    },
+  );
+
+  test('no reading for a while → a gap, not the last value', () => {
+    expect(lags(condense([sample(0, 3), sample(5, 1)], 7).columns)).toEqual([null, 3, 3, 3, null, null, 1]);
   });
 });

@@ -1,6 +1,5 @@
 // A lane as `seq watch` and `seq events` follow it: its nodes, and the way to open them again when the members or the
 // generation have changed.
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { NodePort } from '../../core/base/ports.js';
 import type { SummarizeOptions } from '../../core/inspect/view/cluster-view.js';
 import type { Aim } from '../../core/base/step-lines.js';
@@ -12,10 +11,11 @@ import { everyNamed, mayReplace } from '../../core/nodes/found-cluster.js';
 
 export interface WatchedLane {
   name: string;
-  title: string;
   nodes: NodePort[];
   /** Opens the nodes anew. Null while it is not known whose they are, or less is known than before. */
   rediscover: (() => Promise<NodePort[] | null>) | undefined;
+  /** Closes the connections that are open now. */
+  disconnect(): Promise<void>;
   identified: boolean;
   summarize: SummarizeOptions & { aim: Aim };
 }
@@ -29,12 +29,10 @@ export interface Reopening {
 /** Without `reopening` the nodes stay the same, as those of a bundle do. */
 export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLane {
   const { settings, identity } = cluster;
-  const name = settings.context ?? (identity.cluster || 'nodes');
   return {
     name: settings.lane,
-    title: [name, ...(settings.lane === DEFAULT_LANE ? [] : [settings.lane])].join(':'),
     nodes: everyNamed(cluster),
-    rediscover: reopening && rediscovery(cluster, reopening),
+    ...(reopening ? rediscovery(cluster, reopening) : { rediscover: undefined, disconnect: () => cluster.close() }),
     identified: identity.cluster !== '',
     summarize: {
       expectedCluster: settings.cluster,
@@ -45,10 +43,14 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
   };
 }
 
-function rediscovery(first: Cluster, { surroundings, onClose, signal }: Reopening): () => Promise<NodePort[] | null> {
+function rediscovery(
+  first: Cluster,
+  { surroundings, onClose, signal }: Reopening,
+): Pick<WatchedLane, 'rediscover' | 'disconnect'> {
   let present = first;
-  onClose(() => present.close());
-  return async () => {
+  const disconnect = (): Promise<void> => present.close();
+  onClose(disconnect);
+  const rediscover = async (): Promise<NodePort[] | null> => {
     const cluster = await openCluster(await surroundings(first.settings.lane), { signal });
     if (!mayReplace(cluster, present)) {
       await cluster.close();
@@ -59,4 +61,5 @@ function rediscovery(first: Cluster, { surroundings, onClose, signal }: Reopenin
     await former.close();
     return everyNamed(cluster);
   };
+  return { rediscover, disconnect };
 }

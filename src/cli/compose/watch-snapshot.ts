@@ -1,0 +1,13 @@
+// The file that the key `o` of `seq watch` saves.
+import { writeFile } from 'node:fs/promises';
+import { envelope } from '../present/envelope.js';
+
+/** Writes a new file in the current directory, and returns its name. */
+export async function saveWatchSnapshot(data: unknown): Promise<string> {
+  const at = new Date().toISOString();
+  const path = `seq-watch-${at.replace(/[:.]/g, '-')}.json`;
+  const meta = { context: null, at, durationMs: 0, nodesAsked: 0, nodesAnswered: 0, quorum: 0 };
+  const document = envelope('watch.snapshot', meta, { result: { data } });
+  await writeFile(path, `${JSON.stringify(document, null, 2)}\n`, { flag: 'wx', mode: 0o600 });
+  return path;
+}

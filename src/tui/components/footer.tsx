@@ -1,0 +1,108 @@
+// The next step and the keys for the selected row. The keys that copy or run a step are here too, so they act on
+// exactly what is shown.
+import type { ReactNode } from 'react';
+import { stepFields, stepLines } from '../../core/base/step-lines.js';
+import { isSeq, type NextStep } from '../../core/base/steps.js';
+import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
+import { useKeys } from '../hooks/use-keys.js';
+import { useTerminalFits } from '../hooks/use-size.js';
+import { useWatch, type Selection } from '../hooks/use-watch.js';
+import { suggestedAction } from '../model/action.js';
+import { divergentHeight } from '../model/findings.js';
+import { wrap } from '../text.js';
+import { Label, Line, type Tone } from './label.js';
+
+export function Footer({ selection }: { selection: Selection }): ReactNode {
+  const { state, page, reading, dispatch, effects } = useWatch();
+  const { allowsActions, typing, message } = state;
+  const { commands = [] } = selection;
+  const steps = selection.steps?.length ? selection.steps : (reading?.next ?? []);
+  const context = { allowsActions, isFrozen: state.frozen !== null, aim: reading?.aim };
+  const [copyable] = stepFields(steps, reading?.aim).next;
+  const height = reading?.lane && page.height === undefined ? divergentHeight(reading.cluster) : undefined;
+  const notify = (text: string): void => dispatch({ type: 'message', text });
+
+  function run(steps: readonly NextStep[]): void {
+    const action = suggestedAction({ ...context, steps });
+    if ('refusal' in action) notify(action.refusal);
+    else effects?.run(action);
+  }
+
+  function copy(): void {
+    if (copyable) effects?.copy(copyable);
+    notify(copyable ? `sent to the clipboard: ${copyable}` : 'there is no command to copy');
+  }
+
+  useKeys({
+    a: () => run(steps),
+    y: copy,
+    d: () => height !== undefined && dispatch({ type: 'open', route: { view: 'height', height } }),
+    ...Object.fromEntries(commands.map(({ hotkey, step }) => [hotkey, () => run([step])])),
+  });
+
+  const hints: Hint[] = [
+    height !== undefined && ['d', 'diff blocks'],
+    selection.canOpen && ['Enter', 'open'],
+    state.stack.length > 1 && ['Esc', 'back'],
+    ...commands.map(({ hotkey, name }): Hint => [hotkey, name]),
+    selection.hasSiblings && ['Tab', 'panel'],
+    selection.canFilter && ['/', 'filter'],
+    selection.canSort && ['s', 'sort'],
+    copyable !== undefined && ['y', 'copy'],
+    ['Space', state.frozen ? 'resume' : 'freeze'],
+  ];
+  return (
+    <>
+      {reading && <NextLine steps={steps} canRun={'step' in suggestedAction({ ...context, steps })} />}
+      {typing !== null ? (
+        <Line right={<Label tone="dim">Enter apply, Esc clear</Label>}>filter: {page.tables[typing]?.filter}_</Line>
+      ) : message ? (
+        <Wrapped tone="WARN" text={message.text} />
+      ) : (
+        effects && <KeyHints hints={hints} />
+      )}
+    </>
+  );
+}
+
+function NextLine({ steps, canRun }: { steps: readonly NextStep[]; canRun: boolean }): ReactNode {
+  const [first, ...others] = stepLines(steps, useWatch().reading?.aim);
+  if (first === undefined) return <Wrapped tone="dim" text="next: nothing to do" />;
+  // A silent sequencer may only be frozen or cut off.
+  const caveat = isSeq(steps[0], 'run') && steps.includes(IF_IT_RUNS) ? ' (only if it has exited)' : '';
+  const more = others.length > 0 ? ` (+${others.length})` : '';
+  return <Wrapped tone="bold" text={`${first.label}${caveat}${canRun ? ' (a runs it)' : ''}: ${first.text}${more}`} />;
+}
+
+/** Takes a second row if the terminal can spare one. */
+function Wrapped({ tone, text }: { tone: Tone; text: string }): ReactNode {
+  const [first, ...rest] = wrap(text, useWatch().state.size.columns - 2);
+  const lines = useTerminalFits(0, 24) && rest.length > 0 ? [first, rest.join(' ')] : [text];
+  return lines.map((line, index) => (
+    <Line key={index}>
+      <Label tone={tone}>{line}</Label>
+    </Line>
+  ));
+}
+
+type Hint = [hotkey: string, meaning: string] | false | undefined;
+
+/** As many as fit, in their order. */
+function KeyHints({ hints }: { hints: readonly Hint[] }): ReactNode {
+  const always = '? help  q quit';
+  let room = useWatch().state.size.columns - always.length - 4;
+  return (
+    <Line right={<Label tone="dim">{always}</Label>}>
+      {hints.map(
+        (hint) =>
+          hint &&
+          (room -= hint.join(' ').length + 2) >= 0 && (
+            <Label key={hint[0]}>
+              <Label tone="accent">{hint[0]}</Label>
+              <Label tone="dim">{` ${hint[1]}  `}</Label>
+            </Label>
+          ),
+      )}
+    </Line>
+  );
+}

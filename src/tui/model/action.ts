@@ -1,0 +1,36 @@
+// Decides what an action key runs: only the first of the given steps, and only as a typed value.
+// No text from a node or from the screen is ever parsed into a command. Pure.
+import { stepLine, stepLines, type Aim } from '../../core/base/step-lines.js';
+import { isSeq, type NextStep, type SeqStep } from '../../core/base/steps.js';
+
+export interface Action {
+  step: SeqStep;
+  aim: Aim;
+}
+
+/** Runs the command on the normal screen, and resolves when the operator wants the live screen back. */
+export type RunAction = (step: SeqStep, aim: Aim) => Promise<void>;
+
+export interface ActionContext {
+  allowsActions: boolean;
+  isFrozen: boolean;
+  steps: readonly NextStep[];
+  aim: Aim | undefined;
+}
+
+export function suggestedAction({
+  allowsActions,
+  isFrozen,
+  steps,
+  aim = {},
+}: ActionContext): Action | { refusal: string } {
+  if (!allowsActions) return { refusal: 'this watch is read-only; start it with --allow-actions to run commands' };
+  if (isFrozen) return { refusal: 'the screen is frozen, so its suggestion may be outdated; press Space first' };
+  const [shown] = stepLines(steps, aim);
+  if (shown?.label !== 'next') return { refusal: 'there is no command to run' };
+  const step = steps.find((one) => stepLine(one, aim).text === shown.text);
+  if (!isSeq(step)) return { refusal: 'other programs are not run from here; press y to copy the command' };
+  if (step.command === 'run') return { refusal: 'a sequencer must outlive this watch; press y to copy the command' };
+  // The command must ask for its confirmation itself.
+  return { step: { ...step, flags: { ...step.flags, yes: undefined, confirm: undefined } }, aim };
+}

@@ -1,0 +1,34 @@
+// Selects from the cluster report. Pure.
+import type { ClusterFinding, ClusterNotice } from '../../core/inspect/view/cluster-report.js';
+import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import type { Reading } from './reading.js';
+
+/** A notice has no verdict. */
+export type FindingRow = ClusterNotice & Partial<ClusterFinding>;
+
+/** Worst first. */
+export function listFindings({ report }: Reading): FindingRow[] {
+  return [...report.findings, ...report.notices];
+}
+
+export function findingsAbout(reading: Reading, kind: 'node' | 'sequencer', id: string): FindingRow[] {
+  return listFindings(reading).filter((one) => (kind === 'node' ? one.nodes.includes(id) : sequencerOf(one) === id));
+}
+
+export function sequencerOf({ subject }: FindingRow): string | undefined {
+  return subject.kind === 'sequencer' || subject.kind === 'backup' ? subject.id : undefined;
+}
+
+/** No table lists a sequencer that cannot start, so the first screen always has room for these. */
+export function isStartReport({ code }: FindingRow): boolean {
+  return code === 'START_BLOCKED' || code === 'STORE_FOREIGN';
+}
+
+/** The lowest height at which the nodes hold different blocks. */
+export function divergentHeight({ nodes, conflicts }: ClusterView): number | undefined {
+  const heights = [
+    ...conflicts.map(({ height }) => height),
+    ...nodes.flatMap((node) => node.firstDivergentHeight ?? []),
+  ];
+  return heights.length === 0 ? undefined : Math.min(...heights);
+}

@@ -1,0 +1,139 @@
+// A reading is all that the screen knows of one lane, or of a fleet, at one moment. Each one extends the history of
+// the one before it. Pure.
+import type { Aim } from '../../core/base/step-lines.js';
+import type { Judgement } from '../../core/base/verdicts.js';
+import { factOf } from '../../core/format/presence.js';
+import { rateOf, type Overview } from '../../core/inspect/survey/overview.js';
+import { buildReport, laneFindings, type ClusterReport } from '../../core/inspect/view/cluster-report.js';
+import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import { laneLoad } from '../../core/inspect/view/lane-load.js';
+import { addSample, type Sample } from './chart.js';
+import { trackFindings, type EventLog } from './event-log.js';
+import type { LaneData, LaneState } from './lane-state.js';
+import { loadSample } from './load.js';
+import { slope } from './series.js';
+
+export interface Reading extends Judgement {
+  /** On the monotonic clock. */
+  at: number;
+  wall: number;
+  polls: number;
+  /** The pause until the next reading. */
+  intervalMs: number;
+  /** How next steps name the cluster and the lane. */
+  aim: Aim;
+  /** How many more nodes may fail. */
+  margin: number | null;
+  report: ClusterReport;
+  /** In a fleet this is the default lane, which has the facts about servers, processes and callers. */
+  cluster: ClusterView;
+  /** Exactly one of `lane` and `fleet` is present. */
+  lane?: LaneData;
+  fleet?: FleetData;
+  leaderChanges: number;
+  samples: readonly Sample[];
+  log: EventLog;
+}
+
+interface FleetData extends Overview {
+  /** The last leader that was seen in each lane. */
+  leaders: ReadonlyMap<string, string>;
+}
+
+const RATE_WINDOW_MS = 5000;
+
+/** Undefined until the probes allow a verdict. */
+export function nextLaneReading(
+  before: Reading | undefined,
+  { data, options }: LaneState,
+  intervalMs: number,
+): Reading | undefined {
+  const { view, at, wall, polls, heights } = data;
+  if (view === null) return undefined;
+  const { verdict, reason, reasonCode, next, margin } = view;
+  const report = buildReport([laneFindings(options.lane ?? '', view)]);
+  const rate = heights.at(-1)?.at === at ? slope(heights, Math.max(RATE_WINDOW_MS, 1.5 * intervalMs)) : null;
+  const lane = { aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
+  return withHistory(
+    before,
+    { verdict, reason, reasonCode, next, margin, report, at, wall, polls, intervalMs, ...lane },
+    {
+      load: loadSample([laneLoad(view)], view.sequencers),
+      blocksPerSecond: rate === null ? null : Math.max(0, rate),
+      lag: view.committed === null ? null : maxOf(view.nodes.map(({ lag }) => lag ?? 0)),
+      commitMs: commitLatencyMs(data),
+    },
+  );
+}
+
+/** Rates and leader changes come from the comparison with the reading before. */
+export function nextFleetReading(
+  before: Reading | undefined,
+  overview: Overview,
+  context: Pick<Reading, 'at' | 'wall' | 'intervalMs' | 'aim' | 'cluster'>,
+): Reading {
+  const heights = new Map(before?.fleet?.lanes.map(({ name, height }) => [name, height]));
+  const leaders = new Map<string, string>();
+  let leaderChanges = before?.leaderChanges ?? 0;
+  const lanes = overview.lanes.map((row) => {
+    const former = before?.fleet?.leaders.get(row.name);
+    const leader = row.leader ?? former;
+    if (leader !== undefined) leaders.set(row.name, leader);
+    if (former !== undefined && leader !== former) leaderChanges += 1;
+    const height = heights.get(row.name) ?? null;
+    if (height === null || row.height === null) return row;
+    return { ...row, rate: rateOf(row.height - height, context.at - before!.at) };
+  });
+  const { whole, report, margin, sequencers } = overview;
+  const fleet = { ...overview, lanes, leaders };
+  const polls = (before?.polls ?? 0) + 1;
+  const loads = lanes.filter(({ state }) => state === 'open').map(({ load }) => load);
+  const rates = lanes.flatMap(({ rate }) => rate ?? []);
+  const load = loadSample(loads, sequencers);
+  return withHistory(
+    before,
+    { ...whole, ...context, report, margin, fleet, polls, leaderChanges },
+    {
+      load,
+      blocksPerSecond: rates.length === 0 ? null : rates.reduce((sum, rate) => sum + rate),
+      lag: maxOf(lanes.flatMap(({ lag }) => lag ?? [])),
+      commitMs: load?.latency.nodes?.p50Ms ?? null,
+    },
+  );
+}
+
+function withHistory(
+  before: Reading | undefined,
+  now: Omit<Reading, 'samples' | 'log'>,
+  figures: Omit<Sample, 'at' | 'validMs' | 'hasNewLeader'>,
+): Reading {
+  const hasNewLeader = now.leaderChanges > (before?.leaderChanges ?? 0);
+  return {
+    ...now,
+    samples: addSample(before?.samples ?? [], { ...figures, at: now.at, validMs: staleAfterMs(now), hasNewLeader }),
+    log: trackFindings(before?.log, now),
+  };
+}
+
+export function staleAfterMs({ intervalMs }: Pick<Reading, 'intervalMs'>): number {
+  return 2.5 * Math.max(1000, intervalMs);
+}
+
+/** The age of a reading that is overdue, or else null. */
+export function staleAgeMs(reading: Reading, now: number): number | null {
+  const answeredAt = reading.lane ? Math.max(...reading.lane.nodes.map((node) => node.answeredAt)) : reading.at;
+  return now - answeredAt > staleAfterMs(reading) ? now - answeredAt : null;
+}
+
+function maxOf(values: readonly number[]): number | null {
+  return values.length === 0 ? null : values.reduce((a, b) => Math.max(a, b));
+}
+
+/** As the leader announces it. */
+function commitLatencyMs({ nodes, view }: LaneData): number | null {
+  const [newest] = nodes
+    .flatMap(({ probe }) => (probe?.reply.outcome === 'accepted' ? probe.reply.value.sequencers : []))
+    .filter(({ id, role }) => id === view?.leader?.id && role === 'leader')
+    .sort((a, b) => (factOf(b, 'seenAtMs') ?? 0) - (factOf(a, 'seenAtMs') ?? 0));
+  return factOf(newest, 'commitMs') ?? null;
+}

@@ -1,0 +1,150 @@
+// The state of the screen: the latest readings, and where the operator is. `reduce` is the only way to change it. Pure.
+import type { Reading } from './reading.js';
+
+/** The name of a lane, or null for the fleet. */
+export type Scope = string | null;
+
+export interface Size {
+  columns: number;
+  rows: number;
+}
+
+export interface Route {
+  /** A name in views/index.ts. */
+  view: string;
+  /** The default is the scope of the current page. */
+  scope?: Scope;
+  /** The node, sequencer, finding, event or block hash that the view shows. */
+  id?: string;
+  height?: number;
+}
+
+export interface TableState {
+  /** The id of a row. Without one the cursor stays on the top row, whichever that is. */
+  selected?: string;
+  filter?: string;
+  sort?: number;
+}
+
+export interface Page extends Route {
+  scope: Scope;
+  /** The panel that gets the keys, where the view has several. */
+  focus?: string;
+  /** By title. */
+  tables: Readonly<Record<string, TableState>>;
+}
+
+export interface WatchState {
+  title: string;
+  /** What the command line names: the fleet, or one lane for each tab. */
+  roots: readonly Scope[];
+  isBundle: boolean;
+  allowsActions: boolean;
+  size: Size;
+  /** Undefined while each source has its default. */
+  intervalMs: number | undefined;
+  /** On the monotonic clock. */
+  now: number;
+  readings: ReadonlyMap<Scope, Reading>;
+  frozen: ReadonlyMap<Scope, Reading> | null;
+  marks: ReadonlyMap<Scope, Reading>;
+  /** Enter pushes a page and Esc pops one. The first page is an overview. */
+  stack: readonly Page[];
+  /** The title of the table whose filter is being typed. */
+  typing: string | null;
+  message: { text: string; at: number } | null;
+}
+
+export type WatchAction =
+  | { type: 'reading'; scope: Scope; reading: Reading }
+  | { type: 'closed'; scope: Scope }
+  | { type: 'tick' }
+  | { type: 'resize'; size: Size }
+  | { type: 'open'; route: Route }
+  /** Shows a view of the menu, directly above the nearest overview or above the first one. */
+  | { type: 'jump'; view: string; fromRoot?: boolean }
+  | { type: 'back' }
+  | { type: 'tab'; by: number }
+  | { type: 'focus'; id: string }
+  | { type: 'table'; title: string; change: TableState; isTyping?: boolean }
+  | { type: 'freeze' }
+  | { type: 'mark' }
+  | { type: 'interval'; intervalMs: number }
+  | { type: 'message'; text: string };
+
+export type WatchSetup = Pick<WatchState, 'title' | 'roots' | 'isBundle' | 'allowsActions' | 'size' | 'intervalMs'>;
+
+const MESSAGE_MS = 4000;
+
+export function initialState(setup: WatchSetup): WatchState {
+  const stack = [{ view: 'overview', scope: setup.roots[0]!, tables: {} }];
+  return { ...setup, now: 0, readings: new Map(), frozen: null, marks: new Map(), stack, typing: null, message: null };
+}
+
+export function currentPage({ stack }: WatchState): Page {
+  return stack.at(-1)!;
+}
+
+export function shownReading(state: WatchState): Reading | undefined {
+  const { scope } = currentPage(state);
+  return state.frozen?.get(scope) ?? state.readings.get(scope);
+}
+
+export function reduce(state: WatchState, action: WatchAction, now: number): WatchState {
+  const change = changeOf(state, action, now);
+  const keepsMessage = !change.stack && state.message !== null && now - state.message.at < MESSAGE_MS;
+  return { ...state, now, message: keepsMessage ? state.message : null, ...change };
+}
+
+function changeOf(state: WatchState, action: WatchAction, now: number): Partial<WatchState> {
+  const { stack, roots, readings } = state;
+  const page = currentPage(state);
+  switch (action.type) {
+    case 'reading':
+      return { readings: new Map(readings).set(action.scope, action.reading) };
+    case 'closed':
+      return { readings: new Map([...readings].filter(([scope]) => scope !== action.scope)) };
+    case 'tick':
+      return {};
+    case 'resize':
+      return { size: action.size };
+    case 'open':
+      return { stack: pushPage(stack, action.route) };
+    case 'jump': {
+      const base = action.fromRoot ? 0 : stack.findLastIndex(({ view }) => view === 'overview');
+      return { stack: pushPage(stack.slice(0, base + 1), { view: action.view }) };
+    }
+    case 'back':
+      return { stack: stack.length > 1 ? stack.slice(0, -1) : stack };
+    case 'tab': {
+      const scope = roots.at((roots.indexOf(page.scope) + action.by) % roots.length)!;
+      const lists = stack.filter(({ id, height }) => id === undefined && height === undefined);
+      return roots.length < 2 ? {} : { stack: lists.map((one) => ({ ...one, scope })) };
+    }
+    case 'focus':
+      return { stack: stack.with(-1, { ...page, focus: action.id }) };
+    case 'table': {
+      const tables = { ...page.tables, [action.title]: { ...page.tables[action.title], ...action.change } };
+      return { stack: stack.with(-1, { ...page, tables }), typing: action.isTyping ? action.title : null };
+    }
+    case 'freeze':
+      return { frozen: state.frozen ? null : readings };
+    case 'mark':
+      return { marks: state.frozen ?? readings };
+    case 'interval':
+      return { intervalMs: action.intervalMs };
+    case 'message':
+      return { message: { text: action.text, at: now } };
+  }
+}
+
+/** Pages link to each other, so a page that is open already is returned to. */
+function pushPage(stack: readonly Page[], route: Route): Page[] {
+  const page: Page = { scope: stack.at(-1)!.scope, ...route, tables: {} };
+  const index = stack.findIndex((other) => pageKey(other) === pageKey(page));
+  return index < 0 ? [...stack, page] : stack.slice(0, index + 1);
+}
+
+export function pageKey({ view, scope, id, height }: Page): string {
+  return JSON.stringify([view, scope, id, height]);
+}

@@ -1,0 +1,136 @@
+// Decides when each source is read, and opens and closes a fleet's lanes as the operator enters and leaves them.
+import type { Clock } from '../core/base/ports.js';
+import { pause } from '../core/nodes/pause.js';
+import { staleAgeMs, type Reading } from './model/reading.js';
+import { currentPage, type Scope } from './model/state.js';
+import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './sources/source.js';
+import type { Store } from './store.js';
+
+export interface SchedulerOptions {
+  clock: Clock;
+  /** One for each root of the state. */
+  sources: readonly Source[];
+  openLane(lane: string): Promise<Source>;
+  onReading(scope: Scope, reading: Reading, before: Reading | undefined): void;
+  onError(error: unknown): void;
+}
+
+interface Subscription {
+  source?: Source;
+  /** Ends the pause before the next reading. */
+  wake: AbortController;
+}
+
+/** All background tabs together probe a node twice a second, which leaves most of its budget to the shown one. */
+const BACKGROUND_MS = 500;
+
+export class Scheduler {
+  private readonly subscriptions = new Map<Scope, Subscription>();
+  private lastRequest = '';
+
+  constructor(
+    private readonly store: Store,
+    private readonly options: SchedulerOptions,
+  ) {}
+
+  /** Returns the function that stops all reading. */
+  start(): () => void {
+    const stopped = new AbortController();
+    const unsubscribe = this.store.subscribe(() => this.reconcile());
+    this.reconcile();
+    this.keepTime(stopped.signal).catch(this.options.onError);
+    return () => {
+      unsubscribe();
+      stopped.abort();
+      for (const scope of this.subscriptions.keys()) this.unsubscribe(scope);
+    };
+  }
+
+  get shownSource(): Source | undefined {
+    return this.subscriptions.get(currentPage(this.store.state).scope)?.source;
+  }
+
+  refresh(): void {
+    this.subscriptions.get(currentPage(this.store.state).scope)?.wake.abort();
+  }
+
+  private reconcile(): void {
+    const { state } = this.store;
+    const { scope: shown, height } = currentPage(state);
+    const request = JSON.stringify([shown, height, state.intervalMs]);
+    if (request === this.lastRequest) return;
+    this.lastRequest = request;
+    this.refresh();
+    const wanted = new Set([...state.roots, ...state.stack.map(({ scope }) => scope)]);
+    for (const scope of wanted) if (!this.subscriptions.has(scope)) this.follow(scope).catch(this.options.onError);
+    for (const scope of this.subscriptions.keys()) {
+      if (wanted.has(scope)) continue;
+      this.unsubscribe(scope);
+      this.store.dispatch({ type: 'closed', scope }, true);
+    }
+  }
+
+  private unsubscribe(scope: Scope): void {
+    this.subscriptions.get(scope)?.wake.abort();
+    this.subscriptions.delete(scope);
+  }
+
+  private async follow(scope: Scope): Promise<void> {
+    const { clock, sources } = this.options;
+    const own: Subscription = { wake: new AbortController() };
+    const isWanted = (): boolean => this.subscriptions.get(scope) === own;
+    this.subscriptions.set(scope, own);
+    const tab = sources.findIndex((source) => source.scope === scope);
+    if (tab > 0) await pause(clock, tab * BACKGROUND_MS, own.wake.signal);
+    own.source = sources[tab] ?? (await this.openLane(scope!));
+    try {
+      while (own.source && isWanted()) {
+        own.wake = new AbortController();
+        const reading = await own.source.read(this.requestFor(scope));
+        if (reading && isWanted()) this.publish(scope, reading);
+        await pause(clock, reading?.intervalMs ?? DEFAULT_INTERVAL_MS, own.wake.signal);
+      }
+    } finally {
+      await own.source?.close?.();
+    }
+  }
+
+  private async openLane(lane: string): Promise<Source | undefined> {
+    const { store } = this;
+    try {
+      return await this.options.openLane(lane);
+    } catch (error) {
+      while (currentPage(store.state).scope === lane) store.dispatch({ type: 'back' });
+      store.dispatch({ type: 'message', text: `${lane} cannot be opened: ${(error as Error).message}` });
+      return undefined;
+    }
+  }
+
+  private requestFor(scope: Scope): ReadRequest {
+    const { intervalMs, roots } = this.store.state;
+    const page = currentPage(this.store.state);
+    if (scope === null) return { intervalMs };
+    if (scope === page.scope) return { intervalMs, demand: { newestEntries: true, height: page.height } };
+    const backgroundMs = Math.max(intervalMs ?? DEFAULT_INTERVAL_MS, BACKGROUND_MS * (roots.length - 1));
+    return { intervalMs: backgroundMs, demand: { newestEntries: false } };
+  }
+
+  private publish(scope: Scope, reading: Reading): void {
+    const { state, dispatch } = this.store;
+    const before = state.readings.get(scope);
+    const isHidden = scope !== currentPage(state).scope && reading.verdict === before?.verdict;
+    dispatch({ type: 'reading', scope, reading }, isHidden);
+    this.options.onReading(scope, reading, before);
+  }
+
+  /** Time alone draws a frame only to show that the data is old, or to remove a message. */
+  private async keepTime(stopped: AbortSignal): Promise<void> {
+    const { clock } = this.options;
+    while (!stopped.aborted) {
+      const { state, dispatch } = this.store;
+      const reading = state.readings.get(currentPage(state).scope);
+      if (state.message || (reading && staleAgeMs(reading, clock.now()) !== null)) dispatch({ type: 'tick' });
+      await pause(clock, 1000, stopped);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+// The readings of the lanes that match a pattern.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import type { Aim } from '../../core/base/step-lines.js';
+import type { LaneEntry } from '../../core/fleet/entries.js';
+import type { Redact } from '../../core/inspect/report/history.js';
+import { overviewOf } from '../../core/inspect/survey/overview.js';
+import type { LaneReader } from '../../core/inspect/survey/reader.js';
+import { withTimeline } from '../model/event-log.js';
+import { nextFleetReading, type Reading } from '../model/reading.js';
+import { FleetTimeline, openEntry } from './fleet-timeline.js';
+import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './source.js';
+
+/** By default a node is asked about at most 500 lanes a second. */
+const PAUSE_MS_PER_LANE = 2;
+const ONCE_RATE_MS = 250;
+
+export class FleetSource implements Source {
+  readonly scope = null;
+  private readonly timeline: FleetTimeline | undefined;
+  private entries: LaneEntry[] = [];
+  private reading: Reading | undefined;
+
+  /** With `redact`, the recorded timeline is read too. */
+  constructor(private readonly options: { reader: LaneReader; aim: Aim; redact?: Redact }) {
+    this.timeline = options.redact && new FleetTimeline(options.reader, options.redact);
+  }
+
+  async read(request: ReadRequest): Promise<Reading> {
+    const { reader, aim } = this.options;
+    const { clock } = reader.options;
+    const list = await reader.list();
+    // While the list cannot be read, the lanes that were known are asked.
+    if (list.doubt === null || list.entries.length > this.entries.length) this.entries = list.entries;
+    const lanes = reader.over(() => ({ ...list, entries: this.entries }));
+    const overview = await overviewOf(lanes, request.isOnly ? ONCE_RATE_MS : 0);
+    const [cluster] = await reader.each([openEntry(DEFAULT_LANE)], ({ view }) => view);
+    const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
+    const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster: cluster! };
+    const reading = nextFleetReading(this.reading, overview, context);
+    if (this.timeline) reading.log = withTimeline(reading.log, await this.timeline.read(overview));
+    this.reading = reading;
+    return reading;
+  }
+}

@@ -1,0 +1,54 @@
+// A source reads one lane or a fleet again and again. Nothing here changes the cluster.
+import type { Clock } from '../../core/base/ports.js';
+import type { BlockContent } from '../../core/format/items.js';
+import { pause } from '../../core/nodes/pause.js';
+import type { Reading } from '../model/reading.js';
+import type { Scope } from '../model/state.js';
+import type { Demand } from './poller.js';
+
+export interface ReadRequest {
+  /** Undefined selects the default of the source. */
+  intervalMs: number | undefined;
+  demand?: Demand;
+  /** No reading follows, so this one must measure the rates by itself. */
+  isOnly?: boolean;
+}
+
+export interface BlockAddress {
+  node: string;
+  height: number;
+  hash: string;
+}
+
+export interface Source {
+  readonly scope: Scope;
+  /** Undefined while there is no verdict yet. */
+  read(request: ReadRequest): Promise<Reading | undefined>;
+  /** Null when the node does not return that block. */
+  readBlock?(address: BlockAddress): Promise<BlockContent | null>;
+  close?(): Promise<void>;
+}
+
+export interface Pace {
+  clock: Clock;
+  signal: AbortSignal;
+  intervalMs: number | undefined;
+  count: number | undefined;
+}
+
+export const DEFAULT_INTERVAL_MS = 1000;
+
+/** For output without a screen. Resolves when aborted, or after `count` readings. */
+export async function eachReading(source: Source, pace: Pace, use: (reading: Reading) => Promise<void>): Promise<void> {
+  const { clock, signal, intervalMs, count = Infinity } = pace;
+  try {
+    for (let taken = 1; !signal.aborted; taken += 1) {
+      const reading = await source.read({ intervalMs });
+      if (reading && !signal.aborted) await use(reading);
+      if (taken >= count) return;
+      await pause(clock, reading?.intervalMs ?? DEFAULT_INTERVAL_MS, signal);
+    }
+  } finally {
+    await source.close?.();
+  }
+}

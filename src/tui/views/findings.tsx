@@ -1,0 +1,103 @@
+// The findings of the cluster report, worst first.
+import type { ReactNode } from 'react';
+import { stepLine } from '../../core/base/step-lines.js';
+import { declarationOf } from '../../core/inspect/view/findings/registry.js';
+import type { Column } from '../components/columns.js';
+import { Details, divergenceFact, type Fact } from '../components/details.js';
+import { Focusable } from '../components/focus.js';
+import { Label, Line } from '../components/label.js';
+import { Table } from '../components/table.js';
+import { useReading, useWatch } from '../hooks/use-watch.js';
+import { lanesText } from '../model/event-log.js';
+import { divergentHeight, isStartReport, listFindings, sequencerOf, type FindingRow } from '../model/findings.js';
+import { age, laneName, plural, shortAge } from '../text.js';
+
+const MAX_START_REPORTS = 2;
+
+export function Findings({ rows, maxLines }: { rows?: FindingRow[]; maxLines?: number }): ReactNode {
+  const reading = useReading();
+  const isPanel = maxLines !== undefined;
+  const where = (row: FindingRow): string =>
+    reading.fleet && row.lane && row.subject.kind === 'lane' ? `${lanesText(row)}: ` : '';
+  const columns: Column<FindingRow>[] = [
+    { head: 'STATE', text: ({ verdict }) => verdict ?? 'notice', tone: ({ verdict }) => verdict ?? 'dim' },
+    { head: 'CODE', text: ({ code }) => code, tone: () => 'bold', optional: 1 },
+    { head: 'AGE', text: ({ ageMs }) => (ageMs === null ? '-' : shortAge(ageMs)), isNumber: true, optional: 2 },
+    { head: 'WHY', text: (row) => where(row) + row.reason, minWidth: isPanel ? 90 : 44 },
+  ];
+  return (
+    <Table
+      title="FINDINGS"
+      rows={rows ?? listFindings(reading)}
+      columns={columns}
+      idOf={(row) => row.key}
+      sorts={{ age: (a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0), lanes: (a, b) => b.lanes.length - a.lanes.length }}
+      route={(row) => ({ view: 'finding', id: row.key })}
+      steps={(row) => row.next}
+      hasHeading={!isPanel}
+      wraps={isPanel ? 'to fit' : 'always'}
+      maxLines={maxLines}
+      box={{ flexShrink: 0 }}
+      empty={`none: ${reading.reason}`}
+    />
+  );
+}
+
+/** For the overview. */
+export function TopFindings(): ReactNode {
+  const { rows } = useWatch().state.size;
+  const all = listFindings(useReading());
+  const pinned = all.slice(1).filter(isStartReport).slice(0, MAX_START_REPORTS);
+  if (all.length === 0) return null;
+  return (
+    <>
+      <Focusable id="findings">
+        <Findings
+          rows={all.filter((row) => !pinned.includes(row))}
+          maxLines={Math.max(1, Math.floor(rows / 6) - pinned.length)}
+        />
+      </Focusable>
+      {pinned.map(({ key, verdict, reason }) => (
+        <Line key={key} paddingLeft={2}>
+          <Label tone={verdict ?? 'WARN'}>{verdict ?? 'notice'}</Label> {reason}
+        </Line>
+      ))}
+    </>
+  );
+}
+
+export function FindingDetails(): ReactNode {
+  const { page } = useWatch();
+  const reading = useReading();
+  const finding = listFindings(reading).find(({ key }) => key === page.id);
+  if (!finding) return <Details title="FINDING" facts={[]} empty="this finding is no longer reported" />;
+  const { code, verdict, reason, next, nodes, lanes, harmedLanes = [], ageMs } = finding;
+  const sequencer = sequencerOf(finding);
+  const explanation = declarationOf(code)?.explanation;
+  const steps = next.map((step): Fact => {
+    const { label, text } = stepLine(step, reading.aim);
+    return [label, text, { steps: [step], tone: 'bold' }];
+  });
+  return (
+    <Details
+      title={code}
+      steps={next}
+      facts={[
+        [verdict ?? 'notice', reason, { tone: verdict }],
+        reading.lane && nodes.length > 0 && divergenceFact(divergentHeight(reading.cluster)),
+        ...steps,
+        ageMs !== null && ['began', `${age(ageMs)} ago`],
+        harmedLanes.length > 0 && ['impact', `callers wait or fail in ${plural(harmedLanes.length, 'lane')}`],
+        typeof explanation === 'object' && ['meaning', explanation.meaning],
+        typeof explanation === 'object' && ['causes', explanation.causes.join('; ')],
+        sequencer !== undefined && ['sequencer', sequencer, { route: { view: 'sequencer', id: sequencer } }],
+        ...nodes.map((id): Fact => ['node', id, { route: { view: 'node', id } }]),
+        ...(reading.fleet ? lanes : []).map((scope): Fact => [
+          'lane',
+          laneName(scope),
+          { route: { view: 'overview', scope } },
+        ]),
+      ]}
+    />
+  );
+}

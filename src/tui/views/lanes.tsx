@@ -1,0 +1,53 @@
+// The lanes of a fleet, worst first. Opened from a sequencer, it lists the lanes which that one leads.
+import type { ReactNode } from 'react';
+import { LANE_ORDERS, type LaneRow } from '../../core/inspect/survey/overview.js';
+import { latencyText, worstWaitMs } from '../../core/inspect/view/lane-load.js';
+import type { Column } from '../components/columns.js';
+import { Table } from '../components/table.js';
+import { useReading, useWatch } from '../hooks/use-watch.js';
+import { countText } from '../text.js';
+
+const waitMs = ({ load }: LaneRow): number => (load ? worstWaitMs(load) : 0);
+
+const COLUMNS: Column<LaneRow>[] = [
+  { head: 'LANE', text: ({ name }) => name },
+  { head: 'STATE', text: ({ verdict }) => verdict, tone: ({ verdict }) => verdict },
+  { head: 'LEADER', text: ({ leader }) => leader ?? '-' },
+  { head: 'EPOCH', optional: 6, isNumber: true, text: ({ epoch }) => epoch ?? '-' },
+  { head: 'LAG', optional: 5, isNumber: true, text: ({ lag }) => lag ?? '-' },
+  { head: 'HEIGHT', optional: 3, isNumber: true, text: ({ height }) => height ?? '-' },
+  { head: 'RATE', optional: 2, isNumber: true, text: ({ rate }) => rate?.toFixed(1) ?? '-' },
+  { head: 'ITEMS/S', optional: 4, isNumber: true, text: ({ load }) => (load ? countText(load.itemsPerSecond) : '?') },
+  {
+    head: 'WAIT',
+    optional: 1,
+    isNumber: true,
+    minWidth: 6,
+    text: (row) => (row.load ? latencyText(waitMs(row)) : '?'),
+  },
+  {
+    head: 'WHY',
+    minWidth: 30,
+    text: ({ verdict, state, reason }) => (verdict === 'OK' && state === 'open' ? '' : reason),
+  },
+];
+
+export function Lanes(): ReactNode {
+  const { id: leader } = useWatch().page;
+  const { fleet, samples } = useReading();
+  const rate = samples.at(-1)!.blocksPerSecond;
+  return (
+    <Table
+      title="LANES"
+      note={leader ? `led by ${leader}` : rate !== null && `${rate.toFixed(1)} blocks/s`}
+      rows={fleet!.lanes.filter((row) => !leader || row.leader === leader).sort(LANE_ORDERS.trouble)}
+      columns={COLUMNS}
+      idOf={({ name }) => name}
+      keywords={({ reasonCode }) => reasonCode}
+      sorts={{ name: LANE_ORDERS.name, rate: LANE_ORDERS.rate, wait: (a, b) => waitMs(b) - waitMs(a) }}
+      route={({ name }) => ({ view: 'overview', scope: name })}
+      steps={({ next }) => next}
+      empty="no lane"
+    />
+  );
+}
