@@ -90,13 +90,14 @@ async function until(what, holds) {
  * Types a line into a new terminal, and reads the screen once `shows` is true. The typed line stays
  * in the picture unless the program uses the whole screen.
  */
-async function take({ columns, rows, line, shows }) {
+async function take({ columns, rows, line, shows, proceed }) {
   openTerminal(columns, rows);
   try {
     await until('a prompt', (text) => text.trimEnd().endsWith('$'));
     tmux('send-keys', '-t', 'w', '-l', line);
     keys('Enter');
     await until(line, (text) => shows.test(text));
+await proceed?.();
     // The prompt that follows an answer is not part of the picture.
     const lines = screen('-e');
     while (lines.length > 1 && /^\s*\$?\s*$/.test(plain(lines.at(-1)))) lines.pop();
@@ -250,7 +251,7 @@ async function takeLab() {
     line: 'seq stream inspect --limit 6',
     shows: /the nodes agree[\s\S]*the same block[\s\S]*\n\$/,
   });
-  const rated = /^.* OK .*\n items\/s [\d.]+ +[▁-█]{10}/;
+  const rated = /^.* OK [^]*\n items\/s [\d.]+ +[▁-█]{8}/;
   const stopLoad = startLoad();
   await picture('watch', { ...watch, shows: rated });
   stopLoad();
@@ -264,13 +265,22 @@ async function takeLab() {
   });
   seq('lab', 'unpause', 'r3');
   healthy();
-  // The watch starts while all nodes are healthy and then sees one fall silent, so that events and ages are in the
-  // picture.
-  const pauseLater = setTimeout(() => seq('lab', 'pause', 'r3'), 6000);
-  await picture('watch-silent', { ...watch, shows: /r3 +DOWN[\s\S]*r3 is unreachable[\s\S]*next: seq lab unpause r3/ });
-  clearTimeout(pauseLater);
-  seq('lab', 'unpause', 'r3');
-  for (const child of children.splice(0)) child.kill('SIGTERM');
+  // The watch starts on a healthy cluster, so that the events of the incident are in the picture.
+await picture('watch-diverged', {
+columns: 100, rows: 28, line: 'seq watch --allow-actions', shows: rated,
+async proceed() {
+seq('lab', 'scenario', 'diverged');
+await until('the divergence', (text) => /B +A +A[^]*DIVERGED began/.test(text));
+},
+});
+await picture('watch-blocks', {
+...watch, rows: 18, shows: /d diff blocks/,
+async proceed() {
+keys('d');
+await until('both blocks', (text) => /items +\d.*items +\d/.test(text));
+},
+});
+for (const child of children.splice(0)) child.kill('SIGTERM');
   seq('lab', 'down');
 }
 
@@ -302,7 +312,8 @@ try {
     'status-warn': 'seq status: one node of three does not answer',
     inspect: 'seq stream inspect: which block each node holds at each height',
     watch: 'seq watch: all is well',
-    'watch-silent': 'seq watch: one node of three does not answer',
+    'watch-diverged': 'seq watch: one node of three has diverged',
+'watch-blocks': 'seq watch: the competing blocks at one height',
     'watch-fleet': 'seq watch --lanes: a thousand lanes, two of them in trouble',
   };
   for (const [name, title] of Object.entries(titles))

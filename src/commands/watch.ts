@@ -14,6 +14,7 @@ import { aimAt } from '../cli/cluster/aim.js';
 import { secretsOf } from '../cli/support/operator.js';
 import { blanked } from '../core/base/printable.js';
 import { cleaner } from '../core/base/redact.js';
+import type { Fleet } from '../core/inspect/survey/fleet.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 import { runAction, type WatchFlags as AccessFlags } from '../cli/compose/run-action.js';
 import { saveWatchSnapshot } from '../cli/compose/watch-snapshot.js';
@@ -117,12 +118,10 @@ export default class Watch extends SeqCommand {
   private async openTarget(flags: WatchFlags, budget?: Budget): Promise<Target> {
     if (flags.lanes !== undefined && (await this.namedLanes(flags.lanes)) !== null) {
       const fleet = await this.fleet(flags.lanes);
-      const { reader, cluster } = fleet;
-      await fleet.refuseMistakes('closed too');
-      const source = new FleetSource({ reader, aim: aimAt(cluster), redact: cleaner(secretsOf(cluster)) });
-      return { title: cluster.settings.context ?? flags.lanes, isBundle: false, clock: systemClock, sources: [source] };
-    }
-    const lanes = lanesOf(flags);
+      const sources = [await fleetSourceOf(fleet)];
+return { title: fleet.cluster.settings.context ?? flags.lanes, isBundle: false, clock: systemClock, sources };
+}
+const lanes = lanesOf(flags);
     const clusters = await Promise.all(
       (lanes.length === 0 ? [undefined] : lanes).map((lane) => this.cluster({ lane })),
     );
@@ -166,7 +165,8 @@ export default class Watch extends SeqCommand {
     const target = await this.openTarget(flags, new Budget());
     const { signal } = this;
     const actionOptions = { flags, signal, write: (text: string) => this.write(text) };
-    this.step('showing the screen');
+    let allLanes: Fleet<Cluster> | undefined;
+this.step('showing the screen');
     const end = await runSession({
       ...target,
       intervalMs,
@@ -176,7 +176,7 @@ export default class Watch extends SeqCommand {
       stdin: process.stdin,
       stdout: process.stdout,
       theme: themeOf(process.env, this.colour),
-      openLane: async (lane) => this.sourceOf(await this.cluster({ lane }), systemClock, false),
+      openSource: async (lane) => lane === null ? fleetSourceOf((allLanes ??= await this.fleet('*'))) : this.sourceOf(await this.cluster({ lane }), systemClock, false),
       runAction: flags['allow-actions'] ? (step, aim) => runAction(step, aim, actionOptions) : undefined,
       saveSnapshot: saveWatchSnapshot,
     });
@@ -210,6 +210,12 @@ export default class Watch extends SeqCommand {
       this.config,
     );
   }
+}
+
+async function fleetSourceOf(fleet: Fleet<Cluster>): Promise<Source> {
+const { reader, cluster } = fleet;
+await fleet.refuseMistakes('closed too');
+return new FleetSource({ reader, aim: aimAt(cluster), redact: cleaner(secretsOf(cluster)) });
 }
 
 /** How it shows the cluster. Data is what `seq status --watch` prints. */

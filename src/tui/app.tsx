@@ -7,7 +7,7 @@ import { Menu } from './components/menu.js';
 import { useGlobalKeys } from './hooks/use-global-keys.js';
 import { useTerminalFits } from './hooks/use-size.js';
 import { useWatch, WatchContext, type Effects, type Selection } from './hooks/use-watch.js';
-import { currentPage, pageKey, shownReading } from './model/state.js';
+import { currentPage, hasTabs, pageKey, shownReading } from './model/state.js';
 import type { Store } from './store.js';
 import { VIEWS } from './views/index.js';
 
@@ -32,7 +32,7 @@ function Layout({ selection }: { selection: Selection }): ReactNode {
   return (
     // A printed frame leaves a row for the prompt.
     <Box flexDirection="column" width={columns} height={effects ? rows : rows - 1}>
-      {state.roots.length > 1 && <LaneTabs />}
+      {hasTabs(state) && <LaneTabs />}
       <Header />
       {effects && <Menu views={VIEWS} hasPanels={selection.hasSiblings} />}
       <Box flexDirection="column" flexGrow={1} flexBasis={0} overflowY="hidden">

@@ -1,4 +1,4 @@
-// Decides when each source is read, and opens and closes a fleet's lanes as the operator enters and leaves them.
+// Decides when each source is read, and opens and closes lanes and the fleet as the operator enters and leaves them.
 import type { Clock } from '../core/base/ports.js';
 import { pause } from '../core/nodes/pause.js';
 import { staleAgeMs, type Reading } from './model/reading.js';
@@ -10,7 +10,7 @@ export interface SchedulerOptions {
   clock: Clock;
   /** One for each root of the state. */
   sources: readonly Source[];
-  openLane(lane: string): Promise<Source>;
+  openSource(scope: Scope): Promise<Source>;
   onReading(scope: Scope, reading: Reading, before: Reading | undefined): void;
   onError(error: unknown): void;
 }
@@ -82,7 +82,7 @@ export class Scheduler {
     this.subscriptions.set(scope, own);
     const tab = sources.findIndex((source) => source.scope === scope);
     if (tab > 0) await pause(clock, tab * BACKGROUND_MS, own.wake.signal);
-    own.source = sources[tab] ?? (await this.openLane(scope!));
+    own.source = sources[tab] ?? (await this.openSource(scope));
     try {
       while (own.source && isWanted()) {
         own.wake = new AbortController();
@@ -95,13 +95,13 @@ export class Scheduler {
     }
   }
 
-  private async openLane(lane: string): Promise<Source | undefined> {
+  private async openSource(scope: Scope): Promise<Source | undefined> {
     const { store } = this;
     try {
-      return await this.options.openLane(lane);
+      return await this.options.openSource(scope);
     } catch (error) {
-      while (currentPage(store.state).scope === lane) store.dispatch({ type: 'back' });
-      store.dispatch({ type: 'message', text: `${lane} cannot be opened: ${(error as Error).message}` });
+      while (currentPage(store.state).scope === scope) store.dispatch({ type: 'back' });
+      store.dispatch({ type: 'message', text: `${scope ?? 'the fleet'} cannot be opened: ${(error as Error).message}` });
       return undefined;
     }
   }

@@ -15,7 +15,7 @@ import { clean, laneName } from './text.js';
 interface SessionOptions
   extends
     TerminalOptions,
-    Pick<SchedulerOptions, 'clock' | 'sources' | 'openLane'>,
+    Pick<SchedulerOptions, 'clock' | 'sources' | 'openSource'>,
     Pick<WatchSetup, 'title' | 'isBundle' | 'intervalMs'> {
   bell: boolean;
   /** End after this many polls. */

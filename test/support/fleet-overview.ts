@@ -40,8 +40,6 @@ export function fleet(count: number, changes: Record<number, Partial<LaneRow>> =
     sources: [],
     processes: [],
     whole: judgeWhole(lanes, null),
-    findings: [],
-    notices: [],
     margin: 1,
     restartUnsafe: '',
     manual: [],

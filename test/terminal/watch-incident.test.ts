@@ -35,7 +35,8 @@ test('a new watch shows a node that was lost earlier and the load, and is read-o
       return /"code":"NODE_DOWN","subject":"r3"/.test(stdout);
     });
     await watch(lab);
-    await shows(/items\/s +0 .*disk free \d/s);
+    await shows(/items\/s +0 /);
+    await press(['l'], /disk free \d/);
     await press(['a'], /read-only/);
     await press(['6', '/', 'r', '3', 'Enter'], /NODE_DOWN began: .*r3/);
   }));

@@ -5,7 +5,7 @@ import { eachLaneResult } from '../../src/cli/present/cluster/each-lane.js';
 import { EXIT, SeqError } from '../../src/core/base/errors.js';
 import type { Verdict } from '../../src/core/base/verdicts.js';
 import { HangingServers } from '../../src/core/inspect/survey/hanging.js';
-import { judgeDrains, judgeWhole, withDrains } from '../../src/core/inspect/survey/whole.js';
+import { judgeDrains, judgeWhole } from '../../src/core/inspect/survey/whole.js';
 import { pause } from '../../src/core/nodes/pause.js';
 import type { NodePort } from '../../src/core/base/ports.js';
 import { as, fleet } from '../support/fleet-overview.js';
@@ -66,6 +66,6 @@ test.each([
   [[true, true], 'CRIT', 'seq lane drain seq-0 --undo'],
 ])('drains: every lane is OK, processes draining %j → %s', (draining, verdict, step) => {
   const drains = judgeDrains(draining.map((one, at) => ({ id: `seq-${at}`, draining: one })));
-  const whole = withDrains(judgeWhole([], null), drains);
+  const whole = drains ?? judgeWhole([], null);
   expect([whole.verdict, stepTexts(whole.next)[0]]).toEqual([verdict, step]);
 });

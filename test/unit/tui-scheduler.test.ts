@@ -26,9 +26,9 @@ function watch(...roots: Scope[]) {
   const size = { columns: 80, rows: 24 };
   const store = new Store({ title: '', roots, size, isBundle: false, allowsActions: false, intervalMs: 10_000 }, clock);
   store.subscribe(() => (seen.frames += 1));
-  const openLane = async (lane: string) => (lane === 'bad' ? Promise.reject(new Error('no')) : sourceOf(lane));
+  const openSource = async (lane: Scope) => (lane === 'bad' ? Promise.reject(new Error('no')) : sourceOf(lane));
   const onError = (error: unknown) => expect.unreachable(String(error));
-  new Scheduler(store, { clock, sources: roots.map(sourceOf), openLane, onError, onReading: () => {} }).start();
+  new Scheduler(store, { clock, sources: roots.map(sourceOf), openSource, onError, onReading: () => {} }).start();
   const framesIn = async (ms: number): Promise<number> => {
     seen.frames = 0;
     await clock.advance(ms);

@@ -83,7 +83,6 @@ describe('one lane', () => {
     ['3\t', /> seq-a/],
     ['1\r', /SEQUENCER seq-a/],
     ['2\r', /height 9/],
-    ['7', /--lanes/],
     ['8', /CALLERS.*unknown/s],
     ['?', /No key changes the cluster/],
     ['??ffhhll', /NODES.*EVENTS/s],
@@ -257,7 +256,15 @@ describe('a fleet', () => {
     expect(await screen.press(ESC.repeat(4))).toMatch(/MAP.*> tile-0002/s);
   });
 
-  test('three readings → rates from the heights, a takeover counted once, old data said to be old', async () => {
+  test('one lane of a fleet is watched → it says so, and 7 opens the fleet', async () => {
+const screen = open().probe(HEALTHY, { change: (view) => (view.sequencers[0]!.extra['lanes'] = 'many') });
+expect(await screen.press()).toContain('Press 7');
+expect(await screen.survey(fleet(9)).press('7')).toMatch(/9 lanes.*MAP/s);
+expect(await screen.press('7')).toMatch(/^.*\n.*\n\+ LANES/);
+expect(await screen.press(ESC.repeat(2))).toContain('Press 7');
+});
+
+test('three readings → rates from the heights, a takeover counted once, old data said to be old', async () => {
     const screen = open(FLEET)
       .survey(fleet(2))
       .survey(fleet(2, [{ leader: null }]))

@@ -5,7 +5,7 @@ import { countsText } from '../../core/inspect/survey/whole.js';
 import { voterCount } from '../../core/inspect/view/write-refusal.js';
 import { useWatch } from '../hooks/use-watch.js';
 import { staleAgeMs, type Reading } from '../model/reading.js';
-import type { WatchState } from '../model/state.js';
+import { hasTabs, type WatchState } from '../model/state.js';
 import { marginText } from '../model/summary.js';
 import { age, clockOf, cut, laneName } from '../text.js';
 import { Badge, Label, Line } from './label.js';
@@ -13,9 +13,8 @@ import { Badge, Label, Line } from './label.js';
 export function Header(): ReactNode {
   const { state, page, reading } = useWatch();
   const { columns, rows } = state.size;
-  const hasTabs = state.roots.length > 1 && rows >= 8;
   const title = cut(state.title, Math.floor(columns / 7));
-  const lane = page.scope && !hasTabs ? `:${cut(page.scope, Math.floor(columns / 5))}` : '';
+  const lane = page.scope && !(hasTabs(state) && rows >= 8) ? `:${cut(page.scope, Math.floor(columns / 5))}` : '';
   return (
     <Line width={columns} right={reading && columns >= 36 && <Vitals reading={reading} />}>
       {columns >= 56 && <Label tone="bold">{`[${title}${lane}] `}</Label>}

@@ -3,7 +3,8 @@ import type { ComponentType, ReactNode } from 'react';
 import { useKeys } from '../hooks/use-keys.js';
 import { useTerminalFits } from '../hooks/use-size.js';
 import { useWatch } from '../hooks/use-watch.js';
-import type { Page } from '../model/state.js';
+import { belongsToFleet } from '../model/sequencers.js';
+import { isInFleet, type Page } from '../model/state.js';
 import { laneName } from '../text.js';
 import { Label, Line } from './label.js';
 
@@ -11,12 +12,12 @@ export interface ViewEntry {
   View: ComponentType;
   /** As for `useKeys`. The menu shows the first. A view without keys is reached by a link. */
   hotkeys?: string;
-  /** `root`: the fleet if one is watched, and otherwise the lane. */
-  scope?: 'lane' | 'fleet' | 'root';
+  /** `cluster`: the fleet if one is watched, and otherwise the lane. */
+  scope?: 'lane' | 'fleet' | 'cluster';
 }
 
 export function Menu({ views, hasPanels }: { views: Record<string, ViewEntry>; hasPanels?: boolean }): ReactNode {
-  const { state, page, dispatch } = useWatch();
+  const { state, page, reading, dispatch } = useWatch();
   const entries = Object.entries(views).flatMap(([name, { hotkeys, scope }]) =>
     hotkeys ? { name, hotkeys, scope } : [],
   );
@@ -24,14 +25,16 @@ export function Menu({ views, hasPanels }: { views: Record<string, ViewEntry>; h
 
   function obstacleTo(scope: ViewEntry['scope']): string | false {
     if (scope === 'lane') return page.scope === null && 'this view shows one lane; press 7, and open a lane with Enter';
-    return scope === 'fleet' && state.roots[0] !== null && "to list the lanes, start seq watch with --lanes '*'";
-  }
+    const hasFleet = isInFleet(state) || (reading && belongsToFleet(reading) && !state.isBundle);
+return scope === 'fleet' && !hasFleet && 'there is no fleet (seq run --lanes) to show';
+}
 
   function show({ name, scope }: (typeof entries)[number], hotkey = ''): void {
     const obstacle = obstacleTo(scope);
     if (obstacle) dispatch({ type: 'message', text: obstacle });
-    else if (name === page.view && /[a-z]/.test(hotkey)) dispatch({ type: 'back' });
-    else dispatch({ type: 'jump', view: name, fromRoot: scope === 'fleet' || scope === 'root' });
+    else if (scope === 'fleet' && !isInFleet(state)) dispatch({ type: 'open', route: { view: 'overview', scope: null } });
+else if (name === page.view && /[a-z]/.test(hotkey)) dispatch({ type: 'back' });
+    else dispatch({ type: 'jump', view: name, prefersFleet: scope === 'fleet' || scope === 'cluster' });
   }
 
   useKeys(
@@ -67,7 +70,7 @@ export function Menu({ views, hasPanels }: { views: Record<string, ViewEntry>; h
 
 function Breadcrumbs({ pages }: { pages: readonly Page[] }): ReactNode {
   const names = pages.map(({ view, scope, id, height }, index) => {
-    if (view === 'overview' && index > 0) return `lane ${laneName(scope!)}`;
+    if (view === 'overview' && index > 0) return scope === null ? 'fleet' : `lane ${laneName(scope)}`;
     if (view === 'node' || view === 'sequencer') return `${view} ${id}`;
     return view === 'height' ? `height ${height}` : view;
   });

@@ -1,9 +1,10 @@
 // The events on the screen: findings that began or ended between two readings, the other changes of a lane, and the
 // timeline that the cluster has recorded. Pure.
 import { stepLines, type Aim } from '../../core/base/step-lines.js';
-import { groupAcrossLanes, timelineOf, type TimelineEntry } from '../../core/inspect/report/timeline.js';
+import { eventText, groupAcrossLanes, type TimelineEntry } from '../../core/inspect/report/timeline.js';
 import type { ClusterFinding, ClusterReport } from '../../core/inspect/view/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import { isObservable } from '../../core/inspect/view/observable.js';
 import { laneName } from '../text.js';
 import { EVENT_LIMIT, levelOf, type WatchEvent } from './lane-events.js';
 import type { LaneData } from './lane-state.js';
@@ -62,18 +63,12 @@ function identityOf({ code, subject }: ClusterFinding): string {
   return `${code} ${subject.kind === 'lane' ? '' : subject.id}`;
 }
 
-/** A finding that disappears together with the nodes that showed it has not ended. */
-function isObservable({ subject }: ClusterFinding, { answered, quorum, nodes }: ClusterView): boolean {
-  return answered >= quorum && !nodes.some(({ id, error }) => subject.kind === 'node' && id === subject.id && error);
-}
-
 function findingEvent(phase: 'began' | 'ended', { finding, beganAt }: OpenFinding, now: Moment): EventRow {
   const { code, subject, verdict, reason, lanes } = finding;
   const about = subject.kind === 'lane' ? '' : subject.id;
-  const record = { cluster: '', by: '', code, node: about, severity: verdict, message: reason };
-  const start = beganAt === null ? [] : [{ ...record, phase: 'began' as const, at: Math.min(beganAt, now.wall) }];
-  const { text } = timelineOf([], [...start, { ...record, phase, at: now.wall }], [])[0]!;
-  const namesLanes = !now.lane && about === '' && lanes.length > 0;
+  const record = { phase, code, node: subject.kind === 'node' ? about : '', message: reason, at: now.wall };
+const text = eventText(record, beganAt === null ? undefined : { ...record, at: beganAt });
+const namesLanes = !now.lane && about === '' && lanes.length > 0;
   return {
     id: `${now.wall} ${phase} ${identityOf(finding)}`,
     transition: `${code} ${phase}`,

@@ -59,3 +59,7 @@ export function describeSequencer(reading: Reading, id: string): SequencerLine {
 function hasConfigDrift({ configDigest }: SequencerRow, all: readonly SequencerRow[]): boolean {
   return configDigest !== '' && 2 * all.filter((other) => other.configDigest === configDigest).length <= all.length;
 }
+
+export function belongsToFleet({ cluster }: Reading): boolean {
+return [...cluster.sequencers, ...cluster.absent].some(({ lanes }) => lanes === 'many');
+}

@@ -61,8 +61,8 @@ export type WatchAction =
   | { type: 'tick' }
   | { type: 'resize'; size: Size }
   | { type: 'open'; route: Route }
-  /** Shows a view of the menu, directly above the nearest overview or above the first one. */
-  | { type: 'jump'; view: string; fromRoot?: boolean }
+  /** Shows a view of the menu, directly above the nearest overview or above that of the fleet. */
+  | { type: 'jump'; view: string; prefersFleet?: boolean }
   | { type: 'back' }
   | { type: 'tab'; by: number }
   | { type: 'focus'; id: string }
@@ -83,6 +83,14 @@ export function initialState(setup: WatchSetup): WatchState {
 
 export function currentPage({ stack }: WatchState): Page {
   return stack.at(-1)!;
+}
+
+export function isInFleet({ stack }: WatchState): boolean {
+return stack.some(({ scope }) => scope === null);
+}
+
+export function hasTabs(state: WatchState): boolean {
+return state.roots.length > 1 && !isInFleet(state);
 }
 
 export function shownReading(state: WatchState): Reading | undefined {
@@ -111,7 +119,8 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
     case 'open':
       return { stack: pushPage(stack, action.route) };
     case 'jump': {
-      const base = action.fromRoot ? 0 : stack.findLastIndex(({ view }) => view === 'overview');
+      const fleet = action.prefersFleet ? stack.findIndex(({ scope }) => scope === null) : -1;
+const base = fleet >= 0 ? fleet : stack.findLastIndex(({ view }) => view === 'overview');
       return { stack: pushPage(stack.slice(0, base + 1), { view: action.view }) };
     }
     case 'back':
@@ -119,7 +128,7 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
     case 'tab': {
       const scope = roots.at((roots.indexOf(page.scope) + action.by) % roots.length)!;
       const lists = stack.filter(({ id, height }) => id === undefined && height === undefined);
-      return roots.length < 2 ? {} : { stack: lists.map((one) => ({ ...one, scope })) };
+      return !hasTabs(state) ? {} : { stack: lists.map((one) => ({ ...one, scope })) };
     }
     case 'focus':
       return { stack: stack.with(-1, { ...page, focus: action.id }) };

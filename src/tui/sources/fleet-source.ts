@@ -5,10 +5,18 @@ import type { LaneEntry } from '../../core/fleet/entries.js';
 import type { Redact } from '../../core/inspect/report/history.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
 import type { LaneReader } from '../../core/inspect/survey/reader.js';
+import { reportForPattern } from '../../core/inspect/survey/scoped-report.js';
 import { withTimeline } from '../model/event-log.js';
 import { nextFleetReading, type Reading } from '../model/reading.js';
 import { FleetTimeline, openEntry } from './fleet-timeline.js';
 import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './source.js';
+
+interface FleetOptions {
+reader: LaneReader;
+aim: Aim;
+/** With this, the recorded timeline is read too. */
+redact?: Redact;
+}
 
 /** By default a node is asked about at most 500 lanes a second. */
 const PAUSE_MS_PER_LANE = 2;
@@ -20,8 +28,7 @@ export class FleetSource implements Source {
   private entries: LaneEntry[] = [];
   private reading: Reading | undefined;
 
-  /** With `redact`, the recorded timeline is read too. */
-  constructor(private readonly options: { reader: LaneReader; aim: Aim; redact?: Redact }) {
+  constructor(private readonly options: FleetOptions) {
     this.timeline = options.redact && new FleetTimeline(options.reader, options.redact);
   }
 
@@ -36,7 +43,9 @@ export class FleetSource implements Source {
     const [cluster] = await reader.each([openEntry(DEFAULT_LANE)], ({ view }) => view);
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
     const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster: cluster! };
-    const reading = nextFleetReading(this.reading, overview, context);
+    const { findings, notices } = reportForPattern(overview.sources, overview.whole.counts, cluster);
+const report = { ...overview.report, findings, notices };
+const reading = nextFleetReading(this.reading, { ...overview, report }, context);
     if (this.timeline) reading.log = withTimeline(reading.log, await this.timeline.read(overview));
     this.reading = reading;
     return reading;

@@ -23,7 +23,7 @@ export const VIEWS: Record<string, ViewEntry> = {
   blocks: { View: Agreement, hotkeys: '5', scope: 'lane' },
   events: { View: Events, hotkeys: '6|e' },
   lanes: { View: Lanes, hotkeys: '7', scope: 'fleet' },
-  callers: { View: Callers, hotkeys: '8', scope: 'root' },
+  callers: { View: Callers, hotkeys: '8', scope: 'cluster' },
   load: { View: Load, hotkeys: 'l' },
   history: { View: History, hotkeys: 'h' },
   lease: { View: Lease, hotkeys: '1', scope: 'lane' },

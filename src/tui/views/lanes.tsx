@@ -28,7 +28,7 @@ const COLUMNS: Column<LaneRow>[] = [
   {
     head: 'WHY',
     minWidth: 30,
-    text: ({ verdict, state, reason }) => (verdict === 'OK' && state === 'open' ? '' : reason),
+    text: ({ verdict, state, reason, freeze }) => (verdict !== 'OK' || state !== 'open' ? reason : freeze ? 'frozen' : ''),
   },
 ];
 

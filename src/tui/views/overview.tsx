@@ -2,9 +2,12 @@
 import { Box } from 'ink';
 import type { ReactNode } from 'react';
 import { Focusable, FocusGroup } from '../components/focus.js';
+import { Label, Line } from '../components/label.js';
 import { useBorderSize } from '../components/panel.js';
 import { useTerminalFits } from '../hooks/use-size.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
+import { belongsToFleet } from '../model/sequencers.js';
+import { isInFleet } from '../model/state.js';
 import { Agreement } from './agreement.js';
 import { Events } from './events.js';
 import { TopFindings } from './findings.js';
@@ -29,7 +32,7 @@ function LaneOverview(): ReactNode {
   const listRows = Math.min(Math.floor(rows / 5), Math.max(Math.floor(rows / 7), sequencers.length + absent.length));
   return (
     <FocusGroup initial="nodes">
-      <LeaseLine />
+      <FleetHint /><LeaseLine />
       {isRoomy && <ChainLine />}
       {isRoomy && <LoadSummary />}
       <TopFindings />
@@ -93,4 +96,11 @@ function FleetOverview(): ReactNode {
       )}
     </FocusGroup>
   );
+}
+
+/** The verdict of one lane must not be taken for that of its fleet. */
+function FleetHint(): ReactNode {
+const { state, effects } = useWatch();
+if (!belongsToFleet(useReading()) || isInFleet(state) || state.isBundle) return null;
+return <Line><Label tone="WARN">This is one lane of a fleet. {effects ? 'Press 7' : "Use --lanes '*'"} to see all lanes.</Label></Line>;
 }
