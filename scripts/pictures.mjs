@@ -97,7 +97,7 @@ async function take({ columns, rows, line, shows, proceed }) {
     tmux('send-keys', '-t', 'w', '-l', line);
     keys('Enter');
     await until(line, (text) => shows.test(text));
-await proceed?.();
+    await proceed?.();
     // The prompt that follows an answer is not part of the picture.
     const lines = screen('-e');
     while (lines.length > 1 && /^\s*\$?\s*$/.test(plain(lines.at(-1)))) lines.pop();
@@ -266,21 +266,26 @@ async function takeLab() {
   seq('lab', 'unpause', 'r3');
   healthy();
   // The watch starts on a healthy cluster, so that the events of the incident are in the picture.
-await picture('watch-diverged', {
-columns: 100, rows: 28, line: 'seq watch --allow-actions', shows: rated,
-async proceed() {
-seq('lab', 'scenario', 'diverged');
-await until('the divergence', (text) => /B +A +A[^]*DIVERGED began/.test(text));
-},
-});
-await picture('watch-blocks', {
-...watch, rows: 18, shows: /d diff blocks/,
-async proceed() {
-keys('d');
-await until('both blocks', (text) => /items +\d.*items +\d/.test(text));
-},
-});
-for (const child of children.splice(0)) child.kill('SIGTERM');
+  await picture('watch-diverged', {
+    columns: 100,
+    rows: 28,
+    line: 'seq watch --allow-actions',
+    shows: rated,
+    async proceed() {
+      seq('lab', 'scenario', 'diverged');
+      await until('the divergence', (text) => /B +A +A[^]*DIVERGED began/.test(text));
+    },
+  });
+  await picture('watch-blocks', {
+    ...watch,
+    rows: 18,
+    shows: /d diff blocks/,
+    async proceed() {
+      keys('d');
+      await until('both blocks', (text) => /items +\d.*items +\d/.test(text));
+    },
+  });
+  for (const child of children.splice(0)) child.kill('SIGTERM');
   seq('lab', 'down');
 }
 
@@ -313,7 +318,7 @@ try {
     inspect: 'seq stream inspect: which block each node holds at each height',
     watch: 'seq watch: all is well',
     'watch-diverged': 'seq watch: one node of three has diverged',
-'watch-blocks': 'seq watch: the competing blocks at one height',
+    'watch-blocks': 'seq watch: the competing blocks at one height',
     'watch-fleet': 'seq watch --lanes: a thousand lanes, two of them in trouble',
   };
   for (const [name, title] of Object.entries(titles))

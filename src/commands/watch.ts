@@ -119,9 +119,9 @@ export default class Watch extends SeqCommand {
     if (flags.lanes !== undefined && (await this.namedLanes(flags.lanes)) !== null) {
       const fleet = await this.fleet(flags.lanes);
       const sources = [await fleetSourceOf(fleet)];
-return { title: fleet.cluster.settings.context ?? flags.lanes, isBundle: false, clock: systemClock, sources };
-}
-const lanes = lanesOf(flags);
+      return { title: fleet.cluster.settings.context ?? flags.lanes, isBundle: false, clock: systemClock, sources };
+    }
+    const lanes = lanesOf(flags);
     const clusters = await Promise.all(
       (lanes.length === 0 ? [undefined] : lanes).map((lane) => this.cluster({ lane })),
     );
@@ -166,7 +166,7 @@ const lanes = lanesOf(flags);
     const { signal } = this;
     const actionOptions = { flags, signal, write: (text: string) => this.write(text) };
     let allLanes: Fleet<Cluster> | undefined;
-this.step('showing the screen');
+    this.step('showing the screen');
     const end = await runSession({
       ...target,
       intervalMs,
@@ -176,7 +176,10 @@ this.step('showing the screen');
       stdin: process.stdin,
       stdout: process.stdout,
       theme: themeOf(process.env, this.colour),
-      openSource: async (lane) => lane === null ? fleetSourceOf((allLanes ??= await this.fleet('*'))) : this.sourceOf(await this.cluster({ lane }), systemClock, false),
+      openSource: async (lane) =>
+        lane === null
+          ? fleetSourceOf((allLanes ??= await this.fleet('*')))
+          : this.sourceOf(await this.cluster({ lane }), systemClock, false),
       runAction: flags['allow-actions'] ? (step, aim) => runAction(step, aim, actionOptions) : undefined,
       saveSnapshot: saveWatchSnapshot,
     });
@@ -213,9 +216,9 @@ this.step('showing the screen');
 }
 
 async function fleetSourceOf(fleet: Fleet<Cluster>): Promise<Source> {
-const { reader, cluster } = fleet;
-await fleet.refuseMistakes('closed too');
-return new FleetSource({ reader, aim: aimAt(cluster), redact: cleaner(secretsOf(cluster)) });
+  const { reader, cluster } = fleet;
+  await fleet.refuseMistakes('closed too');
+  return new FleetSource({ reader, aim: aimAt(cluster), redact: cleaner(secretsOf(cluster)) });
 }
 
 /** How it shows the cluster. Data is what `seq status --watch` prints. */

@@ -101,7 +101,10 @@ export class Scheduler {
       return await this.options.openSource(scope);
     } catch (error) {
       while (currentPage(store.state).scope === scope) store.dispatch({ type: 'back' });
-      store.dispatch({ type: 'message', text: `${scope ?? 'the fleet'} cannot be opened: ${(error as Error).message}` });
+      store.dispatch({
+        type: 'message',
+        text: `${scope ?? 'the fleet'} cannot be opened: ${(error as Error).message}`,
+      });
       return undefined;
     }
   }

@@ -249,6 +249,12 @@ describe('a fleet', () => {
     expect(currentPage(screen.store.state).scope).toBe(lane);
   });
 
+  test('two lanes are WARN → the cursor and the step are those of the more urgent finding', async () => {
+    const overview = fleet(2, [as('WARN'), { ...as('WARN'), reasonCode: 'DISK_SLOW', next: [seq('cordon', 'a')] }]);
+    overview.report.findings.reverse();
+    expect(await open(FLEET).survey(overview).press()).toMatch(/> tile-0002.*next: seq cordon a/s);
+  });
+
   test('Enter goes down to a lane, a node, a height and a block, and Esc comes back', async () => {
     const screen = diverge(open(FLEET)).survey(fleet(9));
     screen.show(screen.reading, 'tile-0002');
@@ -257,14 +263,14 @@ describe('a fleet', () => {
   });
 
   test('one lane of a fleet is watched → it says so, and 7 opens the fleet', async () => {
-const screen = open().probe(HEALTHY, { change: (view) => (view.sequencers[0]!.extra['lanes'] = 'many') });
-expect(await screen.press()).toContain('Press 7');
-expect(await screen.survey(fleet(9)).press('7')).toMatch(/9 lanes.*MAP/s);
-expect(await screen.press('7')).toMatch(/^.*\n.*\n\+ LANES/);
-expect(await screen.press(ESC.repeat(2))).toContain('Press 7');
-});
+    const screen = open().probe(HEALTHY, { change: (view) => (view.sequencers[0]!.extra['lanes'] = 'many') });
+    expect(await screen.press()).toContain('Press 7');
+    expect(await screen.survey(fleet(9)).press('7')).toMatch(/9 lanes.*MAP/s);
+    expect(await screen.press('7')).toMatch(/^.*\n.*\n\+ LANES/);
+    expect(await screen.press(ESC.repeat(2))).toContain('Press 7');
+  });
 
-test('three readings → rates from the heights, a takeover counted once, old data said to be old', async () => {
+  test('three readings → rates from the heights, a takeover counted once, old data said to be old', async () => {
     const screen = open(FLEET)
       .survey(fleet(2))
       .survey(fleet(2, [{ leader: null }]))

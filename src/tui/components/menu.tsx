@@ -26,14 +26,15 @@ export function Menu({ views, hasPanels }: { views: Record<string, ViewEntry>; h
   function obstacleTo(scope: ViewEntry['scope']): string | false {
     if (scope === 'lane') return page.scope === null && 'this view shows one lane; press 7, and open a lane with Enter';
     const hasFleet = isInFleet(state) || (reading && belongsToFleet(reading) && !state.isBundle);
-return scope === 'fleet' && !hasFleet && 'there is no fleet (seq run --lanes) to show';
-}
+    return scope === 'fleet' && !hasFleet && 'there is no fleet (seq run --lanes) to show';
+  }
 
   function show({ name, scope }: (typeof entries)[number], hotkey = ''): void {
     const obstacle = obstacleTo(scope);
     if (obstacle) dispatch({ type: 'message', text: obstacle });
-    else if (scope === 'fleet' && !isInFleet(state)) dispatch({ type: 'open', route: { view: 'overview', scope: null } });
-else if (name === page.view && /[a-z]/.test(hotkey)) dispatch({ type: 'back' });
+    else if (scope === 'fleet' && !isInFleet(state))
+      dispatch({ type: 'open', route: { view: 'overview', scope: null } });
+    else if (name === page.view && /[a-z]/.test(hotkey)) dispatch({ type: 'back' });
     else dispatch({ type: 'jump', view: name, prefersFleet: scope === 'fleet' || scope === 'cluster' });
   }
 

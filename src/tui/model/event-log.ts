@@ -67,8 +67,8 @@ function findingEvent(phase: 'began' | 'ended', { finding, beganAt }: OpenFindin
   const { code, subject, verdict, reason, lanes } = finding;
   const about = subject.kind === 'lane' ? '' : subject.id;
   const record = { phase, code, node: subject.kind === 'node' ? about : '', message: reason, at: now.wall };
-const text = eventText(record, beganAt === null ? undefined : { ...record, at: beganAt });
-const namesLanes = !now.lane && about === '' && lanes.length > 0;
+  const text = eventText(record, beganAt === null ? undefined : { ...record, at: beganAt });
+  const namesLanes = !now.lane && about === '' && lanes.length > 0;
   return {
     id: `${now.wall} ${phase} ${identityOf(finding)}`,
     transition: `${code} ${phase}`,

@@ -61,5 +61,5 @@ function hasConfigDrift({ configDigest }: SequencerRow, all: readonly SequencerR
 }
 
 export function belongsToFleet({ cluster }: Reading): boolean {
-return [...cluster.sequencers, ...cluster.absent].some(({ lanes }) => lanes === 'many');
+  return [...cluster.sequencers, ...cluster.absent].some(({ lanes }) => lanes === 'many');
 }

@@ -86,11 +86,11 @@ export function currentPage({ stack }: WatchState): Page {
 }
 
 export function isInFleet({ stack }: WatchState): boolean {
-return stack.some(({ scope }) => scope === null);
+  return stack.some(({ scope }) => scope === null);
 }
 
 export function hasTabs(state: WatchState): boolean {
-return state.roots.length > 1 && !isInFleet(state);
+  return state.roots.length > 1 && !isInFleet(state);
 }
 
 export function shownReading(state: WatchState): Reading | undefined {
@@ -120,7 +120,7 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
       return { stack: pushPage(stack, action.route) };
     case 'jump': {
       const fleet = action.prefersFleet ? stack.findIndex(({ scope }) => scope === null) : -1;
-const base = fleet >= 0 ? fleet : stack.findLastIndex(({ view }) => view === 'overview');
+      const base = fleet >= 0 ? fleet : stack.findLastIndex(({ view }) => view === 'overview');
       return { stack: pushPage(stack.slice(0, base + 1), { view: action.view }) };
     }
     case 'back':

@@ -12,10 +12,10 @@ import { FleetTimeline, openEntry } from './fleet-timeline.js';
 import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './source.js';
 
 interface FleetOptions {
-reader: LaneReader;
-aim: Aim;
-/** With this, the recorded timeline is read too. */
-redact?: Redact;
+  reader: LaneReader;
+  aim: Aim;
+  /** With this, the recorded timeline is read too. */
+  redact?: Redact;
 }
 
 /** By default a node is asked about at most 500 lanes a second. */
@@ -44,8 +44,8 @@ export class FleetSource implements Source {
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
     const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster: cluster! };
     const { findings, notices } = reportForPattern(overview.sources, overview.whole.counts, cluster);
-const report = { ...overview.report, findings, notices };
-const reading = nextFleetReading(this.reading, { ...overview, report }, context);
+    const report = { ...overview.report, findings, notices };
+    const reading = nextFleetReading(this.reading, { ...overview, report }, context);
     if (this.timeline) reading.log = withTimeline(reading.log, await this.timeline.read(overview));
     this.reading = reading;
     return reading;

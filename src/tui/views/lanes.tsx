@@ -1,5 +1,6 @@
 // The lanes of a fleet, worst first. Opened from a sequencer, it lists the lanes which that one leads.
 import type { ReactNode } from 'react';
+import { VERDICT_RANK } from '../../core/base/verdicts.js';
 import { LANE_ORDERS, type LaneRow } from '../../core/inspect/survey/overview.js';
 import { latencyText, worstWaitMs } from '../../core/inspect/view/lane-load.js';
 import type { Column } from '../components/columns.js';
@@ -28,19 +29,25 @@ const COLUMNS: Column<LaneRow>[] = [
   {
     head: 'WHY',
     minWidth: 30,
-    text: ({ verdict, state, reason, freeze }) => (verdict !== 'OK' || state !== 'open' ? reason : freeze ? 'frozen' : ''),
+    text: ({ verdict, state, reason, freeze }) =>
+      verdict !== 'OK' || state !== 'open' ? reason : freeze ? 'frozen' : '',
   },
 ];
 
 export function Lanes(): ReactNode {
   const { id: leader } = useWatch().page;
-  const { fleet, samples } = useReading();
+  const { fleet, report, samples } = useReading();
+  // The top row decides the footer's step, so it must be a lane with the most urgent finding.
+  const isNamed = ({ name }: LaneRow): number => Number(name === report.findings[0]?.lane);
+  const urgency = (row: LaneRow): number => report.findings.findIndex(({ code }) => code === row.reasonCode);
+  const worstFirst = (a: LaneRow, b: LaneRow): number =>
+    VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict] || urgency(a) - urgency(b) || isNamed(b) - isNamed(a);
   const rate = samples.at(-1)!.blocksPerSecond;
   return (
     <Table
       title="LANES"
       note={leader ? `led by ${leader}` : rate !== null && `${rate.toFixed(1)} blocks/s`}
-      rows={fleet!.lanes.filter((row) => !leader || row.leader === leader).sort(LANE_ORDERS.trouble)}
+      rows={fleet!.lanes.filter((row) => !leader || row.leader === leader).sort(worstFirst)}
       columns={COLUMNS}
       idOf={({ name }) => name}
       keywords={({ reasonCode }) => reasonCode}

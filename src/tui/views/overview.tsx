@@ -32,7 +32,8 @@ function LaneOverview(): ReactNode {
   const listRows = Math.min(Math.floor(rows / 5), Math.max(Math.floor(rows / 7), sequencers.length + absent.length));
   return (
     <FocusGroup initial="nodes">
-      <FleetHint /><LeaseLine />
+      <FleetHint />
+      <LeaseLine />
       {isRoomy && <ChainLine />}
       {isRoomy && <LoadSummary />}
       <TopFindings />
@@ -100,7 +101,13 @@ function FleetOverview(): ReactNode {
 
 /** The verdict of one lane must not be taken for that of its fleet. */
 function FleetHint(): ReactNode {
-const { state, effects } = useWatch();
-if (!belongsToFleet(useReading()) || isInFleet(state) || state.isBundle) return null;
-return <Line><Label tone="WARN">This is one lane of a fleet. {effects ? 'Press 7' : "Use --lanes '*'"} to see all lanes.</Label></Line>;
+  const { state, effects } = useWatch();
+  if (!belongsToFleet(useReading()) || isInFleet(state) || state.isBundle) return null;
+  return (
+    <Line>
+      <Label tone="WARN">
+        This is one lane of a fleet. {effects ? 'Press 7' : "Use --lanes '*'"} to see all lanes.
+      </Label>
+    </Line>
+  );
 }
