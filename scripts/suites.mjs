@@ -202,6 +202,7 @@ export const LONG = {
   'test/integration/client-session.test.ts': DETAILS,
   'test/integration/doctor.test.ts': DETAILS,
   'test/unit/log.test.ts': DETAILS,
+  'test/unit/tui-views.test.ts': COMBINATIONS,
   'test/integration/events.test.ts': COMMANDS,
   'test/integration/tls-causes.test.ts': COMMANDS,
   'test/cli/habits.test.ts': COMMANDS,

@@ -65,7 +65,7 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
   --write   puts the results into ${LATEST} (benches that did not run keep theirs),
             and ratios that it lacks into ${BASELINE}
-  npm run bench -- watch live|soak [N]   what the live screen costs
+  npm run bench -- watch live|beside     what the live screen costs
 `;
 
 const [bundle] = process.argv.slice(2) as [string];

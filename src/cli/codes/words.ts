@@ -216,6 +216,12 @@ export const WORDS: Record<string, Term[]> = {
       'seq doctor',
     ),
     term(
+      'items/s, requests/s, errors/s, wait, free',
+      'The load in `seq watch`. WAIT is the receipt time (p99) or the age of the oldest waiting item, whichever is ' +
+        "longer. FREE is the free space on a store's disk.",
+      'seq watch',
+    ),
+    term(
       'led, rate',
       'For `seq run --lanes` processes, LED is the number of lanes that a process leads, and STANDBY ' +
         'the number of lanes that it could take over. RATE is the number of blocks that a lane commits ' +

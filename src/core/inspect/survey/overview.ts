@@ -3,10 +3,10 @@ import { seq } from '../../base/steps.js';
 import { findingsOf, type Judgement, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
 import type { FleetMember } from '../../fleet/processes.js';
-import { laneFindings, type ClusterNotice, type ClusterReport, type LaneFindings } from '../view/cluster-report.js';
+import { laneFindings, type ClusterReport, type LaneFindings } from '../view/cluster-report.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
-import type { ClusterView, NodeState, Notice } from '../view/cluster-view.js';
+import type { ClusterView, NodeState } from '../view/cluster-view.js';
 import type { LoadSummary } from '../../base/load.js';
 import { findDelays, longestDelays, type Delay } from '../view/delays.js';
 import { laneLoad } from '../view/lane-load.js';
@@ -15,7 +15,7 @@ import { inTurns } from '../../nodes/in-turns.js';
 import type { LaneList, ListedLane } from './reader.js';
 import type { Coverage, LaneSet } from './survey.js';
 import { judgeWhole, worstFirst } from './whole.js';
-import type { LaneVerdict, Trouble, Whole } from './whole.js';
+import type { LaneVerdict, Whole } from './whole.js';
 import type { ReportedSettings } from '../view/lane-settings.js';
 import { withReplacedChain } from '../view/power-cut.js';
 import { withServiceFindings } from '../view/service.js';
@@ -60,8 +60,6 @@ export interface NodeShare {
   atClientLimit?: true;
 }
 
-type LaneNotice = Notice & Pick<Trouble, 'name' | 'lanes'>;
-
 export interface Overview {
   report: ClusterReport;
   /** What the report was built from, for a caller that adds the default lane. */
@@ -72,10 +70,6 @@ export interface Overview {
   /** For each lane, the most that one of its sequencers retains on a node. */
   retainBytes?: number[];
   whole: Whole;
-  /** One for each code: that of the first lane by name, and the number of lanes that have it. */
-  notices: LaneNotice[];
-  /** The sequencers that cannot start. They belong to no single lane. */
-  startNotices?: Pick<ClusterNotice, 'code' | 'reason' | 'nodes' | 'next'>[];
   /** The longest of all open lanes. */
   delays?: Delay[];
   /** By name. */
@@ -138,7 +132,6 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     groups: summarizeGroups(entries, processes),
     retainBytes,
     whole: { ...headline, counts, troubles },
-    startNotices: [...findings, ...notices].filter(({ code }) => code === 'STORE_FOREIGN' || code === 'START_BLOCKED'),
     lanes,
     ...tally.result(),
     manual: manual.sort(),
@@ -229,7 +222,6 @@ export const LANE_ORDERS = {
 export type LaneOrder = keyof typeof LANE_ORDERS;
 
 class Tally {
-  private readonly notices = new Map<string, LaneNotice>();
   private readonly sequencers = new Map<string, Share>();
   private readonly nodes = new Map<string, NodeShare>();
   private delays: Delay[] = [];
@@ -241,7 +233,6 @@ class Tally {
     const risk = restartRisk(view);
     if (risk !== '') this.restartUnsafe ||= `lane ${name}: ${risk}`;
     this.delays = longestDelays([...this.delays, ...findDelays(view)]);
-    for (const notice of new Map(view.notices.map((one) => [one.code, one])).values()) this.addNotice(name, notice);
     if (view.leader !== null) this.share(view.leader.id).led += 1;
     for (const { id, waiting = false } of view.absent) this.share(id).alive ||= waiting;
     for (const { id, alive, ready, role, load, storeFreeBytes } of view.sequencers) {
@@ -259,22 +250,15 @@ class Tally {
     }
   }
 
-  result(): Pick<Overview, 'notices' | 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
+  result(): Pick<Overview, 'delays' | 'sequencers' | 'nodes' | 'margin' | 'restartUnsafe'> {
     const byId = (a: { id: string }, b: { id: string }): number => (a.id < b.id ? -1 : 1);
     return {
-      notices: [...this.notices.values()],
       sequencers: [...this.sequencers.values()].sort(byId),
       nodes: [...this.nodes.values()].sort(byId),
       delays: this.delays,
       margin: this.margin,
       restartUnsafe: this.restartUnsafe,
     };
-  }
-
-  private addNotice(name: string, notice: Notice): void {
-    const known = this.notices.get(notice.code);
-    const first = known !== undefined && known.name < name ? known : { ...notice, name };
-    this.notices.set(notice.code, { ...first, lanes: (known?.lanes ?? 0) + 1 });
   }
 
   private share(id: string): Share {
