@@ -112,6 +112,7 @@ export const PUBLIC_FILES = {
     report/history report/timeline report/trace report/wait
     stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
+    survey/hanging view/findings/cordon
     view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence

@@ -6,6 +6,7 @@ import type { Result } from '../cli/present/result.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
 import { setCordon } from '../core/change/cordon/cordon.js';
 import { laneAccess } from '../core/fleet/lane-access.js';
+import { HangingServers } from '../core/inspect/survey/hanging.js';
 
 export default class Cordon extends ChangeCommand {
   static override summary = 'Move leadership off a sequencer for maintenance';
@@ -40,6 +41,7 @@ export default class Cordon extends ChangeCommand {
       command: this.asGiven,
       id: args.id,
       lane: cluster.identity.lane,
+      guardReads: new HangingServers(cluster.clock).guard,
       undo: Boolean(flags.undo),
       confirm: (plan) =>
         this.confirmed({ level: 'disruptive', what: `cordon ${plan.id}`, effect: cordonEffect(plan) }, flags),

@@ -4,6 +4,7 @@ import type { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
 import { advice, inLane, seq } from '../../base/steps.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
+import { uncordonSteps } from '../../inspect/view/findings/cordon.js';
 import type { SequencerRow } from '../../inspect/view/presence.js';
 import { refused } from '../operate/operator-change.js';
 import type { SequencerLane } from './sequencer-lanes.js';
@@ -58,10 +59,7 @@ export function cordonRefusal(id: string, all: readonly SequencerLane[]): SeqErr
     'NO_SUCCESSOR',
     `no sequencer can replace ${id} in ${laneNames(alone)} (${whyNoSuccessors(alone[0])})`,
     'each lane needs another sequencer that is ready and not cordoned',
-    inLane(alone[0].lane, [
-      ...alone[0].others.flatMap((other) => (other.cordoned ? seq('cordon', other.id, { undo: true }) : [])),
-      seq('status', { o: 'wide' }),
-    ]),
+    inLane(alone[0].lane, [...uncordonSteps(alone[0].others), seq('status', { o: 'wide' })]),
   );
 }
 

@@ -2,15 +2,20 @@
 import { quorumOf } from '../../base/config.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
+import type { NodePort } from '../../base/ports.js';
 import { seq } from '../../base/steps.js';
 import { isRemoved, LANES_AT_ONCE, SCAN_INCOMPLETE, unlistedLanes } from '../../fleet/lanes-held.js';
 import { surveyRegistry } from '../../fleet/registry.js';
+import { clusterIdOf } from '../../format/generation.js';
 import { levelKnownBy } from '../../format/level.js';
 import { factOf } from '../../format/presence.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
+import { inspectCluster } from '../../inspect/view/inspect.js';
+import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import { absentSequencers, mergePresence, type SequencerRow } from '../../inspect/view/presence.js';
-import { findLane, memberViews, type FoundLane } from '../../nodes/find-lane.js';
+import { findLane, memberViews, type FoundLane, type LaneAccess } from '../../nodes/find-lane.js';
 import { inTurns } from '../../nodes/in-turns.js';
+import { refused } from '../operate/operator-change.js';
 import { leadOf, type LaneLead, type SteerOptions } from '../steer/fleet-state.js';
 
 /** A release that knows this format level obeys cordons, at whatever level the cluster is. */
@@ -20,6 +25,10 @@ export interface SequencerQuery extends SteerOptions {
   id: string;
   /** Limits the search to the process that runs this lane. The default lane does not limit it. */
   lane: string;
+  /** The cluster of that lane, if the context or the nodes name one. */
+  expectedCluster: string;
+  /** Wraps the ports that only read, so that a hung node does not cost a timeout in every lane. */
+  guardReads: (port: NodePort) => NodePort;
 }
 
 /** One lane, seen from the sequencer in question. PROCESS_LANE stands for its process in a fleet. */
@@ -37,12 +46,10 @@ export interface SequencerLane extends Pick<LaneLead, 'lane' | 'leader' | 'commi
   markLane: string | undefined;
 }
 
-/** Throws NO_QUORUM. */
 export async function findSequencerLanes(
   query: SequencerQuery,
 ): Promise<{ lanes: SequencerLane[]; warnings: string[] }> {
-  const home = (await readSequencerLanes(query, [query.lane]))[0]!;
-  requireReadable([home]);
+  const home = await readHome(query);
   if (query.lane !== DEFAULT_LANE && home.markLane !== DEFAULT_LANE) return { lanes: [home], warnings: [] };
   const listed = (await surveyRegistry(query)).lanes;
   const open = [...listed.values()].flatMap(({ name, state }) => (state === 'open' ? name : []));
@@ -53,7 +60,27 @@ export async function findSequencerLanes(
 }
 
 export function readSequencerLanes(query: SequencerQuery, lanes: readonly string[]): Promise<SequencerLane[]> {
-  return inTurns(lanes, LANES_AT_ONCE, async (lane) => sequencerLaneOf(query.id, await findLane(query, lane)));
+  const access: LaneAccess = {
+    ...query,
+    openLaneNode: (...args) => query.openLaneNode(...args).then(query.guardReads),
+  };
+  return inTurns(lanes, LANES_AT_ONCE, async (lane) => sequencerLaneOf(query.id, await findLane(access, lane)));
+}
+
+/** Reads the lane of the command. Throws if its nodes are unreadable, or belong to another cluster. */
+async function readHome(query: SequencerQuery): Promise<SequencerLane> {
+  const { id, lane, nodes, limitMs, clock, expectedCluster } = query;
+  const found = await findLane(query, lane);
+  const home = sequencerLaneOf(id, found);
+  if (!home.hasQuorum) refuseNoAnswer(await inspectCluster({ nodes, limitMs, clock, expectedCluster }));
+  requireReadable([home]);
+  if (found.cluster && expectedCluster && clusterIdOf(found.cluster) !== clusterIdOf(expectedCluster))
+    throw refused(
+      'WRONG_CLUSTER',
+      `the nodes belong to cluster ${found.cluster}, not to ${expectedCluster}`,
+      'the context names another cluster, or the nodes were initialised again',
+    );
+  return home;
 }
 
 function sequencerLaneOf(id: string, found: FoundLane): SequencerLane {

@@ -7,6 +7,7 @@ import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';
 import type { ClusterView, LeaderRow } from '../../inspect/view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
+import { uncordonSteps } from '../../inspect/view/findings/cordon.js';
 import { leaderWatchMs } from '../../inspect/view/lease.js';
 import { refused } from './operator-change.js';
 
@@ -158,7 +159,7 @@ function requireCandidate(to: string, candidates: readonly Candidate[], leader: 
     'CANDIDATE_NOT_READY',
     `${to} cannot take over: ${chosen.why}`,
     'the leader steps down only for a successor that is ready',
-    [...uncordonSteps(view, [chosen]), seq('status', { o: 'wide' })],
+    [...uncordonSteps(view.sequencers.filter(({ id }) => id === to)), seq('status', { o: 'wide' })],
   );
 }
 
@@ -181,7 +182,7 @@ function requireSuccessor(
     `no sequencer can take over from ${leader.id}` + (reasons === '' ? ' (no follower is running)' : ` (${reasons})`),
     'a stepdown would stop block production',
     [
-      ...uncordonSteps(view, candidates),
+      ...uncordonSteps(view.sequencers.filter(({ id }) => id !== leader.id)),
       seq('status', { o: 'wide' }),
       ...(lagging ? [seq('wait', { for: `follower=${lagging.id}`, timeout: '10m' })] : another),
     ],
@@ -198,10 +199,6 @@ function applyCordons(candidates: Candidate[], view: ClusterView, { revoke }: St
     one.ready && isCordoned(view, one.id) ? { ...one, ready: false, why: 'it is cordoned' } : one,
   );
   return revoke && !applied.some(({ ready }) => ready) ? candidates : applied;
-}
-
-function uncordonSteps(view: ClusterView, candidates: readonly Candidate[]): NextStep[] {
-  return candidates.flatMap(({ id }) => (isCordoned(view, id) ? seq('cordon', id, { undo: true }) : []));
 }
 
 function candidatesOf(view: ClusterView, probes: readonly NodeProbe[], leader: LeaderRow): Candidate[] {

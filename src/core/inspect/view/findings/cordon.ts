@@ -1,6 +1,8 @@
 // Reports the sequencers that an operator has cordoned. A cordon is planned, so it changes no verdict.
-import { seq } from '../../../base/steps.js';
+import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { seq, type SeqStep } from '../../../base/steps.js';
 import { describeCordon } from '../../../format/cordon.js';
+import type { SequencerRow } from '../presence.js';
 import { aboutSequencer, observed, type Declarations, type Topic } from './topic.js';
 
 const FINDINGS = {
@@ -17,17 +19,16 @@ const FINDINGS = {
 export const CORDON: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
   rule: ({ facts: { sequencers } }) =>
-    sequencers.flatMap(({ id, cordoned }) =>
-      cordoned
-        ? aboutSequencer(
-            id,
-            observed(
-              'CORDONED',
-              `${describeCordon(id, cordoned)}; it leads only if no other sequencer can`,
-              [],
-              [seq('cordon', id, { undo: true })],
-            ),
-          )
-        : [],
-    ),
+    sequencers.flatMap((one) => {
+      if (!one.cordoned) return [];
+      const reason = `${describeCordon(one.id, one.cordoned)}; it leads only if no other sequencer can`;
+      return aboutSequencer(one.id, observed('CORDONED', reason, [], uncordonSteps([one])));
+    }),
 };
+
+/** One step for each cordoned sequencer. The cordon of a fleet's process belongs to no single lane. */
+export function uncordonSteps(sequencers: readonly SequencerRow[]): SeqStep[] {
+  return sequencers.flatMap(({ id, cordoned, lanes }) =>
+    cordoned ? { ...seq('cordon', id, { undo: true }), ...(lanes && { lane: DEFAULT_LANE }) } : [],
+  );
+}
