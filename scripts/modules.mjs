@@ -103,7 +103,7 @@ export const PUBLIC_FILES = {
   'core/protocol': `
     backoff configuration copies describe divergence election fence fork lane-settings leading ledger lock members
     no-answer node-progress open-settings producers provenance quorum reconfigure refusals roster standing term
-    term-codes term-state types`,
+    freeze term-codes term-state types`,
   'core/read': 'divergence offline orphans peer-archives tail tail-archive tail-peer tail-recovered',
   'core/inspect': `
     report/doctor-registry view/findings/registry view/findings/topic view/service view/cluster-report view/in-flight
@@ -116,7 +116,7 @@ export const PUBLIC_FILES = {
     view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
-    view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
+    view/freeze view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
     fatal-error follow/bring-up follow/catch-up follow/disk-budget
     lead/inbox lead/queue-time lead/repair-order lead/term-driver lone-schedule
@@ -134,7 +134,7 @@ export const PUBLIC_FILES = {
     recovery/plan recovery/read-store recovery/recovery recovery/unattended recovery/unused-cluster
     repair/evidence repair/plan
     repair/repair repair/undo steer/drain-process steer/fleet-state steer/only-copies
-    steer/place-lanes take-snapshots upgrade`,
+    steer/place-lanes freeze-lanes operate/frozen-lanes take-snapshots upgrade`,
   'core/bench': 'bench leftovers',
   'core/produce': 'apply batch child-feed child-host child-messages exec timeouts',
   'core/replay': 'replay-lanes',
