@@ -194,7 +194,7 @@ test('relay: it drains → feeds and new requests get the address of the lane', 
 test('metrics: every group is shown, also one without a process', async () => {
   const { relay } = await startPair();
   const text = await (await fetch(`${relay.url}/metrics`)).text();
-  expect(text.match(/^seq_group_(info|processes|lanes).*/gm)).toEqual([
+  expect(text.replace(/,cluster=[^}]*/g, '').match(/^seq_group_(info|processes|lanes).*/gm)).toEqual([
     'seq_group_info{group="one"} 1',
     'seq_group_processes{group="one"} 0',
     'seq_group_processes{group="two"} 1',
