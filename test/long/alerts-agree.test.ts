@@ -21,6 +21,7 @@ async function seq(lab: Lab, line: string, exitCodes = [0]): Promise<string> {
   const nodes = lab.nodeFlags.flatMap((node) => ['--node', node]);
   const { code, stdout, stderr } = await runSeq(home, [...line.split(' '), ...nodes], { env: LAB.env! });
   expect(exitCodes, `${line}\n${stdout}${stderr}`).toContain(code);
+  process.stdout.write(`${new Date().toISOString()} seq ${line}: exit ${code}\n`);
   return stdout;
 }
 

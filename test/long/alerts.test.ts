@@ -28,19 +28,28 @@ const RAISED: Record<string, string[]> = {
   'A slow or hanging node': ['SeqNodeDown'],
   'A wrong epoch': ['SeqUnknown', 'SeqSequencerDown'],
   'No standby': ['SeqNoStandby', 'SeqSequencerDown'],
+  'Submissions are slow': ['SeqCpuStarved'],
   'Planned maintenance of a sequencer': [],
   'A rolling restart of Redis': [],
   // The leader fills it within seconds: shorter than any alert waits.
   'A node was wiped, or restored from an old dump': [],
   'A node is out of memory': ['SeqMemoryFull'],
   'A clock was wrong': ['SeqClockOff'],
+  'A host is gone for good': ['SeqStoreAbsent'],
+  'Freezing a lane': [],
   'Grow and shrink a cluster': [],
   'Moving a node': [],
 };
 /** What else makes the state last, or makes it trouble. */
 const ALSO: Record<string, () => Promise<void>> = {
-  // Three changes of leadership are flapping, two are not.
-  Flapping: () => done('stepdown -c lab --yes --timeout 30s', 'wait -c lab --for healthy --timeout 1m'),
+  // The stepdowns of the page's state are planned, and do not count.
+  async Flapping() {
+    for (let crash = 0; crash < 3; crash++) {
+      const [status] = await seq('status -c lab -o json');
+      const { id } = (JSON.parse(status!.stdout) as { data: { leader: { id: string } } }).data.leader;
+      await done(`lab kill ${id}`, `lab start ${id}`, 'wait -c lab --for healthy --timeout 1m');
+    }
+  },
 };
 /** They end some minutes after what they tell of, whatever anybody does. */
 const TELLS_OF_EVENTS = ['SeqFlapping', 'SeqOutOfMemory', 'SeqDamagedEntry', 'SeqTermEnded', 'SeqAlarm'];
@@ -75,6 +84,15 @@ async function firing(): Promise<string[]> {
     data: { alerts: { state: string; labels: { alertname: string } }[] };
   };
   return data.alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.alertname);
+}
+
+/** Includes the alerts that have resolved since. */
+async function firedWithin(period: string, matchers = ''): Promise<string[]> {
+  const query = `count_over_time(ALERTS{alertstate="firing",${matchers}}[${period}])`;
+  const { data } = (await json(`${prometheus}/api/v1/query?query=${encodeURIComponent(query)}`)) as {
+    data: { result: { metric: { alertname: string } }[] };
+  };
+  return data.result.map(({ metric }) => metric.alertname);
 }
 
 /** Those that Alertmanager would tell somebody now. */
@@ -167,12 +185,7 @@ describe('alerts of a lab', () => {
       await waitUntil({ what: 'the time to pass', timeoutMs: 2 * QUIET_MINUTES * 60_000, everyMs: 1000 }, async () =>
         Date.now() > end ? true : undefined,
       );
-      // Also those that have ended since.
-      const query = `count_over_time(ALERTS{alertstate="firing"}[${QUIET_MINUTES}m])`;
-      const { data } = (await json(`${prometheus}/api/v1/query?query=${encodeURIComponent(query)}`)) as {
-        data: { result: { metric: { alertname: string } }[] };
-      };
-      expect(data.result.map(({ metric }) => metric.alertname)).toEqual([]);
+      expect(await firedWithin(`${QUIET_MINUTES}m`)).toEqual([]);
     },
     3 * QUIET_MINUTES * 60_000,
   );
@@ -185,6 +198,8 @@ describe('alerts of a lab', () => {
       await healthy();
       const lasting = async () => (await firing()).filter((name) => !TELLS_OF_EVENTS.includes(name));
       await until('no alert', async () => (await lasting()).length === 0);
+      const startedAt = Date.now();
+      const earlier = await firing();
       await STATES[page.title]?.();
       await ALSO[page.title]?.();
       const raised = await until(`${wanted.join(' and ')} in ${page.title}`, async () => {
@@ -197,6 +212,10 @@ describe('alerts of a lab', () => {
       });
       await follow(page);
       const ended = await until(`${isNews.join(' and ')} to end`, async () => (await lasting()).length === 0);
+      if (wanted.length === 0) {
+        const paged = await firedWithin(`${Date.now() - startedAt}ms`, 'page="now"');
+        expect(paged.filter((name) => !earlier.includes(name))).toEqual([]);
+      }
       process.stdout.write(`${page.title}: ${wanted.join(', ')} after ${raised} s, ended after ${ended} s\n`);
     },
     900_000,
