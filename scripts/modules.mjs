@@ -147,7 +147,9 @@ export const PUBLIC_FILES = {
   lab: `
     act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
     scenario/catalog scenario/running-lab scenario/stage self state status up`,
-  tui: 'action components/live-terminal event-feed fleet/readings fleet/session lines once session theme',
+  tui: `
+    event-feed lines once session sources/fleet-source sources/lane-source sources/poller sources/source
+    terminal/theme`,
   'core/adapters/redis': 'bench-lane follow-name fuel/fuel-node keys node node-certificates rights shared/lines',
   'core/adapters/store': `
     chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
