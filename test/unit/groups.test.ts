@@ -59,7 +59,7 @@ test.each([
   ['redirected twice, while a leads', lane({ group: 'a', movingFrom: ['b', 'c'] }), 'd', ['a', 'b']],
   ['of an unassigned lane', lane(), 'b', ['*']],
 ])('a move %s → the other groups keep running the lane', (_, entry, group, movingFrom) => {
-  expect(beginMove(entry, group, fleet('a1')[0])).toMatchObject({ group, movingFrom });
+  expect(beginMove(entry, group, { leader: fleet('a1')[0], processes: [] })).toMatchObject({ group, movingFrom });
 });
 
 test("a finished move outranks its beginning, and loses against an operator's concurrent change", () => {
@@ -81,6 +81,12 @@ test.each<[string, string, SequencerFacts | null, boolean]>([
   const heartbeats = ['a1', 'a2', 'b1'].map((id) => record(id, complete));
   if (standby) heartbeats.push(record('b2', { ...complete, ...standby }));
   expect(whyMoveWaits(MOVING, fleet(processes), heartbeats) !== '').toBe(waits);
+});
+
+test('each group loses a process during a move → the stored move still waits for a standby', () => {
+  const text = entryText(moveToGroup(movable(lane({ group: 'a' })), 'b', fleet('a1 a2 b1 b2')));
+  const heartbeats = [record('b1', { ready: true })];
+  expect(whyMoveWaits(parseEntry({ name: 'l', text })!, fleet('a1 b1'), heartbeats)).toContain('no standby');
 });
 
 /** One letter for each lane: its group, in upper case if the lane is pinned there, or `-`. */

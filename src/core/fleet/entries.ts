@@ -32,6 +32,8 @@ export interface LaneEntry {
   group?: string;
   /** During a move, the groups that keep running the lane until `group` is ready. */
   movingFrom?: readonly string[];
+  /** The new group had a standby when the move began, so the move waits for one even if processes die. */
+  needsStandby?: true;
 }
 
 /** No committed block is above this one. */
@@ -45,7 +47,7 @@ const ENTRY = new RegExp(
   /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14})/.source +
     / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?/.source +
     /(?: final=(\d{1,15})-([0-9a-f]+))?/.source +
-    /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+))?)?(?: [ -~]*)?$/.source,
+    /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+)( standby)?)?)?(?: [ -~]*)?$/.source,
 );
 const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
@@ -56,7 +58,8 @@ export function isLaneName(name: string): boolean {
 
 export function entryText(entry: LaneEntry): string {
   const { version, state, writer, atMs, by, place, purge, finalBlock, group, movingFrom } = entry;
-  const assigned = group === undefined ? '' : ` group=${group}${movingFrom ? ` from=${movingFrom.join()}` : ''}`;
+  const moving = movingFrom ? ` from=${movingFrom.join()}${entry.needsStandby ? ' standby' : ''}` : '';
+  const assigned = group === undefined ? '' : ` group=${group}${moving}`;
   const final = finalBlock ? ` final=${finalBlock.height}-${finalBlock.hashPrefix}` : '';
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
   const author = by.replace(/[^!-~]/g, '_').slice(0, 200 - assigned.length) || '-';
@@ -66,7 +69,7 @@ export function entryText(entry: LaneEntry): string {
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from] =
+  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from, standby] =
     ENTRY.exec(text) ?? [];
   if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
   const version = Number(digits);
@@ -84,6 +87,7 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     ...(hashPrefix !== undefined && state === 'removed' && { finalBlock: { height: Number(height), hashPrefix } }),
     ...(group !== undefined && { group }),
     ...(from !== undefined && { movingFrom: from.split(',') }),
+    ...(standby !== undefined && { needsStandby: true }),
   };
 }
 

@@ -11,19 +11,26 @@ const FULL_COPIES = 2;
 const MAX_SOURCE_GROUPS = 2;
 
 /** Also reverses or redirects a move. The group of `leader` always keeps running the lane. */
-export function beginMove(entry: LaneEntry, group: string, leader: GroupMember | undefined): LaneEntry {
+export function beginMove(
+  entry: LaneEntry,
+  group: string,
+  { leader, processes }: { leader: GroupMember | undefined; processes: readonly GroupMember[] },
+): LaneEntry {
   if (entry.group === group) return entry;
   const sources = [...(entry.movingFrom ?? []), entry.group ?? ALL_GROUPS]
     .filter((source) => source !== group)
     .sort((a, b) => Number(b === leader?.group) - Number(a === leader?.group));
-  return { ...entry, group, movingFrom: sources.slice(0, MAX_SOURCE_GROUPS) };
+  const moving = { ...withoutMove(entry), group, movingFrom: sources.slice(0, MAX_SOURCE_GROUPS) };
+  return sidesOfMove(moving, processes).targets.length < FULL_COPIES ? moving : { ...moving, needsStandby: true };
 }
 
 /** With the next version and the lowest writer, it loses against every other change since `entry`. */
 export function finishMove(entry: LaneEntry): LaneEntry {
-  const finished = { ...entry, version: entry.version + 1, writer: '0' };
-  delete finished.movingFrom;
-  return finished;
+  return { ...withoutMove(entry), version: entry.version + 1, writer: '0' };
+}
+
+function withoutMove({ movingFrom: _sources, needsStandby: _standby, ...entry }: LaneEntry): LaneEntry {
+  return entry;
 }
 
 /** The new group's processes, those that will stop running the lane, and how many of the former must be ready. */
@@ -35,7 +42,8 @@ export function sidesOfMove<P extends GroupMember>(
   const targets = matching.filter(({ group, draining }) => group === lane.group && !draining);
   const sources = matching.filter(({ group }) => group !== undefined && isMovingOut(lane, group));
   const sizes = sources.map(({ group }) => sources.filter((one) => one.group === group).length);
-  return { targets, sources, neededCopies: Math.min(FULL_COPIES, Math.max(1, targets.length, ...sizes)) };
+  const needsStandby = lane.needsStandby ?? Math.max(targets.length, ...sizes) >= FULL_COPIES;
+  return { targets, sources, neededCopies: needsStandby ? FULL_COPIES : 1 };
 }
 
 /** Why the old group must keep running the lane; '' if it may stop. `heartbeats` are the lane's newest. */

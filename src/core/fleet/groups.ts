@@ -8,7 +8,7 @@ export const GROUP_LEVEL = 5;
 /** In `movingFrom`, for a lane that was unassigned. */
 export const ALL_GROUPS = '*';
 
-export type Assignment = Pick<LaneEntry, 'name' | 'group' | 'movingFrom' | 'place'>;
+export type Assignment = Pick<LaneEntry, 'name' | 'group' | 'movingFrom' | 'needsStandby' | 'place'>;
 
 export interface GroupMember extends Candidate {
   group?: string | undefined;

@@ -25,7 +25,7 @@ export interface Emptying {
 export function moveToGroup(lane: LaneToAssign, group: string, processes: readonly GroupMember[]): LaneEntry {
   const why = lane.entry.group === group ? '' : whyUnfit(lane, group, processes);
   if (why !== '') throw noTarget(`group ${group} cannot take over ${lane.entry.name}: ${why}`);
-  return beginMove(lane.entry, group, lane.leader);
+  return beginMove(lane.entry, group, { leader: lane.leader, processes });
 }
 
 /** Moves as few lanes as possible. Returns the entries in the order of `lanes`. Throws if a group cannot be emptied. */
@@ -48,7 +48,7 @@ export function balanceGroups(
       if (to === undefined || loads.loadOf(to, 1) >= maxLoad) return false;
       const why = whyUnfit(lane, to, processes);
       if (why === '') {
-        entries.set(name, beginMove(lane.entry, to, lane.leader));
+        entries.set(name, beginMove(lane.entry, to, { leader: lane.leader, processes }));
         loads.add(from, -1);
         loads.add(to, 1);
         return true;
@@ -78,7 +78,7 @@ export function balanceGroups(
 
 /** '' if the lane can move to the group. */
 function whyUnfit({ entry, leader, whyFixed }: LaneToAssign, group: string, processes: readonly GroupMember[]): string {
-  const { targets, neededCopies } = sidesOfMove(beginMove(entry, group, leader), processes);
+  const { targets, neededCopies } = sidesOfMove(beginMove(entry, group, { leader, processes }), processes);
   const { place, movingFrom } = entry;
   if (targets.length === 0) return 'none of its running processes matches the lane';
   if (place?.pinned && !targets.some(({ id }) => id === place.on)) return `the lane is pinned to ${place.on}`;

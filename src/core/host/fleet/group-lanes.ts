@@ -1,7 +1,6 @@
 // The lanes of a process with `--group`: which ones it runs, which ones it serves from its own copy, and when a move
 // into its group is finished (docs/PROTOCOL.md section 2, "Groups").
 import { SeqError } from '../../base/errors.js';
-import { seq } from '../../base/steps.js';
 import { readLeads, type ProcessAccess } from '../../change/steer/fleet-state.js';
 import type { LaneEntry, Lanes } from '../../fleet/entries.js';
 import { finishMove, whyMoveWaits } from '../../fleet/group-move.js';
@@ -140,7 +139,9 @@ export class GroupLanes implements GroupDirectory {
     );
     if (length === 0) return;
     this.hasWarned = true;
-    const text = `every group runs the lanes that have no group (${length}), so assign them before you add a group`;
-    this.parts.ports.log.line('warn', text, { event: 'lanes', next: [seq('lane balance', { 'across-groups': true })] });
+    const text =
+      `every group runs the lanes that have no group (${length}), so assign them with ` +
+      'seq lane balance --across-groups before you add a group';
+    this.parts.ports.log.line('warn', text, { event: 'lanes' });
   }
 }
