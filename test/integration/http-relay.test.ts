@@ -7,6 +7,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { builtRelease, FOURTH, RELEASES } from '../../scripts/releases.mjs';
 import type { HttpServerOptions } from '../../src/core/adapters/serve/server.js';
 import type { HttpToken } from '../../src/core/adapters/serve/tokens.js';
+import { peerSnapshots } from '../../src/core/adapters/snapshot/peer.js';
+import { PeerLacksLane } from '../../src/core/base/peer-port.js';
 import type { Lanes } from '../../src/core/fleet/entries.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
 import type { LaneDirectory } from '../../src/core/host/directory.js';
@@ -118,7 +120,9 @@ test('relay: it is neither a leader nor a copy, and other lanes stay 404', async
   expect((await call(`${relay.lane}/status`)).lines).toMatchObject([status]);
   expect(await askStoreStatus(relay.url, { lane: 'm-1' }, 30_000)).toMatchObject({ code: 'LANE_NOT_FOUND' });
   expect((await call(`${relay.lane}/blocks?from=1`, undefined, { 'seq-replication': '1' })).status).toBe(404);
-  for (const path of ['m-1/snapshots', 'other/status', 'm-absent/status'])
+  const snapshots = peerSnapshots(`${relay.url}/lanes/m-1`, {}, new AbortController().signal);
+  await expect(snapshots.list()).rejects.toBeInstanceOf(PeerLacksLane);
+  for (const path of ['other/status', 'm-absent/status'])
     expect((await call(`${relay.url}/v1/lanes/${path}`)).code, path).toBe('LANE_NOT_FOUND');
   expect((await call(`${relay.url}/v1/lanes`)).lines[0]).not.toHaveProperty('cluster');
   expect((await call(`${relay.url}/v1/lanes?scope=cluster`)).lines[0]).toMatchObject({

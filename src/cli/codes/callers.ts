@@ -58,6 +58,7 @@ export const CALLERS = {
       'the child process is starting, or is still applying older blocks',
       "the sequencer's network link to the nodes is slow or broken, which also ends the item feeds " + 'that it serves',
       'the requested height is not committed yet',
+      'the lane has failed in this process, which then also refuses its submissions',
     ],
     todo: ['retry, or ask another sequencer', 'run `seq status` to check the sequencers'],
   },

@@ -1,5 +1,6 @@
 // The snapshots of another sequencer, read over its HTTP address (docs/HTTP.md).
 import type { ClientTls } from '../../base/http-call.js';
+import { PeerLacksLane } from '../../base/peer-port.js';
 import { HttpStream } from '../../base/http-stream.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
 import { newestFirst } from '../../format/snapshot.js';
@@ -22,8 +23,12 @@ export function peerSnapshots(
   return {
     name: url,
     async list() {
-      const ids = valueOf(await callRoute('listSnapshots', { ...call, ...access, timeoutMs: LIST_MS })) ?? [];
-      return newestFirst(ids).slice(0, MOST_LISTED);
+      const reply = await callRoute('listSnapshots', { ...call, ...access, timeoutMs: LIST_MS });
+      if (reply.outcome === 'refused' && reply.error.code === 'LANE_NOT_FOUND') {
+        const { message, why } = reply.error;
+        throw new PeerLacksLane({ code: 'SNAPSHOT_FAILED', message, why, changed: 'nothing', next: [] });
+      }
+      return newestFirst(valueOf(reply) ?? []).slice(0, MOST_LISTED);
     },
     async manifest(id) {
       return (

@@ -1,6 +1,7 @@
 // Fetches a snapshot for a sequencer that has none: from the peer with the newest one, or else from the backup. A store
 // that is empty waits for the outcome, because the snapshot decides where its chain begins.
 import { SeqError } from '../../base/errors.js';
+import { PeerLacksLane } from '../../base/peer-port.js';
 import type { SnapshotManifest, SnapshotPorts, SnapshotSource } from '../../base/snapshots.js';
 import { TIMES } from '../../base/times.js';
 import { decodeManifest, heightOfSnapshot } from '../../format/snapshot.js';
@@ -162,6 +163,8 @@ export class SnapshotFetch {
   }
 
   private warn(source: string, error: unknown): undefined {
+    // A `--peer` may belong to another group.
+    if (error instanceof PeerLacksLane) return;
     const known = error instanceof SeqError ? error : undefined;
     const reason = `no snapshot came from ${source}: ${(error as Error).message}${known ? `: ${known.why}` : ''}`;
     this.options.emit({ type: 'alarm', code: known?.code ?? 'SNAPSHOT_FAILED', reason });
