@@ -8,7 +8,7 @@
 set -euo pipefail
 : "${3:?usage: freeze-backup.sh CONTEXT TARGET SOURCE…}"
 context=$1 target=$2 sources=("${@:3}")
-reason='verified backup'
+reason='verified backup' duration=${FREEZE_FOR:-45s}
 
 fail() { echo "$1" >&2 && exit 1; }
 ask() {
@@ -45,12 +45,12 @@ unfreeze() {
 
 echo 'copying the existing blocks first, so that the freeze is short' >&2
 back_up >/dev/null
-plan=$(freeze --for "${FREEZE_FOR:=45s}" --dry-run)
+plan=$(freeze --for "$duration" --dry-run)
 if has_other_freeze "$plan"; then fail 'a lane is already frozen for another reason, which seq status shows'; fi
 
-echo "freezing for at most $FREEZE_FOR" >&2
+echo "freezing for at most $duration" >&2
 trap unfreeze EXIT
-frozen=$(freeze --for "$FREEZE_FOR" --yes)
+frozen=$(freeze --for "$duration" --yes)
 saved=$(back_up)
 until has_frozen_heights "$saved"; do
   echo 'waiting for the sources to reach the frozen heights' >&2

@@ -68,7 +68,9 @@ test('a fleet: only matching lanes are frozen, also after an automatic recovery'
 test('the script succeeds after a kill, fails after a gap in its freeze, and no call fails', async () => {
   const { runScript, startLoad } = await openFreezeSite('a standalone lane');
   const stopLoad = startLoad('load', 600_000);
-  expect(await runScript('[[ $* != *--yes* ]] || kill -9 $SCRIPT_PID')).toMatchObject({ end: 'SIGKILL' });
+  expect(await runScript('[[ $* != *--yes* ]] || kill -9 $SCRIPT_PID', { FREEZE_FOR: undefined })).toMatchObject({
+    end: 'SIGKILL',
+  });
   expect(await runScript()).toMatchObject({ end: 0, stdout: expect.stringMatching(/^book\t\d+\n$/) });
   const freeze = "seq lane freeze book -c prod --reason 'verified backup'";
   const interrupted = await runScript(`[[ $2 != verify ]] || { ${freeze} --undo; ${freeze} --for 1h --yes; }`);
