@@ -32,7 +32,7 @@ export async function openFreezeSite(layout: keyof typeof LAYOUTS) {
   const target = join(stage.home, 'backup');
 
   /** `hook` is shell code that runs after each command of the script, with its number in `$step`. */
-  function runScript(hook = '', env: Record<string, string> = {}) {
+  function runScript(hook = '', env: NodeJS.ProcessEnv = {}) {
     const wrapper = join(stage.home, 'seq');
     const counter = join(stage.home, 'steps');
     const lines = [
