@@ -1,5 +1,5 @@
-// Ink 6.8 keeps every text that it has ever measured or truncated, so a live screen would leak memory. Ink 8 bounds both
-// caches, but needs Node.js 22. This esbuild plugin bounds them in the bundle.
+// Ink 6.8 keeps every text that it has ever measured or truncated, so a live screen would leak memory. Ink 8 bounds
+// both caches, but needs Node.js 22. This esbuild plugin bounds them in the bundle.
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 

@@ -81,8 +81,7 @@ describe('repair while a leader works', () => {
         );
         for (const command of ['doctor', 'check', 'stream inspect'])
           expect(await printed(...command.split(' ')), command).toMatch(cause);
-        // The header of the screen puts other fields between the two parts.
-        expect(await printed('watch', '--once')).toMatch(/seq-a cannot reach r3 .*\(.*ECONN/);
+        expect((await printed('watch', '--once')).replace(/\s+/g, ' ')).toMatch(/seq-a cannot reach r3 \(.{0,80}ECONN/);
         const cut = await seq(lab, 'repair', 'apply', '--confirm', plan.data.digest);
         expect([cut.code, cut.error?.code, cut.error?.changed]).toEqual([79, 'REPAIR_UNFINISHED', 'nothing']);
         expect(cut.error?.message).toMatch(cause);

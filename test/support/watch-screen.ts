@@ -72,7 +72,7 @@ export class WatchScreen {
     return this;
   }
 
-  /** Types the keys as one chunk, and returns the frame in plain ASCII. An unbound key first waits for pending updates. */
+  /** Types the keys as one chunk, and returns the plain frame. An unbound key first waits for pending updates. */
   async press(keys = ''): Promise<string> {
     await this.app.type(`\u001b[99~${keys}`);
     if (this.failure) throw this.failure;

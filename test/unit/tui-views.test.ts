@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { afterEach, describe, expect, test } from 'vitest';
 import { IDLE_LOAD } from '../../src/core/base/load.js';
 import { seq } from '../../src/core/base/steps.js';
+import type { FleetMember } from '../../src/core/fleet/processes.js';
 import { writeNodeProblems } from '../../src/core/format/node-problems.js';
 import { buildReport, type LaneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import { laneNames } from '../../src/lab/plan.js';
@@ -253,6 +254,26 @@ describe('a fleet', () => {
     const overview = fleet(2, [as('WARN'), { ...as('WARN'), reasonCode: 'DISK_SLOW', next: [seq('cordon', 'a')] }]);
     overview.report.findings.reverse();
     expect(await open(FLEET).survey(overview).press()).toMatch(/> tile-0002.*next: seq cordon a/s);
+  });
+
+  test('sequencers are listed by group, and lead to their lanes', async () => {
+    const processes = [
+      { id: 'seq-a', group: 'two' },
+      { id: 'seq-b', group: 'one' },
+    ] as FleetMember[];
+    const overview = fleet(2, [{ leader: 'seq-b' }]);
+    const screen = open(FLEET).survey({ ...overview, processes, sequencers: overview.sequencers.slice(0, 2) });
+    expect(await screen.press('4')).toMatch(/> one +seq-b.*two +seq-a/s);
+    expect((await screen.press('\r\r')).match(/tile-\d+/g)).toEqual(['tile-0001']);
+  });
+
+  test('callers are added up over the sequencers, and lead to their lane', async () => {
+    const screen = open(FLEET).probe(HEALTHY);
+    const rates = { requestsPerSecond: 1, itemsPerSecond: 20, errorsPerSecond: 3, errorCode: 'BUSY' };
+    for (const row of screen.reading.cluster.sequencers)
+      row.callers = [{ name: 'shop', address: '::1', lane: 'tile-0002', ...rates }];
+    expect(flat(await screen.survey(fleet(2)).press('8'))).toContain('shop ::1 tile-0002 40 2 6 BUSY');
+    expect(await screen.press('\r')).toContain('[lab:tile-0002]');
   });
 
   test('Enter goes down to a lane, a node, a height and a block, and Esc comes back', async () => {

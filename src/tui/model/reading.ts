@@ -115,7 +115,7 @@ function withHistory(
   };
 }
 
-export function staleAfterMs({ intervalMs }: Pick<Reading, 'intervalMs'>): number {
+function staleAfterMs({ intervalMs }: Pick<Reading, 'intervalMs'>): number {
   return 2.5 * Math.max(1000, intervalMs);
 }
 

@@ -21,6 +21,8 @@ interface FleetOptions {
 /** By default a node is asked about at most 500 lanes a second. */
 const PAUSE_MS_PER_LANE = 2;
 const ONCE_RATE_MS = 250;
+/** A key waits while one batch of answers is evaluated. */
+const LANES_AT_ONCE = 32;
 
 export class FleetSource implements Source {
   readonly scope = null;
@@ -39,7 +41,8 @@ export class FleetSource implements Source {
     // While the list cannot be read, the lanes that were known are asked.
     if (list.doubt === null || list.entries.length > this.entries.length) this.entries = list.entries;
     const lanes = reader.over(() => ({ ...list, entries: this.entries }));
-    const overview = await overviewOf(lanes, request.isOnly ? ONCE_RATE_MS : 0);
+    const survey: typeof lanes.survey = (evaluate) => lanes.survey(evaluate, LANES_AT_ONCE);
+    const overview = await overviewOf({ ...lanes, survey }, request.isOnly ? ONCE_RATE_MS : 0);
     const [cluster] = await reader.each([openEntry(DEFAULT_LANE)], ({ view }) => view);
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
     const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster: cluster! };

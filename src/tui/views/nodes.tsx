@@ -33,7 +33,8 @@ function persistenceText({ info }: NodeLine): string {
   if (info['loading'] === '1') return 'loading';
   if (info['aof_enabled'] === undefined) return '?';
   const aof = info['aof_enabled'] === '1';
-  return `${aof ? 'aof' : 'no aof'}${info[aof ? 'aof_last_write_status' : 'rdb_last_bgsave_status'] === 'ok' ? '' : ' FAIL'}`;
+  const status = info[aof ? 'aof_last_write_status' : 'rdb_last_bgsave_status'];
+  return `${aof ? 'aof' : 'no aof'}${status === 'ok' ? '' : ' FAIL'}`;
 }
 
 const LANE_COLUMNS: Column<NodeLine>[] = [
