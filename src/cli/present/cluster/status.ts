@@ -30,7 +30,8 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
     ? fleetDetails(others!.survey!, facts, { isBrief, autoRecover: own.view.autoRecover })
     : ownLaneDetails(status, facts, { isBrief, on });
   const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
-  const listed = listFindings({ ...report, findings }, own.name);
+  const notices = isBrief ? briefNotices(report) : report.notices;
+  const listed = listFindings({ ...report, findings, notices }, own.name);
   const callers = summarizeCallers(own.view.sequencers);
   const groups = others?.survey?.groups ?? [];
   const tables = [...(details.tables ?? [])];
@@ -62,6 +63,14 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
     tables,
   };
   return withLocks(isBrief ? asSummary(result) : result, status.locks);
+}
+
+/** Past failovers get no step beside a present fault, and say nothing about a missing quorum. */
+function briefNotices({ notices, headline }: Status['report']): Status['report']['notices'] {
+  return notices.flatMap((one) => {
+    if (one.code !== 'LEADER_FLAPPING' || headline.verdict === 'OK') return one;
+    return headline.reasonCode === 'NO_QUORUM' ? [] : { ...one, next: [] };
+  });
 }
 
 function clusterFacts({ own: { name, view }, others, isPattern }: Status): ClusterFacts {
