@@ -85,14 +85,15 @@ export class FleetReader {
   /** The members may have changed since the previous reading. */
   async #openReader(members: readonly NodePort[], { cluster, sequencers }: ClusterView): Promise<LaneReader> {
     const { access } = this;
-    const nodes = await Promise.all(
-      members.map((one) => access.openLaneNode({ cluster: '', lane: DEFAULT_LANE }, one)),
-    );
+    const openAs = (expected: string): Promise<NodePort[]> =>
+      Promise.all(members.map((one) => access.openLaneNode({ cluster: expected, lane: DEFAULT_LANE }, one)));
+    // The registry is read under the cluster's name, but each lane says itself to which generation it belongs.
+    const [nodes, ofAnyCluster] = await Promise.all([openAs(cluster), openAs('')]);
     const reader = new LaneReader({
       ...access,
       nodes,
       cluster,
-      openLane: (lane) => nodes.map((node) => node.inLane!(lane)),
+      openLane: (lane, expected) => (expected === '' ? ofAnyCluster : nodes).map((node) => node.inLane!(lane)),
       wanted: () => true,
       pattern: '*',
       signal: new AbortController().signal,
