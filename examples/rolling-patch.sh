@@ -7,8 +7,8 @@
 # Each host is named with the ids of its sequencer and its Redis node, either of which may be empty. `COMMAND HOST`
 # patches the host and returns after it has restarted the services. COMMAND must be safe to repeat.
 #
-# Exits with 0 when every host is patched and uncordoned. After a failure or a kill, run the same line again to
-# continue. Use a new PROGRESS_FILE for the next patch.
+# Exits with 0 when every host is patched. A cordon that was set earlier stays. After a failure or a kill, run the
+# same line again to continue. Use a new PROGRESS_FILE for the next patch.
 set -euo pipefail
 if (($# < 4)); then
   echo 'usage: rolling-patch.sh CONTEXT PROGRESS_FILE COMMAND HOST:SEQUENCER:NODE…' >&2
@@ -33,6 +33,21 @@ await() {
   done
 }
 
+# Records "cordoning" only for a cordon of this script. An earlier one keeps its reason, and is not undone.
+cordon() {
+  local was_cordoned
+  if ! reached cordoning; then
+    run cordon "$sequencer" --dry-run
+    was_cordoned=$(run cordon "$sequencer" --undo --dry-run -o json | jq .data.changed)
+    [[ $was_cordoned == true ]] || record cordoning
+  fi
+  if reached cordoning; then
+    run cordon "$sequencer" --yes --reason "patching $host"
+  else
+    run cordon "$sequencer" --yes
+  fi
+}
+
 for spec; do
   [[ $spec =~ ^[^:]+:[^:]*:[^:]*$ ]] || { echo "$spec: expected HOST:SEQUENCER:NODE" >&2; exit 64; }
 done
@@ -54,7 +69,7 @@ for spec; do
     else
       run wait --for healthy
     fi
-    [[ -z $sequencer ]] || run cordon "$sequencer" --yes --reason "patching $host"
+    [[ -z $sequencer ]] || cordon
     reached started || [[ -z $node ]] || run wait --for restart-safe
     record started
     "$command" "$host"
@@ -63,6 +78,6 @@ for spec; do
 
   [[ -z $sequencer ]] || await "$sequencer is ready" .data.ready cordon "$sequencer" --undo --dry-run
   run wait --for healthy
-  [[ -z $sequencer ]] || run cordon "$sequencer" --undo --reason "patched $host"
+  if reached cordoning; then run cordon "$sequencer" --undo --reason "patched $host"; fi
   record finished
 done

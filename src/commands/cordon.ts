@@ -41,7 +41,7 @@ export default class Cordon extends ChangeCommand {
       command: this.asGiven,
       id: args.id,
       lane: cluster.identity.lane,
-      guardReads: new HangingServers(cluster.clock).guard,
+      skipHung: new HangingServers(cluster.clock).guard,
       undo: Boolean(flags.undo),
       confirm: (plan) =>
         this.confirmed({ level: 'disruptive', what: `cordon ${plan.id}`, effect: cordonEffect(plan) }, flags),

@@ -81,11 +81,18 @@ test('runbook: an entry is gone on one node and nobody leads → repaired, prove
   expect((await runbook('repair-divergent-stream.sh', 'lab')).code).toBe(0);
 }, 600_000);
 
-test('runbook: a rolling patch of one host under load → no call fails, and no cordon remains', async (context) => {
+test('runbook: a rolling patch under load → no call fails, and only an earlier cordon remains', async (context) => {
   if (!jq) return context.skip(NO_JQ);
   await seq('lab', 'start', 'seq-a');
   expect((await seq('lab', 'up', '--sequencers', '2')).code).toBe(0);
   const urls = (await seq('lab', 'status')).data.processes.flatMap(({ url }) => (url.startsWith('http') ? url : []));
   await underKeyedLoad(urls, [''], () => rollingPatch(home, ['seq-a:r1']));
   expect((await seq('cordon', 'seq-a', '--undo', '--dry-run', '-c', 'lab')).data).toMatchObject({ changed: false });
+
+  expect((await seq('cordon', 'seq-a', '--yes', '--reason', 'bad disk', '-c', 'lab')).code).toBe(0);
+  const again = await runbook('rolling-patch.sh', 'lab', join(home, 'second'), 'true', 'host:seq-a:');
+  expect(again.code, again.stderr).toBe(0);
+  await until('the earlier cordon', async () =>
+    JSON.stringify(await seq('status', '-c', 'lab')).includes('(bad disk)'),
+  );
 }, 600_000);

@@ -160,12 +160,13 @@ const STORIES: ScriptedStory<CordonSite>[] = [
       for (const lane of added) assert.match(await site.termLeaders('--lane', lane), /^[bc]+$/);
       await site.succeed('lane', 'balance');
       await site.succeed('wait', '--for', 'healthy', '--lanes', '*');
-      assert.match((await site.type(['status', '--lanes', '*'])).text, /a is cordoned/);
+      assert.match((await site.type(['status', '--lanes', '*'])).text, /a is cordoned.*seq cordon a --undo$/ms);
       assert.match((await site.type(['history', '--lanes', '*', '--since', '1h'])).text, /cordon by/);
       await site.succeed('lane', 'drain', 'b', '--yes', '--wait');
       assert.equal(await site.leaders(site.lanes), 'c');
       assert.match((await site.succeed('lane', 'drain', 'c', '--dry-run')).text, /only cordoned processes remain/);
       await site.cordon('a', '--undo');
+      assert.match((await site.type(['history', '--lane', 'l2', '--since', '1h'])).text, /no longer cordoned/);
       await site.until('the pin applies again', async () => (await site.leaders(['l1'])) === 'a');
     },
   ],

@@ -4,11 +4,14 @@ import { quorumOf } from '../../base/config.js';
 import { SeqError } from '../../base/errors.js';
 import { namesText } from '../../base/names-text.js';
 import { inLane, seq } from '../../base/steps.js';
+import { LANES_AT_ONCE } from '../../fleet/lanes-held.js';
 import { newestCordonMark, writeCordonMark, type CordonMark } from '../../format/cordon.js';
+import { PROCESS_LANE } from '../../format/process-lane.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { auditChange } from '../../nodes/audit-record.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
-import { findLane, openFound } from '../../nodes/find-lane.js';
+import { findLane, openFound, type FoundLane } from '../../nodes/find-lane.js';
+import { inTurns } from '../../nodes/in-turns.js';
 import { sleep } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import { refused } from '../operate/operator-change.js';
@@ -45,6 +48,10 @@ export interface CordonResult {
   warnings: string[];
 }
 
+interface LaneMark extends CordonMark {
+  found: FoundLane;
+}
+
 const POLL_MS = 200;
 /** A successor that has just started, or is a few blocks behind, gets this long to become ready. */
 const READY_GRACE_MS = 3000;
@@ -65,7 +72,13 @@ export async function setCordon(options: CordonOptions): Promise<CordonResult> {
   if (dryRun) return plan;
   if (!undo) await options.confirm(plan);
   // Also without a change: a stopped sequencer's store may have another mark, and a new mark ends a handover's backoff.
-  for (const mark of marks) plan.warnings.push(...(await replaceMark(mark, plan, options)));
+  for (const mark of marks) await replaceMark(mark, options);
+  const hasNewReason = !undo && options.reason !== '' && marks.some(({ cordon }) => cordon?.reason !== options.reason);
+  if (plan.changed || hasNewReason) {
+    const audited = new Map([...lanes, ...marks].map((one) => [one.found.lane, one.found]));
+    audited.delete(PROCESS_LANE);
+    plan.warnings.push(...(await audit([...audited.values()], plan.changed, options)));
+  }
   const leaders = await awaitEffect(lanes, options);
   return { ...plan, lanes: plan.lanes.map(({ lane }) => ({ lane, to: leaders.get(lane) ?? null })) };
 }
@@ -133,8 +146,12 @@ async function awaitEffect(lanes: SequencerLane[], options: CordonOptions): Prom
   return leaders;
 }
 
-async function withNodes<T>(lane: string, options: CordonOptions, use: (nodes: NodePort[]) => Promise<T>): Promise<T> {
-  const nodes = await openFound(options, await findLane(options, lane));
+async function withNodes<T>(
+  lane: FoundLane,
+  options: CordonOptions,
+  use: (nodes: NodePort[]) => Promise<T>,
+): Promise<T> {
+  const nodes = await openFound(options, lane);
   return use(nodes).finally(() => Promise.all(nodes.map((node) => node.close())));
 }
 
@@ -142,24 +159,20 @@ function noteCordon(nodes: readonly NodePort[], mark: string, options: CordonOpt
   return askAll(nodes, (node) => node.call({ script: 'note_cordon', id: options.id, mark }, options.limitMs), options);
 }
 
-async function readMark(lane: string, options: CordonOptions): Promise<CordonMark & { lane: string }> {
-  const replies = await withNodes(lane, options, (nodes) => noteCordon(nodes, '', options));
+async function readMark(lane: string, options: CordonOptions): Promise<LaneMark> {
+  const found = await findLane(options, lane);
+  const replies = await withNodes(found, options, (nodes) => noteCordon(nodes, '', options));
   const texts = replies.flatMap((reply) => (reply.outcome === 'accepted' ? reply.value.mark : []));
-  return { lane, ...newestCordonMark(texts) };
+  return { found, ...newestCordonMark(texts) };
 }
 
-/** Returns warnings. */
-function replaceMark(
-  before: CordonMark & { lane: string },
-  plan: CordonResult,
-  options: CordonOptions,
-): Promise<string[]> {
+function replaceMark(before: LaneMark, options: CordonOptions): Promise<void> {
   const { id, undo, operator, clock } = options;
   const atMs = Math.floor(clock.wall());
   const cordon = (options.reason === '' && before.cordon) || { by: operator.by, reason: options.reason, atMs };
   // The time outranks a mark that the nodes have lost, and that only a stopped sequencer's store still has.
   const mark = writeCordonMark({ version: Math.max(before.version + 1, atMs), cordon: undo ? undefined : cordon });
-  return withNodes(before.lane, options, async (nodes) => {
+  return withNodes(before.found, options, async (nodes) => {
     options.step('writing the change to the nodes');
     options.changing('unknown', []);
     const replies = await noteCordon(nodes, mark, options);
@@ -168,12 +181,23 @@ function replaceMark(
     if (stored.length < quorumOf(nodes.length))
       throw unconfirmed(`only ${stored.length} of ${nodes.length} nodes stored the change for ${id}`, options);
     options.changing('some', stored);
-    if (!plan.changed && (undo || cordon.reason === before.cordon?.reason)) return [];
-    const state = (isCordoned: boolean): string => `${id} is ${isCordoned ? '' : 'not '}cordoned`;
-    const outcome = undo ? `${id} is no longer cordoned` : state(true);
-    const change = { before: state(before.cordon !== undefined), after: state(!undo), outcome };
-    return auditChange({ ...options, nodes }, { what: undo ? 'cordon --undo' : 'cordon', ...change });
   });
+}
+
+/** Writes the audit record into every lane of the sequencer, so that each lane's timeline has it. Returns warnings. */
+async function audit(lanes: readonly FoundLane[], changed: boolean, options: CordonOptions): Promise<string[]> {
+  const { id, undo, skipHung } = options;
+  const state = (isCordoned: boolean): string => `${id} is ${isCordoned ? '' : 'not '}cordoned`;
+  const change = {
+    what: undo ? 'cordon --undo' : 'cordon',
+    before: state(undo || !changed),
+    after: state(!undo),
+    outcome: undo ? `${id} is no longer cordoned` : state(true),
+  };
+  const warnings = await inTurns(lanes, LANES_AT_ONCE, (lane) =>
+    withNodes(lane, options, (nodes) => auditChange({ ...options, nodes: nodes.map(skipHung) }, change)),
+  );
+  return [...new Set(warnings.flat())];
 }
 
 function notFound(id: string, lanes: readonly SequencerLane[]): SeqError {

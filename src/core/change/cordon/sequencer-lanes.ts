@@ -27,12 +27,13 @@ export interface SequencerQuery extends SteerOptions {
   lane: string;
   /** The cluster of that lane, if the context or the nodes name one. */
   expectedCluster: string;
-  /** Wraps the ports that only read, so that a hung node does not cost a timeout in every lane. */
-  guardReads: (port: NodePort) => NodePort;
+  /** Wraps the ports whose calls may be skipped, so that a hung node does not cost a timeout in every lane. */
+  skipHung: (port: NodePort) => NodePort;
 }
 
 /** One lane, seen from the sequencer in question. PROCESS_LANE stands for its process in a fleet. */
 export interface SequencerLane extends Pick<LaneLead, 'lane' | 'leader' | 'committed' | 'held'> {
+  found: FoundLane;
   hasQuorum: boolean;
   isRemoved: boolean;
   /** The sequencer's heartbeat, if it is running. */
@@ -62,7 +63,7 @@ export async function findSequencerLanes(
 export function readSequencerLanes(query: SequencerQuery, lanes: readonly string[]): Promise<SequencerLane[]> {
   const access: LaneAccess = {
     ...query,
-    openLaneNode: (...args) => query.openLaneNode(...args).then(query.guardReads),
+    openLaneNode: (...args) => query.openLaneNode(...args).then(query.skipHung),
   };
   return inTurns(lanes, LANES_AT_ONCE, async (lane) => sequencerLaneOf(query.id, await findLane(access, lane)));
 }
@@ -96,6 +97,7 @@ function sequencerLaneOf(id: string, found: FoundLane): SequencerLane {
     leader,
     committed,
     held,
+    found,
     hasQuorum: views.length >= quorumOf(found.members.length),
     isRemoved: isRemoved(found),
     own: running.find((one) => one.id === id),
