@@ -41,11 +41,26 @@ test('a group is lost → status names it, and its lanes move with their keys', 
     eventually(async () => expect((await seq(nodes, 'status', '--lane', 'a')).data).toMatchObject(data));
   const findings: unknown = expect.arrayContaining([expect.objectContaining({ code: 'GROUP_NO_STANDBY' })]);
   await expectStatus({ report: { findings }, absent: [] });
+  await eventually(async () => {
+    const { data } = await done(nodes, 'lane', 'add', 'c', 'd', 'e', 'f', '--dry-run');
+    expect((data!.lanes as { group?: string }[]).map(({ group }) => group).sort()).toEqual([
+      'one',
+      'one',
+      'two',
+      'two',
+    ]);
+  });
   await two.kill();
   await expectStatus({ reasonCode: 'NO_LEADER', reason: expect.stringContaining('group two') as string });
   await expectRunning(one, ['b']);
   await steer(nodes, 'balance', '--empty', 'two');
   expect([await one.submit('a', 'before'), await one.submit('a', 'after')]).toEqual(heights);
+  let attempts = 0;
+  await eventually(async () => {
+    const add = ['lane', 'add', `new-${++attempts}`];
+    await done(nodes, ...add);
+    expect((await done(nodes, ...add)).data).toMatchObject({ lanes: [{ how: 'listed', group: 'one' }] });
+  });
 });
 
 test('an old copy → neither a backup nor a recovery takes it for the lane', { timeout: LONG_MS }, async () => {

@@ -170,14 +170,22 @@ describe('the keeper', () => {
   });
 
   test.each([
-    ['removed', /holds removed lanes.*--purge/],
-    ['open', /lanes that this process does not run/],
-  ])('keep: a lane that does not run here is %s, and fills the store → the warning says so', async (state, why) => {
-    const registry = { cluster: 'c1.1', entries: [{ name: 'm-1', text: `3 ${state} ab at=1 by=me` }] };
-    const full = { bound: parseBound('16MiB'), usedBytes: () => 2 ** 30, dormantLanes: () => 1 };
-    const { facts } = await keeping(FREE, { ...full, folder: () => ({ lanes: ['', 'm-1'], registry }) });
-    expect(facts.overBound).toMatch(why);
-  });
+    ['removed', '', /holds removed lanes.*--purge/],
+    ['open', '', /lanes that this process does not run/],
+    ['open', ' group=two', /old copies.*until the store is replaced$/],
+  ])(
+    'keep: a lane that does not run here is %s%s, and fills the store → the warning says so',
+    async (state, group, why) => {
+      const registry = {
+        cluster: 'c1.1',
+        cursor: '{"group":"one"}',
+        entries: [{ name: 'm-1', text: `3 ${state} ab at=1 by=me${group}` }],
+      };
+      const full = { bound: parseBound('16MiB'), usedBytes: () => 2 ** 30, dormantLanes: () => 1 };
+      const { facts } = await keeping(FREE, { ...full, folder: () => ({ lanes: ['', 'm-1'], registry }) });
+      expect(facts.overBound).toMatch(why);
+    },
+  );
 
   test('keep: the cause goes away → it trims, and says that the bound is kept again', async () => {
     const world = { ...FREE, savedTo: 20 };
