@@ -207,6 +207,12 @@ test('metrics: every group is shown, also one without a process', async () => {
   ]);
 });
 
+test('the lane has not started, or the registry is unknown → 503 for the lanes of the pattern', async () => {
+  const { url } = await startRelay({}, { lanes: { get: () => undefined, isListed: () => false } });
+  for (const [lane, status] of Object.entries({ 'm-own': 503, 'm-unknown': 503, other: 404 }))
+    expect((await call(`${url}/v1/lanes/${lane}/submit`, 'x')).status, lane).toBe(status);
+});
+
 test('a lane has failed in this process → 503, or another process of the group serves it', async () => {
   const lanes = { get: () => undefined, failedLanes: () => ['m-own'] };
   const submit = ({ url }: { url: string }) => call(`${url}/v1/lanes/m-own/submit`, 'x');

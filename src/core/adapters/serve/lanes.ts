@@ -56,6 +56,12 @@ export function laneOf(directory: LaneDirectory) {
     if (api !== undefined) return api;
     // A catch-up must not wait for this store.
     if (!(REPLICATION_HEADER in request.headers) && directory.failedLanes?.().includes(name)) throw laneFailed(name);
+    if (!(REPLICATION_HEADER in request.headers) && mayStartLater(directory, name))
+      throw unavailable(
+        'NO_LEADER',
+        `this process cannot serve lane ${lane} yet`,
+        'the process is starting, or cannot read the lane registry; /readyz has the reason',
+      );
     throw new HttpError({
       status: 404,
       code: 'LANE_NOT_FOUND',
@@ -65,6 +71,13 @@ export function laneOf(directory: LaneDirectory) {
       retryable: true,
     });
   };
+}
+
+/** Behind a load balancer, 404 would say that the lane does not exist. A process without a group keeps that status. */
+function mayStartLater(directory: LaneDirectory, lane: string): boolean {
+  const { groups } = directory;
+  if (lane === DEFAULT_LANE || !groups?.matches(lane)) return false;
+  return groups.entries().has(lane) ? groups.servesLocally(lane) : !directory.isListed();
 }
 
 function laneFailed(lane: string): HttpError {

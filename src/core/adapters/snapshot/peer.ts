@@ -24,7 +24,7 @@ export function peerSnapshots(
     name: url,
     async list() {
       const reply = await callRoute('listSnapshots', { ...call, ...access, timeoutMs: LIST_MS });
-      if (reply.outcome === 'refused' && reply.error.code === 'LANE_NOT_FOUND') {
+      if (reply.outcome === 'refused' && ['LANE_NOT_FOUND', 'NO_LEADER'].includes(reply.error.code)) {
         const { message, why } = reply.error;
         throw new PeerLacksLane({ code: 'SNAPSHOT_FAILED', message, why, changed: 'nothing', next: [] });
       }
