@@ -53,6 +53,7 @@ beforeAll(async () => {
     stores.writeRoster('{"id":"a"}'),
     stores.keepNodeList({ urls: ['redis://r1'], isCopy: false }),
     stores.noteOwner('a'),
+    stores.writeCordon('a', '1 '),
     stores.noteRestored(1000),
     stores.markFleet(false),
   ]);
@@ -125,6 +126,7 @@ const OTHERS = [
   'config checksum',
   'node list',
   'owner',
+  'cordon',
   'fleet',
   'child',
   'checked',
