@@ -84,7 +84,8 @@ const ELECTIONS_BEFORE_0_6 =
 /** A target that is down has no label of its cluster, so that label comes from its earlier samples. */
 const MEMBERS = 'max_over_time(seq_reading_failed{JOB}[1d])';
 const OWN_MEMBERS = withOwnCluster(MEMBERS);
-const REPORTED_MEMBERS = `${OWN_MEMBERS} and on (cluster, lane) (${OWN_MEMBERS} and on (instance) seq_reading_failed{JOB} == 0)`;
+const REPORTERS = `${OWN_MEMBERS} and on (instance) seq_reading_failed{JOB} == 0`;
+const REPORTED_MEMBERS = `${OWN_MEMBERS} and on (cluster, lane) (${REPORTERS})`;
 /** Several clusters may share the job, and a healthy one must not hide one whose sequencers are all down. */
 const SILENT_CLUSTERS =
   `count by (${LANE}) (${MEMBERS} and on (instance) (up{JOB} or seq_reading_failed{JOB}) ` +
