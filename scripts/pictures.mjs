@@ -289,15 +289,15 @@ async function takeLab() {
   seq('lab', 'down');
 }
 
-/** A thousand lanes: one that no process runs, and one under a hold. */
+/** Eighty lanes: one that no process runs, and one under a hold. */
 async function takeFleet() {
-  seq('lab', 'up', '--lanes', '999');
+  seq('lab', 'up', '--lanes', '79');
   seq('context', 'use', 'lab');
   seq('lane', 'balance', '--timeout', '2m');
   seq('lane', 'add', 'dungeon');
-  seq('hold', '--lane', 'tile-0417', '--for', '10m', '--reason', 'migration');
+  seq('hold', '--lane', 'tile-0041', '--for', '10m', '--reason', 'migration');
   const line = "seq watch --lanes '*'";
-  await picture('watch-fleet', { columns: 80, rows: 24, line, shows: /1 CRIT, 1 WARN, 998 OK[\s\S]* 0\.0 / });
+  await picture('watch-fleet', { columns: 80, rows: 24, line, shows: /1 CRIT, 1 WARN, 78 OK[\s\S]* 0\.0 / });
   seq('lab', 'down');
 }
 
@@ -319,7 +319,7 @@ try {
     watch: 'seq watch: all is well',
     'watch-diverged': 'seq watch: one node of three has diverged',
     'watch-blocks': 'seq watch: the competing blocks at one height',
-    'watch-fleet': 'seq watch --lanes: a thousand lanes, two of them in trouble',
+    'watch-fleet': 'seq watch --lanes: eighty lanes, two of them in trouble',
   };
   for (const [name, title] of Object.entries(titles))
     if (screens.has(name)) writeFileSync(join(folder, `${name}.svg`), svg(title, screens.get(name)));
