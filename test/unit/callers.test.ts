@@ -15,6 +15,7 @@ import { readHttpErrors, type CallerRow } from '../../src/core/format/host-repor
 import { summarizeCallers } from '../../src/core/inspect/view/callers.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
+import { laneNamed, serveLanes } from '../support/http-callers.js';
 import { startHttpServer } from '../support/http-server.js';
 import { newHome } from '../support/spawn-seq.js';
 
@@ -97,6 +98,18 @@ test('callers are added up over the running sequencers, and are unknown with rel
   expect(summarizeCallers(rows.slice(0, 1))).toEqual({ callers: null, consumers: null });
   const released = [{ route: 'submit', code: 'MALFORMED', requests: 9 }];
   expect(readHttpErrors(JSON.stringify(released))).toEqual(released);
+});
+
+test("a client finds its lane's address in a fleet → no rejection, unlike a lane that does not exist", async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const facts: CallerFacts = {};
+  const { url } = await serveLanes([laneNamed('m-1')], { facts });
+  for (let period = 0; period < 5; period++) {
+    for (const path of ['/v1/status', '/v1/lanes/typo/status']) await (await fetch(url + path)).text();
+    vi.advanceTimersByTime(PERIOD_MS);
+  }
+  expect(facts.httpErrors).toMatchObject([{ code: 'LANE_NOT_FOUND', requests: 5 }]);
 });
 
 describe('a leader and a follower', () => {

@@ -203,7 +203,7 @@ export function givingUpFault(facts: GivingUp): Fault {
     };
   return {
     code: nobody ? 'NO_SEQUENCER' : 'NO_PROGRESS',
-    message: nobody ? `no sequencer responded; ${told}` : told,
+    message: nobody ? `no sequencer was available; ${told}` : told,
     why: problem,
     next,
     retryable: true,

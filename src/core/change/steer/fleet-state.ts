@@ -88,7 +88,7 @@ export async function requireProcessViews(options: ProcessAccess): Promise<NodeV
 export function requireProcess(id: string, processes: readonly FleetMember[]): FleetMember {
   const found = processes.find((one) => one.id === id);
   if (found !== undefined) return found;
-  const others = processes.map((one) => one.id).join(', ');
+  const others = processes.map((one) => (one.group ? `${one.id} in group ${one.group}` : one.id)).join(', ');
   throw new SeqError({
     code: 'CANDIDATE_NOT_FOUND',
     message:

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { HostLog } from '../../../base/log.js';
 import type { HostFacts } from '../../../format/presence.js';
+import { laneInPath } from '../lanes.js';
 import { routeOf, type Route } from '../routes.js';
 import { CallerRates } from './caller-rates.js';
 import { ConsumerLags, type Consumer } from './consumer-lags.js';
@@ -52,6 +53,8 @@ export class CallerMeter {
     const { name, address, isCounted } = callerOf(request);
     // An operator has asked for a freeze, and its callers only wait.
     if (route === undefined || code === 'LANE_FROZEN' || !isCounted) return;
+    // This answer tells a client that the address is a fleet's.
+    if (route.id === 'getStatus' && code === 'LANE_NOT_FOUND' && laneInPath(request) === undefined) return;
     const counters = this.#rates.countersFor(name, address);
     if (isProbe(route)) counters.requests += 1;
     counters.errors += 1;
