@@ -66,7 +66,7 @@ export class Collector implements Measuring {
   }
 
   figure(figure: Parameters<Measuring['figure']>[0]): void {
-    this.outcome.figures.push({ goal: null, ...figure });
+    this.outcome.figures.push({ ...figure, goal: figure.goal ?? null });
     const goal = figure.goal ? `, goal ${goalText(figure.goal)}` : '';
     this.say(`→ ${figure.what}: ${digits(figure.value)} ${figure.unit}${goal}`);
     this.keep();

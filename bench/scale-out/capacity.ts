@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { using } from '../client/product.js';
 import { atLeast, atMost, type Measuring } from '../harness/words.js';
+import { exactCpuMs } from '../support/process.js';
 import { LANES, startBalancedFleet, submit, type BalancedFleet } from './balanced-fleet.js';
 
 const ITEM_MS = 40;
@@ -11,10 +12,13 @@ const ITEM_MS = 40;
 const ITEM_BYTES = 32 * 1024;
 
 /** `applied` and `storedMb` are those of the process with the most. */
-type Measured = Record<'rate' | 'applied' | 'storedMb', number>;
+type Measured = Record<'rate' | 'cpuMs' | 'applied' | 'storedMb', number>;
 
 async function measure({ cluster, url, running }: BalancedFleet, itemsPerLane: number): Promise<Measured> {
   const data = randomBytes(ITEM_BYTES / 2).toString('hex');
+  const pids = [...cluster.nodes.map(({ name }) => name), ...running()].map((name) => cluster.pid(name));
+  const totalCpuMs = (): number => pids.reduce((sum, pid) => sum + exactCpuMs(pid), 0);
+  const cpuBeforeMs = totalCpuMs();
   const startedAt = performance.now();
   await Promise.all(
     LANES.map(async (lane) => {
@@ -25,11 +29,12 @@ async function measure({ cluster, url, running }: BalancedFleet, itemsPerLane: n
     }),
   );
   const rate = (1000 * LANES.length * itemsPerLane) / (performance.now() - startedAt);
+  const cpuMs = (totalCpuMs() - cpuBeforeMs) / (LANES.length * itemsPerLane);
   const stores = running().map((name) => cluster.dataDirectory(name));
   // A clean stop checkpoints the write-ahead log.
   await Promise.all(running().map((name) => cluster.kill(name, 'SIGTERM', 60_000)));
   const applied = stores.map((store) => Number(readFileSync(join(store, '../applied'), 'utf8')));
-  return { rate, applied: Math.max(...applied), storedMb: Math.max(...stores.map(diskUsageMb)) };
+  return { rate, cpuMs, applied: Math.max(...applied), storedMb: Math.max(...stores.map(diskUsageMb)) };
 }
 
 function diskUsageMb(directory: string): number {
@@ -45,6 +50,7 @@ export async function compareCapacity(on: Measuring, haproxy: string): Promise<v
   const three = await run(3);
   const rows = [
     ['rate', `${LANES.length} lanes, ${ITEM_MS} ms per item: results`, 'items/s', atLeast(2.6)],
+    ['cpuMs', 'CPU time of sequencers and Redis per item', 'ms', undefined],
     ['applied', 'items applied per process', '', atMost(0.4)],
     ['storedMb', 'stored per process', 'MB', atMost(0.4)],
   ] as const;
