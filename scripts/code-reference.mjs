@@ -19,12 +19,11 @@ const SECTIONS = {
   fuel: 'The fuel dialect',
 };
 
-/** The terms that the guides rely on. Column headings, repair steps and rarer terms are left to `seq explain`. */
+/** The terms that the guides rely on. Column headings, node states and rarer terms are left to `seq explain`. */
 const GLOSSARY_TERMS = `cluster, node, sequencer, quorum, membership, agreed settings, lane, default lane,
-  lane registry, fleet, context, format level, lab, item, block, chain, stream, head, floor, commit, receipt,
-  idempotency key, unknown outcome, store, feed, lease, term, epoch, fence, stepdown, hold, heartbeat, set aside,
-  repair, recovery, roster, generation, plan, child, producer, snapshot, state digest, DOWN, OUT, EMPTY, REFUSED,
-  FOREIGN, STRANGER, admitted, follower, verdict, margin`.split(/,\s+/);
+  fleet, group, context, format level, item, block, chain, commit, receipt, idempotency key,
+  unknown outcome, store, feed, lease, term, epoch, fence, stepdown, hold, cordon, freeze, repair, recovery,
+  roster, generation, plan, child, producer, snapshot, admitted, follower, verdict, margin`.split(/,\s+/);
 
 async function loadCatalogue() {
   const { outputFiles } = await build({

@@ -20,17 +20,9 @@ export const filled = (text) => text.replaceAll('<%= config.bin %>', 'seq').repl
 export const words = (id) => id.replaceAll(':', ' ');
 const anchor = (id) => `seq-${id.replaceAll(':', '-')}`;
 
-/** Flags that every command has, each in its most common form. */
-function sharedFlags(commands) {
-  const shared = {};
-  for (const name of Object.keys(commands[0].flags)) {
-    if (!commands.every((command) => command.flags[name])) continue;
-    const forms = commands.map((command) => JSON.stringify(command.flags[name]));
-    const count = (form) => forms.filter((other) => other === form).length;
-    shared[name] = JSON.parse([...new Set(forms)].sort((a, b) => count(b) - count(a))[0]);
-  }
-  return shared;
-}
+/** The names of the flags that every command has. */
+const sharedFlags = (commands) =>
+  Object.keys(commands[0].flags).filter((name) => commands.every((command) => command.flags[name]));
 
 /** What follows the flag's name: '' for a switch. */
 export const flagValue = (flag) =>
@@ -50,21 +42,6 @@ export function flagNotes(flag) {
     flag.dependsOn ? `needs ${flag.dependsOn.map((other) => `--${other}`).join(', ')}` : '',
     flag.exclusive ? `not with ${flag.exclusive.map((other) => `--${other}`).join(', ')}` : '',
   ].filter(Boolean);
-}
-
-function flagRow(flag) {
-  const value = flagValue(flag);
-  const notes = flagNotes(flag);
-  return (
-    '| ' +
-    `\`${flag.char ? `-${flag.char}, ` : ''}${flagName(flag)}${cell(value) === '' ? '' : ` ${cell(value).replaceAll('&lt;', '<')}`}\` ` +
-    `| ${cell(flag.description)}${notes.length > 0 ? ` (${cell(notes.join('; '))})` : ''} |`
-  );
-}
-
-function flagTable(flags) {
-  const sorted = groupsOf(flags).flatMap((group) => flags.filter((flag) => (flag.helpGroup ?? '') === group));
-  return ['| flag | meaning |', '|---|---|', ...sorted.map(flagRow)];
 }
 
 export function usage(command) {
@@ -93,9 +70,9 @@ export function commandReference({ commands: byId }) {
     '',
     '## On every command',
     '',
-    "A command's own help takes precedence. For example, the default of `--timeout` differs between commands.",
-    '',
-    ...flagTable(Object.values(sharedFlags(commands))),
+    sharedFlags(commands)
+      .map((name) => `\`--${name}\``)
+      .join(', '),
     '',
   ].join('\n');
 }

@@ -71,6 +71,11 @@ export const CONCEPTS: Record<string, Term[]> = {
       'seq cordon --help',
     ),
     term(
+      'freeze',
+      'A limited period in which a lane refuses new items. Reads and elections continue.',
+      'seq lane freeze --help',
+    ),
+    term(
       'group',
       'The processes of a fleet that have the same `--group`, usually two. One group stores and executes each lane.',
       'docs/LANES.md',
