@@ -65,10 +65,13 @@ test('a group is lost → status names it, and its lanes move with their keys', 
 
 test('an old copy → neither a backup nor a recovery takes it for the lane', { timeout: LONG_MS }, async () => {
   const { nodes, one, two, heights } = await afterMove();
+  const partial = await typed(['backup', 'create', join(newHome(), 'partial'), '--http', one.address, '-o', 'json']);
+  expect(partial.warnings?.join()).toContain('other groups run a,');
   await Promise.all([one.kill(), two.kill()]);
   const target = join(newHome(), 'backup');
   const warningsAfterSaving = async ({ store }: Process): Promise<string> => {
-    expect((await typed(['backup', 'create', target, '--store', store, '-o', 'json'])).error).toBeNull();
+    const saved = await typed(['backup', 'create', target, '--store', store, '-o', 'json']);
+    expect(saved.warnings?.join()).toContain('other groups run');
     return (await typed(['backup', 'verify', target, '-o', 'json'])).warnings?.join() ?? '';
   };
   expect(await warningsAfterSaving(one)).toContain('only an old copy of lane a');

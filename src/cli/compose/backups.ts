@@ -17,6 +17,7 @@ import { SeqError } from '../../core/base/errors.js';
 import type { CommittedBlock } from '../../core/base/ports.js';
 import type { SnapshotSource } from '../../core/base/snapshots.js';
 import type { HistoryRecord } from '../../core/base/state-history.js';
+import { lanesOfOtherGroups } from '../../core/fleet/old-copies.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 import type { Hash, Height } from '../../core/protocol/types.js';
 import { checkTarget } from '../support/backup-target.js';
@@ -55,7 +56,12 @@ export async function storeSource(dir: string, onClose: OnClose): Promise<Backup
       ...failure,
     };
   });
-  return { chains, registry: folder.registry, tombstones: folder.tombstones };
+  return {
+    chains,
+    registry: folder.registry,
+    tombstones: folder.tombstones,
+    otherLanes: lanesOfOtherGroups(folder.registry),
+  };
 }
 
 function rangeOf(chain: {

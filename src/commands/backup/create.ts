@@ -10,6 +10,7 @@ import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
 import { BackupWriter } from '../../core/backup/save.js';
 import { hasTombstones } from '../../core/backup/source.js';
+import { namesText } from '../../core/base/names-text.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
 export default class BackupCreate extends BackupCommand {
@@ -63,6 +64,13 @@ export default class BackupCreate extends BackupCommand {
     };
     const saved = await this.writer.save(target, { ...source, chains }, watcher, asOfMs);
     warnOfAcceptedLoss(flags.store, (text) => saved.warnings.push(text));
+    const otherLanes = source.otherLanes?.filter((name) => lane === undefined || name === lane) ?? [];
+    // With seq run --backup, each group has its own writers.
+    if (otherLanes.length > 0 && !flags['in-turns'])
+      saved.warnings.push(
+        `other groups run ${namesText(otherLanes)}, so this source has at most an old copy; ` +
+          'also back up a process of each other group to this target',
+      );
     const outer = outerTarget(args.target);
     if (outer !== undefined)
       saved.warnings.push(`${args.target} looks like a directory inside a backup. Did you mean ${outer}?`);

@@ -28,6 +28,8 @@ export interface SourceChain {
 export interface BackupSource {
   chains: SourceChain[];
   registry: RegistryCopy | undefined;
+  /** The open lanes that other groups run. The source has at most an old copy of them. */
+  otherLanes?: string[];
   /** Only a store has them. */
   tombstones?: TombstoneReader | undefined;
 }

@@ -2,12 +2,20 @@
 // a backup or a recovery must not take it for the whole lane. Pure.
 import { parseObject } from '../base/http-answer.js';
 import type { RegistryCopy } from '../base/ports.js';
+import { entriesOf } from './entries.js';
 import { runsLane, type Assignment } from './groups.js';
 
 /** The `--group` with which a store last ran. The host records it with its copy of the registry. */
 export function groupOfStore(registry: RegistryCopy | undefined): string | undefined {
   const group = parseObject(Buffer.from(registry?.cursor ?? '{}'))?.['group'];
   return typeof group === 'string' ? group : undefined;
+}
+
+/** The open lanes that continue without the store that has this copy of the registry. */
+export function lanesOfOtherGroups(registry: RegistryCopy | undefined): string[] {
+  const group = groupOfStore(registry);
+  const entries = group === undefined ? [] : [...entriesOf(registry!.entries).values()];
+  return entries.flatMap((entry) => (entry.state === 'open' && runsElsewhere(entry, group) ? entry.name : []));
 }
 
 /** Whether the lane continues without the stores of this group. */

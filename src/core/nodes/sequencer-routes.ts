@@ -33,6 +33,8 @@ export type RemoteStatus = SequencerStatus & {
 };
 
 interface LaneList {
+  /** With `scope=cluster`, the lanes that have a group. */
+  assigned?: string[];
   running: string[];
   /** How many lanes should run. */
   wanted: number;
@@ -119,10 +121,12 @@ function decodeSnapshot(json: Json): { id: string; files: number; bytes: number;
   return { id, ...(typeof version === 'string' && { version }), files: Number(files), bytes: Number(bytes) };
 }
 
-function decodeLanes({ lanes, wanted, stored }: Json): LaneList | undefined {
+function decodeLanes({ lanes, wanted, stored, cluster }: Json): LaneList | undefined {
   if (!Array.isArray(lanes)) return undefined;
   const running = lanes.map((row: Json | null) => row?.['lane']).filter((lane) => typeof lane === 'string');
-  return { running, wanted: isInteger(wanted) ? wanted : running.length, stored };
+  const assigned =
+    Array.isArray(cluster) && stringsIn(cluster.map((row: Json | null) => row?.['group'] && row['lane']));
+  return { running, wanted: isInteger(wanted) ? wanted : running.length, stored, ...(assigned && { assigned }) };
 }
 
 function decodeAdded({ lane, created, warnings }: Json): AddedLane | undefined {

@@ -29,7 +29,16 @@ export async function peerSource(address: string, access: SequencerAccess, signa
     // Only some processes of a fleet hold the default lane.
     else if (name !== HELD_LANE) throw unanswered(url, `lane ${name}: ${chain}`);
   }
-  return { chains, registry: undefined };
+  // A separate call, because it fails while the process cannot read the registry.
+  const all = await callRoute('listLanes', {
+    url,
+    ...access,
+    query: { scope: 'cluster' },
+    timeoutMs: LIMIT_MS,
+    signal,
+  });
+  const assigned = (all.outcome === 'accepted' && all.value.assigned) || [];
+  return { chains, registry: undefined, otherLanes: assigned.filter((lane) => !running.includes(lane)) };
 }
 
 async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal): Promise<SourceChain | string> {
