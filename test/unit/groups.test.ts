@@ -7,10 +7,12 @@ import { beginMove, finishMove, whyMoveWaits } from '../../src/core/fleet/group-
 import { rankProcesses, runsLane, summarizeGroups } from '../../src/core/fleet/groups.js';
 import { memberOf, orderCall, type FleetMember } from '../../src/core/fleet/processes.js';
 import { presenceRecord, type ProcessFacts, type SequencerFacts } from '../../src/core/format/presence.js';
+import { ArrivalQueue } from '../../src/core/host/fleet/arrival-queue.js';
+import { KnownProcesses } from '../../src/core/host/fleet/known-processes.js';
 import type { Presence } from '../../src/core/protocol/types.js';
 
 function record(id: string, facts: SequencerFacts | ProcessFacts): Presence {
-  const fields = { id, role: 'follower', height: 9, version: '', url: '', pid: 1, configDigest: '' } as const;
+  const fields = { id, role: 'follower', height: 9, version: '', url: id, pid: 1, configDigest: '' } as const;
   return { ...presenceRecord({ ...fields, facts }), pttlMs: 3000 };
 }
 
@@ -87,6 +89,30 @@ test('each group loses a process during a move → the stored move still waits f
   const text = entryText(moveToGroup(movable(lane({ group: 'a' })), 'b', fleet('a1 a2 b1 b2')));
   const heartbeats = [record('b1', { ready: true })];
   expect(whyMoveWaits(parseEntry({ name: 'l', text })!, fleet('a1 b1'), heartbeats)).toContain('no standby');
+});
+
+test('the old group is dead, and the nodes have trimmed blocks → the reason names the backup', () => {
+  const heartbeats = [record('b1', { ready: false, margin: 'outside' })];
+  expect(whyMoveWaits(MOVING, fleet('b1'), heartbeats)).toContain('seq backup create');
+});
+
+test('a lane is moving → the new group is not asked for an old copy', () => {
+  const known = new KnownProcesses('b1');
+  known.takeMembers(fleet('a1 b1 b2 c1'), 0);
+  known.takeLanes(new Map([['l', MOVING]]));
+  expect(known.urlsOfCopies('l')).toEqual(['a1', 'c1']);
+});
+
+test('many lanes arrive → four are copied at a time, and stuck ones hold up the rest only for a while', () => {
+  const queue = new ArrivalQueue();
+  const advance = (behind: string, now: number): [boolean, string] => [
+    queue.advance([...behind], now),
+    [...behind].filter((name) => queue.isWaiting(name)).join(''),
+  ];
+  expect(advance('abcdefghij', 0)).toEqual([false, 'efghij']);
+  expect(advance('acdefghij', 1000)).toEqual([true, 'fghij']);
+  expect(advance('acdefghij', 2000)).toEqual([false, 'fghij']);
+  expect(advance('acdefghij', 15_000)).toEqual([true, 'ij']);
 });
 
 /** One letter for each lane: its group, in upper case if the lane is pinned there, or `-`. */

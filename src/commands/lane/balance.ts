@@ -2,7 +2,13 @@ import { Flags } from '@oclif/core';
 import { ACROSS_GROUPS_FLAG, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/cluster/steer.js';
+import { advice } from '../../core/base/steps.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
+
+const RETIRE_GROUP = advice(
+  'to retire the group, run seq lane drain on each process; automatic recovery waits for a dead one until you run ' +
+    'seq store forget',
+);
 
 export default class LaneBalance extends SteerCommand {
   static override summary = 'Rebalance the lanes across the seq run --lanes processes';
@@ -36,6 +42,7 @@ export default class LaneBalance extends SteerCommand {
     const options = await this.steering(flags);
     const empty = flags.empty?.split(',').map((group) => group.trim()) ?? [];
     const request = { verb: 'balance', acrossGroups: flags['across-groups'], empty } as const;
-    return balancedResult(await placeLanes(request, options), options);
+    const result = balancedResult(await placeLanes(request, options), options);
+    return empty.length === 0 || options.dryRun ? result : { ...result, next: [RETIRE_GROUP, ...(result.next ?? [])] };
   }
 }

@@ -9,6 +9,9 @@ import { ALL_GROUPS, isMovingOut, type Assignment, type GroupMember } from './gr
 const FULL_COPIES = 2;
 /** Keeps the entry within its size limit. */
 const MAX_SOURCE_GROUPS = 2;
+const WITHOUT_OLD_GROUP =
+  'the old group is not running, so the --backup must have all those blocks (if seq backup ls shows fewer, run ' +
+  "seq backup create TARGET --store DIR on that group's store)";
 
 /** Also reverses or redirects a move. The group of `leader` always keeps running the lane. */
 export function beginMove(
@@ -65,7 +68,10 @@ export function whyMoveWaits(
       .flatMap((one) => (one !== undefined && one.height > 0 ? (factOf(one, 'firstHeight') ?? 1) : [])),
   );
   const obstacles = targets.flatMap((one) => whyIncomplete(one.id, heartbeatOf(one), oldestHeight) || []);
-  return targets.length - obstacles.length >= neededCopies ? '' : obstacles[0]!;
+  if (targets.length - obstacles.length >= neededCopies) return '';
+  const lacksSource =
+    sources.length === 0 && heartbeats.length > 0 && heartbeats.every((one) => factOf(one, 'margin') === 'outside');
+  return lacksSource ? `${obstacles[0]}; ${WITHOUT_OLD_GROUP}` : obstacles[0]!;
 }
 
 /** A ready sequencer has the de-duplication window, and its child has loaded a snapshot and caught up. */

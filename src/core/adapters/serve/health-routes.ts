@@ -70,8 +70,11 @@ function lanesReadyOf(
     const started = running + lanes.failed() >= wanted;
     caughtUp ||=
       ready > 0 && started && lanes.list().every(({ api }) => hasDoneItsPart(api.status()) || isPoisoned(api));
+    // A new group relays its first lanes while it copies them, so it stays in the load balancer.
+    const onlyRelays = lanes.isListed() && relaysEveryLane(lanes);
+    caughtUp ||= onlyRelays;
     const draining = lanes.draining?.aborted === true;
-    const could = !draining && (wanted === 0 ? lanes.isListed() : caughtUp && ready > 0);
+    const could = !draining && (wanted === 0 ? lanes.isListed() : onlyRelays || (caughtUp && ready > 0));
     const counts = { wanted, running, ready };
     const apis = lanes.list().map(({ api }) => api);
     const told = explained(
@@ -81,6 +84,11 @@ function lanesReadyOf(
     );
     return health(reply, could, { ready: could, ...told, lanes: counts });
   };
+}
+
+function relaysEveryLane({ groups }: LaneDirectory): boolean {
+  if (groups === undefined) return false;
+  return ![...groups.entries().values()].some(({ name, state }) => state === 'open' && groups.servesLocally(name));
 }
 
 /** Adds the last words of a failing child, and the command that shows it again, of the first lane that has each. */

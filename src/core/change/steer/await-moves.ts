@@ -34,13 +34,14 @@ export async function awaitMoves(moves: readonly AwaitedMove[], wrote: boolean, 
     await sleep(options, POLL_MS + open.length);
     const listed: Lanes = crossesGroups ? (await surveyRegistry(options, { part: 'named', names })).lanes : new Map();
     rejectIfRedirected(open, listed);
-    const leads = await readLeads(options, names);
-    open = open.filter((move, at) => !isDone(move, leads[at]!, listed.get(move.entry.name)));
+    const leads = await readLeads(options, namesOf(open.filter(({ leader }) => leader !== null)));
+    const leaders = new Map(leads.map(({ lane, leader, committed }) => [lane, committed ? leader : null]));
+    open = open.filter((move) => !isDone(move, leaders.get(move.entry.name), listed.get(move.entry.name)));
     const [first] = open;
     const isLate = clock.now() >= endAt;
     if (first === undefined || !(isLate || (crossesGroups && clock.now() >= progressAt))) continue;
     const lane = first.entry.name;
-    const why = await whyWaiting(first, leads[names.indexOf(lane)]!, options);
+    const why = await whyWaiting(first, (await readLeads(options, [lane]))[0]!, options);
     if (isLate)
       throw new SeqError({
         code: 'LANES_NOT_MOVED',
@@ -62,10 +63,14 @@ function namesOf(moves: readonly AwaitedMove[]): string[] {
   return moves.map(({ entry }) => entry.name);
 }
 
-function isDone({ entry, crossesGroups, leader }: AwaitedMove, lead: LaneLead, listed: LaneEntry | undefined): boolean {
+function isDone(
+  { entry, crossesGroups, leader }: AwaitedMove,
+  ledBy: string | null | undefined,
+  listed: LaneEntry | undefined,
+): boolean {
   if (hasEnded(listed)) return true;
   const hasArrived = listed !== undefined && listed.version > entry.version && listed.movingFrom === undefined;
-  return (hasArrived || !crossesGroups) && (leader === null || (lead.committed && lead.leader === leader));
+  return (hasArrived || !crossesGroups) && (leader === null || ledBy === leader);
 }
 
 function rejectIfRedirected(moves: readonly AwaitedMove[], listed: Lanes): void {

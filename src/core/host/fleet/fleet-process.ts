@@ -140,7 +140,7 @@ export class FleetProcess {
         const url = lane !== DEFAULT_LANE && this.known.runs(id, lane) ? this.urlOf(id) : undefined;
         return url && laneAt(url);
       },
-      fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urls.map(laneAt)),
+      fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urlsOfCopies(lane).map(laneAt)),
       ...this.shared,
     };
   }

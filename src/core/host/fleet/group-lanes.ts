@@ -11,6 +11,7 @@ import { pause } from '../../nodes/pause.js';
 import type { GroupDirectory } from '../directory.js';
 import type { HostedLane } from '../hosted-lane.js';
 import type { HostParts } from '../lane-source.js';
+import { ArrivalQueue } from './arrival-queue.js';
 import { FormerSequencers } from './former-sequencers.js';
 import type { KnownProcesses } from './known-processes.js';
 
@@ -28,6 +29,7 @@ export class GroupLanes implements GroupDirectory {
   private hasWarned = false;
   private readonly lingerUntil = new Map<string, number>();
   private readonly caughtUp = new WeakSet<HostedLane>();
+  private readonly arrivals = new ArrivalQueue();
   private readonly former: FormerSequencers;
 
   constructor(
@@ -67,6 +69,7 @@ export class GroupLanes implements GroupDirectory {
   }
 
   isWanted(lane: string): boolean {
+    if (this.arrivals.isWaiting(lane) && this.parts.lanes.get(lane) === undefined) return false;
     return this.lingerUntil.has(lane) || this.runs(this.listed.get(lane)!);
   }
 
@@ -84,6 +87,7 @@ export class GroupLanes implements GroupDirectory {
       if (!this.runs(after)) this.lingerUntil.set(name, now + LINGER_MS);
     }
     this.listed = listed;
+    this.admitArrivals();
     if (!this.hasWarned) this.warnOfUnassigned();
   }
 
@@ -96,9 +100,27 @@ export class GroupLanes implements GroupDirectory {
       );
       const busyLanes = arriving.length + this.former.lanes;
       if (busyLanes > 0) await this.finishMoves(arriving, over);
-      if ([...this.lingerUntil.values()].some((until) => until <= ports.clock.now())) turns.soon();
+      if (this.admitArrivals() || [...this.lingerUntil.values()].some((until) => until <= ports.clock.now()))
+        turns.soon();
       await pause(ports.clock, MOVE_POLL.minMs + busyLanes * MOVE_POLL.perLaneMs, over);
     }
+  }
+
+  /** Returns whether a lane may start now. One that no other group runs is unavailable, so it never waits. */
+  private admitArrivals(): boolean {
+    const behind = [...this.listed.values()].filter(
+      (entry) =>
+        entry.movingFrom !== undefined &&
+        entry.state === 'open' &&
+        entry.group === this.name &&
+        this.matches(entry.name) &&
+        !this.servesLocally(entry.name) &&
+        this.processes().some((one) => one.group !== this.name && !one.draining && runsLane(one, entry)),
+    );
+    return this.arrivals.advance(
+      behind.map(({ name }) => name),
+      this.parts.ports.clock.now(),
+    );
   }
 
   private runs(entry: LaneEntry): boolean {

@@ -46,8 +46,10 @@ export class KnownProcesses {
     return member !== undefined && runsLane(member, this.assignmentOf(lane));
   }
 
-  get urls(): string[] {
-    return this.members.flatMap(({ record }) => record.url || []);
+  /** Leaves out a group that is copying the lane. Its processes would wait for blocks on each other's live feeds. */
+  urlsOfCopies(lane: string): string[] {
+    const { group, movingFrom } = this.assignmentOf(lane);
+    return this.members.filter((one) => !movingFrom || one.group !== group).flatMap(({ record }) => record.url || []);
   }
 
   isGone(id: string): boolean {
