@@ -660,7 +660,7 @@ describe('resize', () => {
     const probes = nodes.map(({ id, url }, at) => ({ id, url, reply: before[at]!, rttMs: 1 }));
     const options = { nodes, probes, limitMs: 50, clock: cluster.clock, expectedCluster: IDENTITY.cluster };
     const rows = [];
-    for await (const chunk of readChunks({ ...options, from: pending - 2, to: pending }))
+    for await (const chunk of readChunks({ ...options, from: pending - 2, to: pending, newestFirst: false }))
       rows.push(...rowsOf(chunk, nodes, 3));
     expect(rows.find(({ height }) => height === pending)).toMatchObject({ class: 'pending', copies: 2 });
     expect(rows.find(({ height }) => height === pending - 1)).toMatchObject({ class: 'committed' });

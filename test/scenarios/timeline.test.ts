@@ -107,6 +107,15 @@ test.each<[string, (world: World, a: VirtualSequencer) => unknown]>([
   expect(await ofLink()).toEqual(['r3 began NODE_DOWN', 'r3 ended NODE_DOWN']);
 });
 
+test('a starting follower ends a finding that reached the nodes after the leader had read them', async () => {
+  const world = new World();
+  await world.start('a');
+  for (const { state } of world.cluster.servers) state.events = [writeEventRecord({ ...RECORD, by: 'b' })];
+  await world.start('b');
+  await world.clock.advance(3000);
+  expect(await world.summary()).toContain('ended HELD');
+});
+
 test('an outage that no sequencer could record is inferred from the terms', async () => {
   const world = new World();
   const window = { since: 0, until: Infinity };

@@ -108,6 +108,12 @@ test('lanes without a leader for different reasons are different findings, and a
   ]);
 });
 
+test('a group without a standby decides the verdict, and its step has the pattern of the group', () => {
+  const group = { name: 'two', runners: ['seq-a'], hasOthers: true, pattern: 't-*' };
+  const { headline } = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { alive: false }, {}, { group }))]);
+  expect([headline.verdict, stepTexts(headline.next)[0]]).toEqual(['WARN', "seq run --lanes 't-*' --id seq-b --store DIR --group two"]);
+});
+
 test('lost margin in another lane is listed, and leaves the verdict alone', () => {
   const report = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { ready: false }))]);
   expect(report).toMatchObject({ headline: { verdict: 'OK' }, counted: [], findings: [{ code: 'NO_STANDBY' }] });

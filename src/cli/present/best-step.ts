@@ -26,7 +26,9 @@ export function bestStep(steps: readonly NextStep[], aim: Aim = {}): { lines: St
     : [];
   // Silence does not show that a process has ended.
   const condition = isRestart && own.includes(IF_IT_RUNS) ? [UNLESS_RUNNING] : [];
-  const best = [...condition, ...own.slice(0, 1), ...cautions.slice(0, 1)];
+  // The hosts of a group may be gone, and then only this ends the outage.
+  const evacuation = own.slice(1).filter((step) => step.kind === 'advice' && isSeq(step.command, 'lane balance'));
+  const best = [...condition, ...own.slice(0, 1), ...cautions.slice(0, 1), ...evacuation];
   const omitted = own.length - best.length;
   return { lines: stepLines(omitted + condition.length === 0 ? steps : best, aim), omitted };
 }

@@ -44,6 +44,6 @@ export default class LaneLs extends SeqCommand {
       fleet.reader.over(() => list),
       order === 'rate' ? SORTED_RATE_MS : RATE_MS,
     );
-    return listResult(survey, order, flags.leader);
+    return listResult(survey, order, flags.leader, await this.isBrief());
   }
 }

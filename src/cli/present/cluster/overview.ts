@@ -19,9 +19,9 @@ import { delayFacts, recoveryFact, type ClusterFacts } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
-export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined): Result {
+export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined, isBrief = false): Result {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
-  const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes)] };
+  const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes, isBrief)] };
   // No row shows what belongs to no lane, such as a sequencer that cannot start.
   for (const { lane, reason } of [...survey.report.findings.slice(1), ...survey.report.notices])
     if (lane === null) result.warnings?.push(reason);
@@ -44,7 +44,7 @@ export function fleetDetails(
   const powerCutFact: [string, string] = ['power cut', powerCutText(powerCut)];
   const { whole, report, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
-  const { columns, rows } = laneTable(lanes);
+  const { columns, rows } = laneTable(lanes, brief);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
   const stateOf = (id: string): string =>
     brief && survey.processes.some((one) => one.id === id && one.cordoned) ? 'cordoned' : 'running';
@@ -124,7 +124,8 @@ function marginText(margin: number): string {
     : `the lane with the fewest healthy nodes is ${count(-margin, 'node')} short of a quorum`;
 }
 
-function laneTable(lanes: readonly LaneRow[]): Table {
+/** Programs get the state of the registry, in which a frozen lane is open. */
+function laneTable(lanes: readonly LaneRow[], isBrief: boolean): Table {
   return {
     columns: [
       { key: 'lane' },
@@ -152,11 +153,12 @@ function laneTable(lanes: readonly LaneRow[]): Table {
         next: _,
         load: _load,
         settings: _settings,
-        freeze: _freeze,
+        freeze,
         ...row
       }) => ({
         lane: name,
         ...row,
+        ...(isBrief && freeze && row.state === 'open' && { state: 'frozen' }),
         leader: leader ?? '-',
         rate: rate?.toFixed(1),
         code: reasonCode,

@@ -37,7 +37,8 @@ export class EventRecorder {
   /** The nodes' time minus the monotonic clock. It dates the events while no quorum responds. */
   private clockOffsetMs: number;
   private links: LinkWatch | undefined;
-  private wasResponsible = false;
+  /** Undefined before the first sample. */
+  private wasResponsible: boolean | undefined;
   private exchangeAt = 0;
   private failedExchanges = 0;
 
@@ -74,7 +75,8 @@ export class EventRecorder {
     const { role, leader } = status();
     if (role === 'stopping') return;
     const isResponsible = role === 'leader' || leader === null;
-    if (isResponsible && !this.wasResponsible) await this.adoptOpenFindings();
+    // After a recovery, the store of a follower may have open findings that the leader has never read.
+    if (this.wasResponsible === undefined || (isResponsible && !this.wasResponsible)) await this.adoptOpenFindings();
     this.wasResponsible = isResponsible;
     // A follower of a single lane keeps looking, so that it knows the incarnations when it takes over.
     if (isResponsible || !isFleetLane || !this.isSettled) await this.recordChanges(isResponsible);

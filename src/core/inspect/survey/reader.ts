@@ -184,7 +184,7 @@ export class LaneReader {
       // A process that has run before had a pattern of its own.
       const lanes = isRestart(step) ? blank('PATTERN') : this.options.pattern;
       const run = { ...step, flags: { ...step.flags, lanes: step.flags['lanes'] ?? lanes } };
-      return step === lastRestart ? [run, ONE_LANE] : run;
+      return step === lastRestart && step.flags['group'] === undefined ? [run, ONE_LANE] : run;
     });
   }
 

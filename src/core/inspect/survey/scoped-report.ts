@@ -64,8 +64,9 @@ export function processFindings(processes: readonly FleetMember[], start: StartF
   };
 }
 
-/** Scripts rely on `check all` passing while another lane has only lost margin. */
-function countsBeyondItsLane({ verdict, impact, code, lane }: ClusterFinding): boolean {
+/** Scripts rely on `check all` passing while another lane has only lost margin. No such script knows groups. */
+function countsBeyondItsLane({ verdict, impact, code, lane, subject }: ClusterFinding): boolean {
+  if (subject.kind === 'group') return true;
   return verdict !== 'WARN' || impact === 'callers' || lane === null || declarationOf(code)?.kind === 'service';
 }
 

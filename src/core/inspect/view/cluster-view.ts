@@ -214,7 +214,7 @@ export interface SummarizeOptions {
   /** The running processes of the fleet whose pattern fits the lane. Read only where nobody is seen to lead it. */
   fitting?: readonly string[];
   /** The lane's group, the processes that run the lane, and whether another group could. Read only on a fault. */
-  group?: { name: string; runners: readonly string[]; hasOthers: boolean };
+  group?: { name: string; runners: readonly string[]; hasOthers: boolean; pattern?: string | undefined };
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */
   unmatching?: readonly { id: string; pattern: string }[];
   /** The sequencers of the default lane, when this is one of many lanes. */

@@ -66,6 +66,7 @@ async function groupOf(view: ClusterView, asking: Asking): Promise<FleetFacts['g
     // During a move, the lane may be left with only its old group.
     name: runners.find(({ id }) => id === view.leader?.id)?.group ?? entry.group,
     runners: runners.map(({ id }) => id),
+    pattern: runners.find(({ group }) => group === entry.group)?.pattern,
     hasOthers: processes.some((one) => one.runs(lane) && !runners.includes(one)),
   };
 }

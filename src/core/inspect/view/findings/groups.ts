@@ -33,10 +33,10 @@ export const GROUPS: Topic<typeof FINDINGS> = {
 /** Names the lane's group in a finding about its missing sequencers. */
 export function withGroup(finding: Observation, { group }: SummarizeOptions): Observation {
   if (group === undefined) return finding;
-  const { name, runners, hasOthers } = group;
+  const { name, runners, hasOthers, pattern = blank('PATTERN') } = group;
   // Without --group, the process would copy the lanes of all groups.
   const next = finding.next.map((step): NextStep =>
-    isSeq(step, 'run') ? { ...step, flags: { lanes: blank('PATTERN'), ...step.flags, group: name } } : step,
+    isSeq(step, 'run') ? { ...step, flags: { lanes: pattern, ...step.flags, group: name } } : step,
   );
   const { code, reason } = finding;
   const subject = { kind: 'group', id: name } as const;

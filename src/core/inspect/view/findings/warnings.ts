@@ -252,7 +252,9 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined) {
-    const fix = advice(`check the --backup target of ${s.id}; the sequencer retries by itself`);
+    // A run that has not failed may be waiting for a snapshot.
+    const child = s.child && s.backupFailure === undefined ? 'the child process and ' : '';
+    const fix = advice(`check ${child}the --backup target of ${s.id}; the sequencer retries by itself`);
     const reason = `${s.id} has written no backup ${s.backupBehind}`;
     found.push({
       ...observed('BACKUP_BEHIND', reason, [], [fix, seq('explain', 'BACKUP_BEHIND')]),
