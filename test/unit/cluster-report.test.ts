@@ -111,7 +111,10 @@ test('lanes without a leader for different reasons are different findings, and a
 test('a group without a standby decides the verdict, and its step has the pattern of the group', () => {
   const group = { name: 'two', runners: ['seq-a'], hasOthers: true, pattern: 't-*' };
   const { headline } = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { alive: false }, {}, { group }))]);
-  expect([headline.verdict, stepTexts(headline.next)[0]]).toEqual(['WARN', "seq run --lanes 't-*' --id seq-b --store DIR --group two"]);
+  expect([headline.verdict, stepTexts(headline.next)[0]]).toEqual([
+    'WARN',
+    "seq run --lanes 't-*' --id seq-b --store DIR --group two",
+  ]);
 });
 
 test('lost margin in another lane is listed, and leaves the verdict alone', () => {

@@ -277,7 +277,7 @@ describe('inspect: is the leader alive, can anybody take over, can these locks b
     ['. . .', said([], { lane: 'solo', absent: { 'seq-b': 42_000 } }), '3 of 3 nodes are empty, but seq-b had blocks from these nodes', 'seq cluster recover --store DIR --dry-run'],
     ['. . .', said([announced('seq-b', 'follower')]), '3 of 3 nodes have lost their data; the chain can be recovered from seq-b', 'seq cluster recover --dry-run'],
     // redis-cli would wait for ever for a server that hangs.
-    ['x9@3 x9@3 hung', said([leads, waits]), 'r3 is unreachable (no response within 100 ms)', 'seq node list --on r3 --node-timeout 5s'],
+    ['x9@3 x9@3 hung', said([leads, waits]), 'r3 is unreachable (no response within 100 ms)', 'seq node list --on r3 --node-timeout 5s --timeout 30s'],
     // Whoever announced the block has it. It leads, or comes back, or its store is lost.
     ['-x9@3 -x9@3 -x9@3', said([announced('seq-b', 'follower')], SET_BACK), `${SET_BACK_TEXT}; it restores the missing blocks when it leads`, 'seq wait --for height=12 --timeout 1m'],
     ['x9@3 x9@3 x9@3', said([leads, waits], SET_BACK), `${SET_BACK_TEXT}; it restores the missing blocks when it leads`, 'seq stepdown --to seq-b'],

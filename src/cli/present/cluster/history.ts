@@ -9,10 +9,7 @@ import { rangeData } from '../range.js';
 /** With --since or --until. The data is the same, and the table is the timeline. */
 export function timelineResult(history: History, { byLane = false } = {}): Result {
   const { timeline, ongoing, completeSince } = history;
-  const entries = [
-    ...timeline,
-    ...ongoing.map((one) => ({ ...one, text: `${one.text} (not seen to end before this period)` })),
-  ];
+  const entries = [...timeline, ...ongoing.map((one) => ({ ...one, text: `${one.text} (began before this period)` }))];
   const result = historyResult(history, { byLane });
   const warnings = [...(result.warnings ?? [])];
   if (completeSince !== undefined)

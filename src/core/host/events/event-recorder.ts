@@ -16,6 +16,8 @@ import { FindingTracker, type Change, type SampledFinding } from './finding-trac
 import { LinkWatch } from './link-watch.js';
 
 const EXCHANGE_RETRY = { firstMs: 1000, mostMs: 60_000 };
+/** Another sequencer may have a working route to the same nodes. */
+const ROUTE_CODES = ['NODE_DOWN', 'NODE_DENIED', 'NODES_UNREACHED', 'NO_QUORUM'];
 
 export interface EventRecorderOptions extends ReplicatedLogOptions {
   id: string;
@@ -163,7 +165,12 @@ function findingsOf(view: ClusterView, id: string): SampledFinding[] {
     const { findings, notices } = buildReport([laneFindings('', view)]);
     const rejections = notices.filter(({ code, subject }) => code === 'REQUESTS_REJECTED' || subject.kind === 'caller');
     return [...findings, ...rejections.map((one) => ({ ...one, verdict: 'WARN' as const }))].map(
-      ({ code, subject, verdict, reason }) => ({ code, ...subjectFields(subject), severity: verdict, message: reason }),
+      ({ code, subject, verdict, reason }) => ({
+        code,
+        ...subjectFields(subject),
+        severity: verdict,
+        message: ROUTE_CODES.includes(code) ? `${reason.replaceAll('this command', id)} (as seen by ${id})` : reason,
+      }),
     );
   }
   const message = `${id} can use only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;

@@ -224,7 +224,7 @@ function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, option
   if (checkup.outcome !== 'accepted') {
     const why = describeReply(checkup);
     if (view.outcome === 'refused') return [];
-    const longer = seq('node list', { on: id, 'node-timeout': '5s' });
+    const longer = seq('node list', { on: id, 'node-timeout': '5s', timeout: '30s' });
     const own = isHanging(checkup) ? longer : reachCommand(url, why);
     // `seq status` also found the node silent, and its finding names the fix.
     const told = view.outcome === 'unknown' && judgedOf(id, options) !== undefined;

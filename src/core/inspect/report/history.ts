@@ -88,7 +88,7 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
     async (lane, total) => {
       const reading = { isOneOfMany: true, recordsOnly: !pattern, progress: () => undefined };
       const history = await historyOf(lane, { ...options, ...reading });
-      addLane(all, lane.name, pattern ? history : faultsOf(history), limit);
+      addLane(all, lane.name, pattern ? history : incidentsOf(history), limit);
       if (pattern) progress((done += 1), total);
       return { ...laneVerdict(lane.name, history.view), source: laneFindings(lane.name, lane.view) };
     },
@@ -119,10 +119,11 @@ function addLane(all: History, name: string, lane: History, limit: number): void
   all.lacksOlder ||= lane.lacksOlder === true;
 }
 
-function faultsOf(history: History): History {
-  const isFault = ({ kind, phase, severity }: TimelineEntry): boolean =>
-    severity !== 'OK' || (phase === 'ended' && kind !== 'term');
-  return { ...history, terms: [], changes: [], timeline: history.timeline.filter(isFault) };
+/** Leaves out the routine terms. Changes stay, because a hold or a freeze explains what callers saw. */
+function incidentsOf(history: History): History {
+  const isIncident = ({ kind, phase, severity, subject }: TimelineEntry): boolean =>
+    severity !== 'OK' || (phase === 'ended' && kind !== 'term') || (kind === 'change' && subject !== 'request');
+  return { ...history, terms: [], changes: [], timeline: history.timeline.filter(isIncident) };
 }
 
 /** The timeline that `seq watch` starts with. It costs three reads per node, however long the stream is. */

@@ -148,7 +148,8 @@ function changeEntry(record: Record<string, string>): TimelineEntry {
   if (what === 'failure')
     return { ...entry, severity: 'WARN', code: kind, text: `${by} failed with ${kind}: ${reason}` };
   const result = outcomeText(what, outcome);
-  const name = [what, kind, to].filter(Boolean).join(' ');
+  const lanes = what === 'lane add' || what === 'lane rm' ? record['after'] : '';
+  const name = [what, kind, to, lanes].filter(Boolean).join(' ');
   const text = `${name} by ${by || '?'}${reason && ` (${reason})`}${result && `: ${result}`}`;
   return { ...entry, severity: 'OK', code: '', text };
 }

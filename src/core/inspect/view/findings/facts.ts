@@ -51,7 +51,9 @@ export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
     return advice('close unused connections to these servers, or raise maxclients over a connection that is open');
   return (
     options.startCommand?.(node.id) ??
-    (node.hangs ? seq('node list', { on: node.id, 'node-timeout': '5s' }) : reachCommand(node.url, node.note))
+    (node.hangs
+      ? seq('node list', { on: node.id, 'node-timeout': '5s', timeout: '30s' })
+      : reachCommand(node.url, node.note))
   );
 }
 

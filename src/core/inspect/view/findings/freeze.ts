@@ -1,4 +1,5 @@
 // A freeze is planned maintenance, so it changes no verdict and has no alert. Pure.
+import { seq } from '../../../base/steps.js';
 import { describeFreeze } from '../../../format/describe-freeze.js';
 import { observed, type Declarations, type Topic } from './topic.js';
 
@@ -6,12 +7,13 @@ const FINDINGS = { LANE_FROZEN: { kind: 'notice', explanation: 'shared' } } sati
 
 export const FREEZE: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts: { freeze, leader } }) => {
+  rule: ({ facts: { freeze, leader, lane } }) => {
     if (freeze === undefined) return [];
     const effect =
       freeze.remainingMs === 0 && leader === null
         ? 'the freeze has expired, and the next leader ends it'
         : 'new items get 503 LANE_FROZEN';
-    return [observed('LANE_FROZEN', `${describeFreeze(freeze)}; ${effect}`, [], [])];
+    const undo = seq('lane freeze', ...(lane === '' ? [] : [lane]), { undo: true });
+    return [observed('LANE_FROZEN', `${describeFreeze(freeze)}; ${effect}`, [], [undo])];
   },
 };

@@ -82,9 +82,11 @@ export function withRecovery(finding: Observation, facts: Facts, options: Summar
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
     return withNewcomers(finding, seen, options);
+  const isMinority =
+    forgetful.length > 0 && nodes.length - forgetful.length >= quorum && answering.length < nodes.length;
   const lost = isGivenUp
     ? 'the sequencers have stopped writing so that the cluster can be recovered'
-    : lossText(forgetful, facts.configured);
+    : `${lossText(forgetful, facts.configured)}${isMinority ? ', and too few others respond for a quorum' : ''}`;
   const absent = absentStores(seen);
   const doubts = seen.posts.flatMap((post) => (post.isLive ? (post.doubts.get(facts.lane) ?? []) : []));
   // One recovery covers all lanes, and only that one takes a lost store off the roster.
