@@ -1,6 +1,6 @@
 // The metrics that every `seq run` has, whether it runs one lane or many: what its events count and time, its HTTP
 // traffic, the process itself. Prefix `seq_`, in a registry of its own. With many lanes they are totals.
-import { Counter, Gauge, Histogram, Registry } from 'prom-client';
+import { Counter, Gauge, Registry } from 'prom-client';
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { printableLines } from '../../../base/printable.js';
 import type { SeqEvent } from '../../../base/events.js';
@@ -12,10 +12,9 @@ import { FEED_KINDS, type FeedKind } from '../feed-slots.js';
 import type { CallerFacts } from '../callers/caller-meter.js';
 import { callerMetrics } from './caller-metrics.js';
 import { ClusterMetrics, type ClusterReading } from './cluster-metrics.js';
+import { DurationHistogram } from './duration-histogram.js';
 import { loadMetrics } from './load-metrics.js';
 
-/** From a part of a millisecond to some seconds: commits, syncs of the store, requests, phases of a takeover. */
-const BUCKETS = [0.0002, 0.0005, 0.001, 0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /**
  * The number of pending observations is bounded: a follower that catches up outruns its store, and nobody may ever
  * scrape.
@@ -95,14 +94,16 @@ export abstract class ProcessMetrics {
       'takeover_seconds',
       'Duration of each phase of a takeover: claim (from acquiring the lease to leading) and ' +
         'first_block (to the first commit)',
-      ['phase'],
+      'phase',
     ),
-    request: this.histogram('http_request_seconds', 'Time until an HTTP request was answered', ['route']),
+    request: this.histogram('http_request_seconds', 'Time until an HTTP request was answered', 'route'),
   };
   protected readonly showLoad = loadMetrics((...args) => this.gauge(...args));
   readonly #showCallers = callerMetrics((...args) => this.gauge(...args));
   /** Added to the counters at the next scrape, because prom-client validates and hashes labels at every increment. */
   #uncounted = { ...NO_COUNTS };
+  /** The same for successful POST requests, by route. */
+  readonly #uncountedPosts = new Map<string, number>();
   readonly #cluster: ClusterMetrics | undefined;
   /** When each block that is not synced yet was committed, by lane and height. */
   readonly #unsynced = new Map<string, number>();
@@ -115,7 +116,7 @@ export abstract class ProcessMetrics {
     // The first promotion must be a step from 0, not a series that begins with 1.
     for (const result of ['won', 'failed']) this.#counters.elections.inc({ result }, 0);
     for (const kind of FEED_KINDS) this.#counters.feedRefusals.inc({ kind }, 0);
-    for (const phase of ['claim', 'first_block']) this.#times.takeover.zero({ phase });
+    for (const phase of ['claim', 'first_block']) this.#times.takeover.addSeries(phase);
     if (options.readCluster) this.#cluster = new ClusterMetrics(this.#registry, options.readCluster);
   }
 
@@ -132,8 +133,8 @@ export abstract class ProcessMetrics {
     return new Gauge({ name: `seq_${name}`, help, labelNames, registers: [this.#registry] });
   }
 
-  private histogram(name: string, help: string, labelNames: string[] = []): Histogram {
-    return new Histogram({ name: `seq_${name}`, help, labelNames, registers: [this.#registry], buckets: BUCKETS });
+  private histogram(name: string, help: string, label?: string): DurationHistogram {
+    return new DurationHistogram(this.#registry, `seq_${name}`, help, label);
   }
 
   observe(event: SeqEvent, lane = DEFAULT_LANE): void {
@@ -181,11 +182,13 @@ export abstract class ProcessMetrics {
   }
 
   #flushCounts(): void {
-    const { blocks, items, bytes, submissions } = this.#counters;
+    const { blocks, items, bytes, submissions, requests } = this.#counters;
     const counts = this.#uncounted;
     this.#uncounted = { ...NO_COUNTS };
     for (const by of ['leader', 'follower'] as const) if (counts[by] > 0) blocks.inc({ by }, counts[by]);
     if (counts.submitted > 0) submissions.inc({ outcome: 'committed' }, counts.submitted);
+    for (const [route, count] of this.#uncountedPosts) requests.inc({ route, method: 'POST', status: 200 }, count);
+    this.#uncountedPosts.clear();
     items.inc(counts.items);
     bytes.inc(counts.bytes);
   }
@@ -242,14 +245,16 @@ export abstract class ProcessMetrics {
    * which ends when its reader leaves.
    */
   answered({ route, method, status, ms }: { route: string; method: string; status: number; ms: number | null }): void {
-    this.#counters.requests.inc({ route, method, status });
-    if (ms !== null) this.#times.request.observe({ route }, ms / 1000);
+    if (method === 'POST' && status === 200)
+      this.#uncountedPosts.set(route, 1 + (this.#uncountedPosts.get(route) ?? 0));
+    else this.#counters.requests.inc({ route, method, status });
+    if (ms !== null) this.#times.request.observe(ms / 1000, route);
   }
 
   /** Every sample gets the labels `cluster` and `lane`, so that one rule serves several clusters. */
   async render(status: HostStatus, feeds: number): Promise<{ type: string; text: string }> {
     await this.#cluster?.update(performance.now());
-    for (const { phase, seconds } of this.#phases.splice(0)) this.#times.takeover.observe({ phase }, seconds);
+    for (const { phase, seconds } of this.#phases.splice(0)) this.#times.takeover.observe(seconds, phase);
     const lane = status.lane === DEFAULT_LANE ? {} : { lane: status.lane };
     this.#registry.setDefaultLabels({ cluster: status.cluster, ...lane });
     this.#flushCounts();
