@@ -174,3 +174,14 @@ test.each([2, 6, 30])('%i findings fit 24 rows, each with its step, and a blocke
   expect([head.match(/^WARN {2}down\nnext: /gm)!.length, warnings]).toEqual([Math.min(length, 10), []]);
   expect(head).toContain('c cannot start');
 });
+
+test.each<[Row, string, string]>([
+  [{ lostLeaders: ['seq-a'], tokenDeniedBy: ['seq-a'] }, 'FORWARDING_DEGRADED', '--http-token-file'],
+  [{ lostLeaders: ['seq-a'], certificateDeniedBy: ['seq-a'] }, 'FORWARDING_DEGRADED', '--http-client-ca'],
+  [{ unreached: ['seq-a'], tokenDeniedBy: ['seq-a'] }, 'LEADER_UNREACHED', '--http-token-file'],
+  [{ tokenFileProblem: 'see line 2' }, 'TOKEN_FILE_INVALID', 'token file'],
+])('a standby with %j has the finding %s, and one step about its credentials', (standby, code, remedy) => {
+  const { findings } = buildReport([laneFindings('', viewOf({ url: 'http://a' }, standby))]);
+  expect(findings).toMatchObject([{ code, subject: { id: 'seq-b' }, next: [{ kind: 'advice' }, { command: 'explain' }] }]);
+  expect(JSON.stringify(findings[0]!.next)).toContain(remedy);
+});

@@ -65,7 +65,7 @@ export async function startRunServer(options: RunServerOptions): Promise<HostSer
   if (http.adminUrl !== '')
     log.line('info', `serving only health checks and metrics on ${http.adminUrl}`, { admin: http.adminUrl });
   const stopWatching = watchLeaders(settings, apis, facts, log);
-  const stopWatchingTokens = files.tokens && watchTokens(files.tokens, log);
+  const stopWatchingTokens = files.tokens && watchTokens(files.tokens, log, facts);
   const close = (): Promise<void> => {
     stopWatching();
     stopWatchingTokens?.();

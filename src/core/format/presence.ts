@@ -109,6 +109,11 @@ const HOST = {
   unreached: ids,
   /** The leaders to which it could forward earlier, and no longer can. */
   lostLeaders: ids,
+  /** The leaders that reject its token, and those that reject its client certificate. */
+  tokenDeniedBy: ids,
+  certificateDeniedBy: ids,
+  /** Why its token file cannot be loaded. */
+  tokenFileProblem: text,
   /** The certificate in use that expired first, and the next one whose warning period has begun, in words. */
   certificateExpired: text,
   certificateExpiring: text,

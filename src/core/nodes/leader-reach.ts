@@ -9,6 +9,8 @@ interface Leader {
 
 export interface Unreached extends Leader {
   why: string;
+  /** The error with which the leader answered, if it did. */
+  code?: string | undefined;
   /** The leader has answered at this address before, so the address itself is right. */
   wasReached: boolean;
 }
@@ -37,7 +39,8 @@ export class LeaderReach {
     const wasReached = this.reached.get(id) === url;
     // The address comes from another process, so a bad one must not crash this one.
     const answer = await this.ask(url).catch((error: unknown) => ({ answered: false as const, why: String(error) }));
-    if (!answer.answered) return [{ id, url, wasReached, why: answer.why }];
+    if (!answer.answered)
+      return [{ id, url, wasReached, why: answer.why, code: 'code' in answer ? answer.code : undefined }];
     if (answer.status.id !== id)
       return [{ id, url, wasReached, why: `a different sequencer, ${answer.status.id}, responds at that address` }];
     this.reached.set(id, url);

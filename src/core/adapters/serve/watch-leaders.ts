@@ -36,6 +36,8 @@ export function watchLeaders(
       log.line('warn', `cannot forward to the leader ${id} at ${url}: ${why}`, { code: 'LEADER_UNREACHED' });
     facts.unreached = idsOf(unreached.filter(({ wasReached }) => !wasReached));
     facts.lostLeaders = idsOf(unreached.filter(({ wasReached }) => wasReached));
+    facts.tokenDeniedBy = idsOf(unreached.filter(({ code }) => code === 'TOKEN_NEEDED' || code === 'TOKEN_SCOPE'));
+    facts.certificateDeniedBy = idsOf(unreached.filter(({ code }) => code === 'CERTIFICATE_NEEDED'));
   };
   const timer = setInterval(() => void round(), EVERY_MS);
   return () => {

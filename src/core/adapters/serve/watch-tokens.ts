@@ -2,6 +2,7 @@
 // has just removed a token must learn that it still works.
 import type { SeqError } from '../../base/errors.js';
 import type { HostLog } from '../../base/log.js';
+import type { HostFacts } from '../../format/presence.js';
 import { resemblesPlaceholder } from './token-placeholders.js';
 import type { HttpToken, TokenFile } from './tokens.js';
 
@@ -11,7 +12,7 @@ const LOOKS_A_WARNING = 60;
 const MAX_NAMED_LINES = 10;
 
 /** Returns a function that stops it. */
-export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>): () => void {
+export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>, facts: HostFacts = {}): () => void {
   /** In a row. The first one may have met the file while it was being written. */
   let badLooks = 0;
   let warnedOf: string | undefined;
@@ -36,6 +37,7 @@ export function watchTokens(file: TokenFile, log: Pick<HostLog, 'line'>): () => 
     }
     if (hasChanged) warnOfPlaceholders(tokens, log);
     badLooks = problem === undefined ? 0 : badLooks + 1;
+    facts.tokenFileProblem = badLooks < 2 ? undefined : problem?.message;
     if (problem === undefined || badLooks < 2) return;
     if (badLooks % LOOKS_A_WARNING === 2 || problem.message !== warnedOf) warn(problem);
     warnedOf = problem.message;

@@ -76,6 +76,11 @@ export interface SequencerRow {
   unreached?: readonly string[];
   /** The leaders to which it could forward earlier, and no longer can. Absent when there are none. */
   lostLeaders?: readonly string[];
+  /** The leaders that reject its token, and those that reject its client certificate. */
+  tokenDeniedBy?: readonly string[];
+  certificateDeniedBy?: readonly string[];
+  /** Why its token file cannot be loaded. */
+  tokenFileProblem?: string;
   /** How long ago the lane had each of its recent unplanned failovers. Present only after repeated ones. */
   failoverAgesMs?: number[];
   /** How the term before the latest of those failovers ended. */
@@ -192,6 +197,7 @@ export function mergePresence(views: readonly NodeView[], committed: Height | nu
         ...(lostLeaders ? { lostLeaders } : {}),
         ...(failoverAgesMs ? { failoverAgesMs } : {}),
         ...incidentFacts(presence),
+        ...credentialFacts(presence),
         ...(readmit === undefined ? {} : { readmit }),
         ...(nodeProblems ? { nodeProblems } : {}),
         producer: factOf(presence, 'producer') ?? '',
@@ -211,6 +217,17 @@ function storeFacts(presence: Presence): Partial<SequencerRow> {
   const catchUp = factOf(presence, 'catchUp');
   const heightFrom = factOf(presence, 'firstHeight');
   return { ...(stranded && { stranded }), ...(catchUp && { catchUp }), ...(heightFrom && { heightFrom }) };
+}
+
+function credentialFacts(presence: Presence): Partial<SequencerRow> {
+  const tokenDeniedBy = factOf(presence, 'tokenDeniedBy');
+  const certificateDeniedBy = factOf(presence, 'certificateDeniedBy');
+  const tokenFileProblem = factOf(presence, 'tokenFileProblem');
+  return {
+    ...(tokenDeniedBy && { tokenDeniedBy }),
+    ...(certificateDeniedBy && { certificateDeniedBy }),
+    ...(tokenFileProblem && { tokenFileProblem }),
+  };
 }
 
 function incidentFacts(presence: Presence): Partial<SequencerRow> {

@@ -3,6 +3,7 @@ import { CERTIFICATES } from './certificates.js';
 import { CHILDREN } from './children.js';
 import { CLUSTER } from './cluster.js';
 import { CORDON } from './cordon.js';
+import { CREDENTIALS } from './credentials.js';
 import { ERRORS } from './errors.js';
 import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
@@ -39,6 +40,7 @@ export const TOPICS = [
   CORDON,
   FREEZE,
   GROUPS,
+  CREDENTIALS,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 

@@ -8,6 +8,7 @@ import { answerWaitMs, latencyText, rateText } from '../lane-load.js';
 import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { idsOf, list, members, type Facts } from './facts.js';
+import { deniedForwarding } from './credentials.js';
 import { handOverSteps, withHostLinks } from './hand-over.js';
 import { locateSlowness } from './links.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -322,15 +323,14 @@ function failingSubmissions({ id, load }: SequencerRow): Observation[] {
   return found.map((one) => aboutSequencer(id, one));
 }
 
-function forwarding(
-  { id, load, lostLeaders, outOfDescriptors }: SequencerRow,
-  leader: SequencerRow,
-  handOver: readonly NextStep[],
-): Observation[] {
+function forwarding(follower: SequencerRow, leader: SequencerRow, handOver: readonly NextStep[]): Observation[] {
+  const { id, load, lostLeaders, outOfDescriptors } = follower;
   // The link is not at fault then.
   if (outOfDescriptors || leader.outOfDescriptors) return [];
   const checkLink = `check the connection from ${id} to ${leader.url || leader.id}`;
   if (lostLeaders?.includes(leader.id)) {
+    const denied = deniedForwarding('FORWARDING_DEGRADED', follower, leader.id);
+    if (denied) return [denied];
     const reason = `${id} can no longer forward submissions to the leader ${leader.id}`;
     const check = advice(`${checkLink}; the log of ${id} has the error`);
     const own = leader.load;

@@ -1,0 +1,45 @@
+// Findings about the tokens and client certificates with which sequencers are called. Pure.
+import { advice } from '../../../base/steps.js';
+import type { SequencerRow } from '../presence.js';
+import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
+
+const FINDINGS = {
+  TOKEN_FILE_INVALID: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    explanation: {
+      meaning: 'A sequencer cannot load its token file. It keeps the previous tokens, and would fail to restart.',
+      causes: ['the file has a bad line, or cannot be read'],
+      todo: ['correct the file; the sequencer reloads it by itself'],
+    },
+  },
+} satisfies Declarations;
+
+export const CREDENTIALS: Topic<typeof FINDINGS> = {
+  findings: FINDINGS,
+  rule: ({ facts }) => facts.sequencers.filter((one) => one.alive && one.tokenFileProblem).map(invalidTokenFile),
+};
+
+function invalidTokenFile({ id, tokenFileProblem }: SequencerRow): Observation {
+  const reason = `${id} cannot load its token file, and keeps the previous tokens; ${tokenFileProblem}`;
+  const fix = advice(`correct the token file of ${id} before any restart; it is reloaded automatically`);
+  return aboutSequencer(id, observed('TOKEN_FILE_INVALID', reason, [], [fix]));
+}
+
+/** Undefined unless the leader answers the follower and rejects its credentials. A handover would not help then. */
+export function deniedForwarding(
+  code: 'FORWARDING_DEGRADED' | 'LEADER_UNREACHED',
+  { id, tokenDeniedBy, certificateDeniedBy }: SequencerRow,
+  leader: string,
+): Observation | undefined {
+  const isToken = tokenDeniedBy?.includes(leader);
+  if (!isToken && !certificateDeniedBy?.includes(leader)) return undefined;
+  const reason =
+    `the leader ${leader} rejects the ${isToken ? 'token' : 'client certificate'} of ${id}; ` +
+    `submissions through ${id} fail with FORWARD_DENIED`;
+  const fix = isToken
+    ? `give ${id} and ${leader} the same first token in --http-token-file; it is reloaded automatically`
+    : `give ${id} a client certificate that is signed by the --http-client-ca of ${leader}`;
+  return aboutSequencer(id, observed(code, reason, [], [advice(fix)]));
+}
