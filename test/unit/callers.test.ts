@@ -48,6 +48,20 @@ test('many rejected addresses hide neither a named caller nor a busy newcomer, a
   expect(Array.from({ length: 5 }, () => rates.endPeriod(1000).length)).toEqual([5, 5, 5, 1, 0]);
 });
 
+test.each([
+  [['aa', '', 'a'], 'a'],
+  [['aba'], ''],
+  [['a', 'b'], ''],
+  [['a', 'b', 'b', 'b', 'b', 'b'], 'b'],
+])('a caller that submits to the lanes %j in successive periods has the lane %j', (periods, expected) => {
+  const rates = new CallerRates();
+  const rows = periods.flatMap((lanes) => {
+    for (const lane of lanes) rates.addItems('shop', '::1', lane, 1);
+    return rates.endPeriod(1000);
+  });
+  expect(rows.at(-1)!.lane).toBe(expected);
+});
+
 test('the metrics label a bounded number of addresses, and every name', async () => {
   const registry = new Registry();
   const show = callerMetrics(
@@ -193,6 +207,13 @@ describe('a leader and a follower', () => {
     expect(leader.load.recordFailure.mock.calls).toEqual(Array.from({ length: 10 }, () => ['TOKEN_NEEDED', 1]));
     vi.advanceTimersByTime(5 * PERIOD_MS);
     expect(leader.facts).toEqual({ callers: [], consumers: [] });
+  });
+
+  test('a former leader does not count the refusal of a forwarded request, which the follower retries', async () => {
+    const { follower } = await start();
+    const forwarded = { authorization: 'Bearer secret-peers', 'seq-hop': '1', 'seq-caller': 'shop' };
+    expect(await follower.submit(lines(['k', 'x']), forwarded)).toBe(503);
+    expect(follower.load.recordFailure).not.toHaveBeenCalled();
   });
 
   test('a consumer that does not read is listed with its lag', async () => {

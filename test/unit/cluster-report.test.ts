@@ -182,6 +182,8 @@ test.each<[Row, string, string]>([
   [{ tokenFileProblem: 'see line 2' }, 'TOKEN_FILE_INVALID', 'token file'],
 ])('a standby with %j has the finding %s, and one step about its credentials', (standby, code, remedy) => {
   const { findings } = buildReport([laneFindings('', viewOf({ url: 'http://a' }, standby))]);
-  expect(findings).toMatchObject([{ code, subject: { id: 'seq-b' }, next: [{ kind: 'advice' }, { command: 'explain' }] }]);
+  expect(findings).toMatchObject([
+    { code, subject: { id: 'seq-b' }, next: [{ kind: 'advice' }, { command: 'explain' }] },
+  ]);
   expect(JSON.stringify(findings[0]!.next)).toContain(remedy);
 });

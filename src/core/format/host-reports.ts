@@ -40,7 +40,7 @@ export interface CallerRow {
   name: string;
   /** The IP address of the latest request. */
   address: string;
-  /** The lane of the latest submission. '' is the default lane, or no submission. */
+  /** The named lane that got all of the items. '' for the default lane, for several lanes, and without items. */
   lane: string;
   requestsPerSecond: number;
   /** Submitted items, whatever their outcome. */
@@ -61,6 +61,11 @@ export interface ConsumerRow {
   /** Stored blocks that have not been written to the connection yet, and the age of the oldest. */
   lagBlocks: number;
   lagMs: number;
+}
+
+/** The value of `CallerRow.lane` for items that went to these lanes. */
+export function onlyLane([first = '', ...others]: readonly string[]): string {
+  return others.every((lane) => lane === first) ? first : '';
 }
 
 /** Sorts the busiest caller first. */

@@ -20,7 +20,7 @@ export type ForwardedAnswer =
   | { outcome: 'unknown'; why: string };
 
 /** A 503 with one of these codes says that no item was accepted. */
-const NOT_TAKEN: readonly ErrorCode[] = ['NOT_LEADER', 'NO_LEADER', 'STOPPING'];
+export const NOT_TAKEN: readonly ErrorCode[] = ['NOT_LEADER', 'NO_LEADER', 'STOPPING'];
 
 export function readForwarded(answer: Answered, leader: { id: string; url: string }, items: number): ForwardedAnswer {
   const by = answer.headers[ID_HEADER];

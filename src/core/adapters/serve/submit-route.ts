@@ -24,7 +24,7 @@ import {
   unavailable,
   type HttpFailure,
 } from '../../routing/envelope.js';
-import { forwardDenied } from '../../routing/forwarded-answer.js';
+import { forwardDenied, NOT_TAKEN } from '../../routing/forwarded-answer.js';
 import { HOP_HEADER, RELAY_HEADER } from '../../routing/leader-port.js';
 import { escapeLineBreaks, jsonLine } from './json-line.js';
 import type { HttpLimits } from './limits.js';
@@ -163,8 +163,9 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     try {
       return await bodies.hold(request.raw, routing, handle);
     } catch (error) {
-      // A caller that has disconnected gets no answer.
-      if (!reply.raw.destroyed) api.load?.recordFailure(failureFrom(error).code, count);
+      const { code } = failureFrom(error);
+      // A caller that has disconnected gets no answer, and a follower tries the next leader before it gives one.
+      if (!reply.raw.destroyed && !(hopped && NOT_TAKEN.includes(code))) api.load?.recordFailure(code, count);
       throw error;
     }
   }

@@ -1,5 +1,5 @@
 // The callers and consumers of a cluster, added up over the heartbeats of its sequencers. Pure.
-import { byLag, byTraffic, type CallerRow, type ConsumerRow } from '../../format/host-reports.js';
+import { byLag, byTraffic, onlyLane, type CallerRow, type ConsumerRow } from '../../format/host-reports.js';
 import type { SequencerRow } from './presence.js';
 
 export interface CallerSummary {
@@ -27,6 +27,7 @@ function addCallerRows(rows: readonly CallerRow[]): CallerRow {
     Math.round(100 * rows.reduce((sum, row) => sum + row[rate], 0)) / 100;
   return {
     ...rows.toSorted(byTraffic)[0]!,
+    lane: onlyLane(rows.filter((row) => row.itemsPerSecond > 0).map(({ lane }) => lane)),
     requestsPerSecond: total('requestsPerSecond'),
     itemsPerSecond: total('itemsPerSecond'),
     errorsPerSecond: total('errorsPerSecond'),

@@ -65,9 +65,7 @@ export class CallerMeter {
   countItems(request: FastifyRequest, lane: string, items: number): void {
     const { name, address, isCounted } = callerOf(request);
     if (!isCounted) return;
-    const counters = this.#rates.countersFor(name, address);
-    counters.items += items;
-    counters.lane = lane;
+    this.#rates.addItems(name, address, lane, items);
   }
 
   /** Returns the function to call when the feed has ended. */

@@ -1,5 +1,5 @@
 // Counts each caller's requests, items and errors over the latest periods, in bounded memory. Pure.
-import { byTraffic, type CallerRow } from '../../../format/host-reports.js';
+import { byTraffic, onlyLane, type CallerRow } from '../../../format/host-reports.js';
 import { OTHER_CALLERS } from './identity.js';
 
 const WINDOW_PERIODS = 5;
@@ -16,7 +16,7 @@ interface Counts {
 
 /** The counts are those of the current period. */
 interface CallerCounters extends Counts, Pick<CallerRow, 'address' | 'lane' | 'errorCode'> {
-  earlier: Counts[];
+  earlier: (Counts & { lane: string })[];
 }
 
 export class CallerRates {
@@ -33,6 +33,12 @@ export class CallerRates {
       table.set(key, (counters = { address, lane: '', errorCode: '', requests: 0, items: 0, errors: 0, earlier: [] }));
     counters.address = address;
     return counters;
+  }
+
+  addItems(name: string, address: string, lane: string, items: number): void {
+    const counters = this.countersFor(name, address);
+    counters.lane = counters.items === 0 || counters.lane === lane ? lane : '';
+    counters.items += items;
   }
 
   /** Returns the busiest and the most rejected callers. */
@@ -55,7 +61,7 @@ function rotateCounters(table: Map<string, CallerCounters>, windowMs: number): C
   const rows: CallerRow[] = [];
   for (const [name, counters] of table) {
     const { address, lane, requests, items, errors } = counters;
-    counters.earlier = [{ requests, items, errors }, ...counters.earlier].slice(0, WINDOW_PERIODS);
+    counters.earlier = [{ lane, requests, items, errors }, ...counters.earlier].slice(0, WINDOW_PERIODS);
     counters.requests = counters.items = counters.errors = 0;
     const total = (count: keyof Counts): number => counters.earlier.reduce((sum, period) => sum + period[count], 0);
     if (total('requests') + total('items') + total('errors') === 0) table.delete(name);
@@ -63,7 +69,7 @@ function rotateCounters(table: Map<string, CallerCounters>, windowMs: number): C
       rows.push({
         name,
         address,
-        lane,
+        lane: onlyLane(counters.earlier.filter((period) => period.items > 0).map((period) => period.lane)),
         requestsPerSecond: perSecond(total('requests'), windowMs),
         itemsPerSecond: perSecond(total('items'), windowMs),
         errorsPerSecond: perSecond(total('errors'), windowMs),
