@@ -8,6 +8,7 @@ import type { SequencerRow } from '../presence.js';
 import { count } from '../words.js';
 import { AGREED_PRODUCERS } from '../../../protocol/producers.js';
 import { list, members, type Facts } from './facts.js';
+import { deniedForwarding } from './credentials.js';
 import { needsManualRepair } from './remedies.js';
 import { aboutSequencer, observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -350,10 +351,13 @@ function reachFindings({ sequencers, leader }: Facts): Observation[] {
   const leads = sequencers.find(({ id }) => id === leader?.id);
   if (leads === undefined) return [];
   if (leads.url === '') return addresslessLeader(leads, sequencers);
-  const ids = sequencers.filter(({ alive, unreached }) => alive && unreached?.includes(leads.id)).map(({ id }) => id);
-  if (ids.length === 0) return [];
+  const failing = sequencers.filter(({ alive, unreached }) => alive && unreached?.includes(leads.id));
+  const denied = failing.flatMap((one) => deniedForwarding('LEADER_UNREACHED', one, leads.id) ?? []);
+  const ids = failing.map(({ id }) => id).filter((id) => !denied.some(({ subject }) => subject?.id === id));
+  if (ids.length === 0) return denied;
   const reason = `${list(ids)} cannot forward to the leader ${leads.id} at ${leads.url}`;
   return [
+    ...denied,
     observed(
       'LEADER_UNREACHED',
       reason,
