@@ -124,13 +124,14 @@ describe('check', () => {
 describe('wait', () => {
   test('wait --for healthy: the default lane is OK, and another lane is WARN → not met', async () => {
     const only = { name: '', nodes: [], probes: [], view: summarize('x9@3 x9@3 x9@3'.split(' ').map(node)) };
-    const warning = { verdict: 'WARN', reasonCode: 'NO_STANDBY', reason: 'orders has no standby', next: [] };
-    const roundWith = (outside: object) => {
+    const warning = { verdict: 'WARN', code: 'NO_STANDBY', reason: 'no standby', nodes: [], next: [] };
+    const roundWith = (findings: object[]) => {
+      const outside = { sources: [{ lane: 'orders', findings }] };
       const set = { survey: async () => ({ only }), outside: async () => outside };
       return readRound(set as never, { is: 'healthy' });
     };
-    expect(await roundWith({ finding: null })).toMatchObject({ met: true });
-    expect(await roundWith({ finding: null, warning })).toMatchObject({ met: false, now: warning.reason });
+    expect(await roundWith([])).toMatchObject({ met: true });
+    expect(await roundWith([warning])).toMatchObject({ met: false, now: 'orders: no standby' });
   });
 
   test.each([
