@@ -39,6 +39,13 @@ async function open(lab: Lab): Promise<Terminal> {
   return terminal;
 }
 
+/** Opens the list of events, because newer ones may have pushed this one off the overview. */
+async function findEvent(screen: Terminal, text: string): Promise<void> {
+  screen.keys('6');
+  await screen.until(text, (rows) => rows[2]?.includes('EVENTS') && rows.some((row) => row.includes(text)));
+  screen.keys('0');
+}
+
 /** `OK`, '3/3 can vote', and the state of each node. */
 function picture(screen: string[]): string {
   const [first = ''] = screen;
@@ -92,13 +99,11 @@ test('a resize under them → the new members are asked and counted, a removed o
       const added = await seq(lab, 'cluster', 'resize', '--add', `r4=${r4.url}`, '--yes', '--timeout', '2m');
       expect(added.code, JSON.stringify(added.data)).toBe(0);
       await agree('OK, 4/4 can vote, r1 OK, r2 OK, r3 OK, r4 OK');
-      await screen.until('the event', (rows) =>
-        rows.some((row) => row.includes('the membership has changed, new: r4')),
-      );
+      await findEvent(screen, 'the membership has changed, new: r4');
       const removed = await seq(lab, 'cluster', 'resize', '--remove', 'r4', '--yes', '--timeout', '2m');
       expect(removed.code, JSON.stringify(removed.data)).toBe(0);
       await agree('OK, 3/3 can vote, r1 OK, r2 OK, r3 OK');
-      await screen.until('the event', (rows) => rows.some((row) => row.includes('removed: r4')));
+      await findEvent(screen, 'removed: r4');
       expect(await beside.stop()).toBe(130);
     });
   } finally {
@@ -121,7 +126,7 @@ test('a power cut and `seq cluster recover` under it → the later generation is
     const done = await seq(lab, 'cluster', 'recover', '--confirm', String(data['digest']).slice(0, 8));
     expect(done.code, JSON.stringify(done.data)).toBe(0);
     const later = before.cluster.replace(/\.1$/, '.2');
-    await screen.until('it says so', (rows) => rows.some((row) => row.includes(`recovered; now watching ${later}`)));
+    await findEvent(screen, `recovered; now watching ${later}`);
     for (const { name } of lab.sequencers) {
       if (lab.state(name) !== 'dead') await lab.kill(name);
       await lab.startProcess(name);
