@@ -52,7 +52,8 @@ export default class Watch extends SeqCommand {
     'Shows the same verdict and findings as `seq status`, the load and the receipt times, and the timeline of the ' +
       'last 24 hours. Enter opens the selected row and Esc goes back. Press f for all findings, and ? for the keys.',
     'No key changes the cluster unless --allow-actions is given. With it, the key a runs the suggested ' +
-      'command, and S, C and R run stepdown, cordon and repair. Each shows its own plan and asks for confirmation.',
+      'command, and S, C and R run stepdown, cordon and repair. A command asks for confirmation as it does ' +
+      'in a shell, so an undo runs at once.',
     '--once prints one frame as text. Without a terminal on stdin and stdout, the command behaves like ' +
       '`seq status --watch -o ndjson`.',
     '--lanes shows a map of all matching lanes, the number of lanes per leader, and the lanes with problems. ' +

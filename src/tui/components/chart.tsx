@@ -43,7 +43,8 @@ export function TimeAxis(): ReactNode {
   const { ref, width } = useSize();
   const { columns, spanMs } = condense(useReading().samples, width);
   const marks = columns.map((column) => (column.some(({ hasNewLeader }) => hasNewLeader) ? '▲' : ' ')).join('');
-  const scale = `${age(spanMs)} ago`.padEnd(width - 3) + 'now';
+  const unlessMarked = (label: string, at: number): string => (marks.slice(at, at + label.length).trim() ? '' : label);
+  const scale = unlessMarked(`${age(spanMs)} ago`, 0).padEnd(width - 3) + unlessMarked('now', width - 3);
   return (
     <Box ref={ref} height={1} flexShrink={0}>
       <Label tone="dim">{width > 0 && scale}</Label>

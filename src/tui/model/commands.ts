@@ -1,4 +1,4 @@
-// The commands that a key runs on a node or a sequencer. Each shows its own plan and asks for confirmation. Pure.
+// The commands that a key runs on a node or a sequencer. Pure.
 import { seq, type SeqStep } from '../../core/base/steps.js';
 import { findingsAbout } from './findings.js';
 import type { Reading } from './reading.js';
