@@ -261,7 +261,8 @@ export const STATES: Record<string, () => Promise<unknown>> = {
         const { stores } = (await data('store forget --dry-run')) as unknown as { stores: Record<string, string>[] };
         return stores.find((one) => one['sequencer'] === LOST && one['state'] === state);
       });
-    await done('lab up --sequencers 3');
+    // An earlier page turns it off, and without it there is no roster.
+    await done('cluster set --auto-recover on --yes', 'lab up --sequencers 3');
     await untilStore('running');
     await done(`lab kill ${LOST}`);
     await untilStore('absent');
