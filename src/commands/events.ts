@@ -15,7 +15,7 @@ import { LaneSource } from '../tui/sources/lane-source.js';
 export default class Events extends SeqCommand {
   static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
   static override description = [
-    'Prints the current verdict and leader. With --follow, it then prints the same events as `seq watch`, and keeps ' +
+    'Prints the current verdict and leader. With --follow, it then prints each change as an event, and keeps ' +
       'running while nodes are unreachable. Events come from polling, so a state that is shorter than --interval ' +
       'may be missed. For past leader changes, use `seq history`.',
     'Each line has the time, lane, kind, level, subject and text, separated by tabs. -o ndjson adds the verdict, ' +
