@@ -4,7 +4,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { namesText } from '../../base/names-text.js';
 import { HOST_TIMES } from '../../base/times.js';
 import { replaces } from '../../format/generation.js';
-import { absentStores, seatText, type Posts } from '../../nodes/roster-posts.js';
+import { absentStores, type Posts } from '../../nodes/roster-posts.js';
 import { isMember, isOn, openForks } from '../../protocol/roster.js';
 import { verb } from './words.js';
 
@@ -50,7 +50,9 @@ export function powerCutOf(facts: PowerCutFacts): PowerCut {
   if (forked.length > 0) return no(`${namesText(forked)} has forked`);
   const running = seen.posts.filter(({ id, isLive }) => isLive && roster.stores.has(id));
   const absent = absentStores({ roster, posts: running.filter(({ hasStopped }) => !hasStopped) });
-  if (absent.length > 0) return no(`${namesText(absent.map(seatText))} ${verb(absent, 'is', 'are')} offline`);
+  // STORE_ABSENT has the paths, which would push the tables off a small screen here.
+  const offline = absent.map(({ id, name }) => `store ${id} of ${name}`);
+  if (absent.length > 0) return no(`${namesText(offline)} ${verb(absent, 'is', 'are')} offline`);
   if (running.length === 0) return no('no sequencer is running');
   if (!running.every((post) => isOn(post.roster))) return no('automatic recovery is not on in every store');
   if (!running.some((post) => isMember(post, roster))) return no('no running sequencer has a registered store');
