@@ -5,7 +5,7 @@ import { appendFileSync, readdirSync, readFileSync, renameSync, writeFileSync } 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { FIFTH, FIRST, RELEASES } from '../../scripts/releases.mjs';
-import { freePort } from '../../src/lab/free-port.js';
+import { freePorts } from '../../src/lab/free-port.js';
 import { root } from '../support/spawn-seq.js';
 import { blocksOf, chainOf, CLUSTERS, hasData, placesOf, readData, receiptsOf, unpack } from './data.js';
 import type { ClusterData, ConfigData, LabData } from './data.js';
@@ -108,8 +108,8 @@ test.each(RELEASES)('a lab that %s kept → it comes up with its chain, which go
   onStage(async (stage) => {
     const data = readData<LabData>(commit, 'lab');
     const pairs: [string, string][] = [[data.home, stage.home]];
-    for (const port of data.ports) {
-      const free = await freePort();
+    for (const [at, free] of (await freePorts(data.ports.length)).entries()) {
+      const port = data.ports[at];
       for (const before of [':', 'port ', '"port": ']) pairs.push([`${before}${port}`, `${before}${free}`]);
     }
     await unpack(commit, 'lab', stage.home, pairs);
@@ -117,7 +117,9 @@ test.each(RELEASES)('a lab that %s kept → it comes up with its chain, which go
       // Its servers have restarted, so the lab shows a plan of recovery and has it confirmed.
       const up = ['lab', 'up', '--timeout', '100s'];
       const asked = await stage.run(root, up);
-      if (asked.code !== 0) await stage.succeed(root, [...up, '--confirm', /--confirm (\w+)/.exec(asked.stderr)![1]!]);
+      const digest = /--confirm (\w+)/.exec(asked.stderr)?.[1];
+      if (digest === undefined) expect(asked.code, asked.stderr).toBe(0);
+      else await stage.succeed(root, [...up, '--confirm', digest]);
       const range = ['--from', '1', '--to', String(data.blocks.length)];
       const read = await stage.succeed(root, ['stream', 'tail', '-c', 'lab', ...range, '-o', 'ndjson', ...PATIENT]);
       expect(chainOf(ndjson(read))).toEqual(chainOf(data.blocks));

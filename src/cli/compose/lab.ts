@@ -127,10 +127,8 @@ async function recoverLab(
   const { signal } = confirming;
   const closers: (() => Promise<void>)[] = [];
   try {
-    const found = await openCluster(
-      await surroundings({ node: nodes.map(({ id, url }) => `${id}=${url}`) }, plainEnvironment(directory)),
-      { signal },
-    );
+    const flags = { node: nodes.map(({ id, url }) => `${id}=${url}`), 'node-timeout': BEGIN_LIMIT_MS };
+    const found = await openCluster(await surroundings(flags, plainEnvironment(directory)), { signal });
     closers.push(() => found.close());
     // A sequencer that never wrote a store of its own has no evidence to give.
     const written = stores.filter(({ dir }) => mayExist(join(dir, 'chain.mdb')) || mayExist(join(dir, 'lanes.mdb')));
