@@ -7,8 +7,7 @@ import { atLeast, atMost, type Measuring } from '../harness/words.js';
 import { exactCpuMs } from '../support/process.js';
 import { LANES, startBalancedFleet, submit, type BalancedFleet } from './balanced-fleet.js';
 
-/** All groups share this machine. With a faster child, its CPU would limit three groups before their children do. */
-const ITEM_MS = 120;
+const ITEM_MS = 40;
 /** Large enough for the items to outweigh the fixed size of a store. */
 const ITEM_BYTES = 32 * 1024;
 
@@ -46,7 +45,7 @@ function diskUsageMb(directory: string): number {
 export async function compareCapacity(on: Measuring, haproxy: string): Promise<void> {
   const child = [resolve('bench/scale-out/sleeping-child.mjs'), String(ITEM_MS)];
   const run = (groups: number): Promise<Measured> =>
-    using(startBalancedFleet(haproxy, groups, child), (fleet) => measure(fleet, on.pick(15, 6)));
+    using(startBalancedFleet(haproxy, groups, child), (fleet) => measure(fleet, on.pick(30, 10)));
   const one = await run(1);
   const three = await run(3);
   const rows = [
