@@ -103,10 +103,26 @@ export function writeData(
 export async function unpack(commit: string, name: string, home: string, pairs: [string, string][]): Promise<void> {
   execFileSync('tar', ['-xzf', fileOf(commit, `${name}.tar.gz`), '--no-same-owner', '-C', home]);
   for (const file of readdirSync(home, { recursive: true, encoding: 'utf8' }).map((one) => join(home, one))) {
+    const rewrite = file.endsWith('.aof') ? replacedInAof : replaced;
     if (file.endsWith('/lanes.mdb')) await standInForOriginal(file, pairs);
     if (/\.(json|yaml|conf|aof)$/.test(file) && !/\/(snapshots|seq-backup-\d+)\//.test(file) && statSync(file).isFile())
-      writeFileSync(file, replaced(readFileSync(file, 'latin1'), pairs), 'latin1');
+      writeFileSync(file, rewrite(readFileSync(file, 'latin1'), pairs), 'latin1');
   }
+}
+
+/** Each string of an append-only file has its length in front, and a new path may be longer than the recorded one. */
+function replacedInAof(text: string, pairs: [string, string][]): string {
+  const header = /\$(\d+)\r\n/g;
+  let result = '';
+  let end = 0;
+  for (let match = header.exec(text); match; match = header.exec(text)) {
+    result += text.slice(end, match.index);
+    end = header.lastIndex + Number(match[1]);
+    const value = replaced(text.slice(header.lastIndex, end), pairs);
+    result += `$${value.length}\r\n${value}`;
+    header.lastIndex = end;
+  }
+  return result + text.slice(end);
 }
 
 /** A store notes the inode and the birth of its file, and a copy would rightly count as a new store on the roster. */
