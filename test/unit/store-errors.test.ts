@@ -3,8 +3,14 @@ import { expect, test } from 'vitest';
 import { cannotBeMade, readFailed, writeFailed } from '../../src/core/adapters/store/store-errors.js';
 import { commitReason } from '../../src/core/adapters/store/chain-file.js';
 
+const PAGE_WRITE = 'Attempting to write page at position 8192, size 40960, blocks 1, buffer sizes 40960 4096 0';
+
 test.each([
-  ['buffer sizes 40960 4096 -570702000', "no space is left on the store's disk"],
+  [`No space left on device: ${PAGE_WRITE}`, "no space is left on the store's disk"],
+  [`Disk quota exceeded: ${PAGE_WRITE}`, "no space is left on the store's disk"],
+  [`Input/output error: ${PAGE_WRITE}`, 'reports I/O errors'],
+  [`Read-only file system: ${PAGE_WRITE}`, 'is read-only'],
+  [`File too large: ${PAGE_WRITE}`, 'size limit'],
   ['MDB_MAP_FULL: Environment mapsize limit reached', "no space is left on the store's disk"],
   ['No space left on device', "no space is left on the store's disk"],
   ['Read-only file system', "the store's file system is read-only"],

@@ -129,11 +129,16 @@ interface Cause {
 const DAMAGE = /MDB_CORRUPTED|MDB_PAGE_NOTFOUND|MDB_INVALID|not an LMDB/i;
 const CAUSES: readonly Cause[] = [
   {
-    says: /ENOSPC|EDQUOT|No space left|MDB_MAP_FULL|buffer sizes/i,
+    says: /ENOSPC|EDQUOT|No space left|quota exceeded|MDB_MAP_FULL/i,
     means: "no space is left on the store's disk",
     next: (dir) => [
       advice(`free up disk space for ${dir}, then run the same command again; the store does not need to be moved`),
     ],
+  },
+  {
+    says: /EFBIG|File too large/i,
+    means: 'a file of the store has reached the size limit of this process or of the file system',
+    next: () => [advice('raise the file size limit (ulimit -f), then run the same command again')],
   },
   {
     says: /ENOMEM|Cannot allocate memory/i,
