@@ -53,6 +53,9 @@ function countChaos(output) {
   };
 }
 
+const countLanes = matching(
+  /^(?<seeds>\d+) seeds, (?<simulated_seconds>\d+) simulated seconds, (?<anomalies>\d+) anomalies/gm,
+);
 const countFleets = matching(/^(?<seeds>\d+) seeds, (?<lanes>\d+) lanes, .* anomalies in (?<with_anomalies>\d+)/gm);
 
 const PROGRAM = ['src/**/*.ts'];
@@ -71,7 +74,14 @@ export const RUNS = [
     title: '[Simulation](#simulation) of one lane',
     entryPoints: ['test/sim/run.ts'],
     steps: inChunks('scripts/sim.mjs --members --memory=mixed --write-errors --keep-going --seed', 5000, 250),
-    count: matching(/^(?<seeds>\d+) seeds, (?<simulated_seconds>\d+) simulated seconds, (?<anomalies>\d+) anomalies/gm),
+    count: countLanes,
+  },
+  {
+    name: 'sim-freeze',
+    title: 'Simulation of freezes',
+    entryPoints: ['test/sim/run.ts'],
+    steps: inChunks('scripts/sim.mjs --freeze --keep-going --seed', 500, 250),
+    count: countLanes,
   },
   {
     name: 'sim-fleet',
@@ -85,6 +95,15 @@ export const RUNS = [
     title: 'Simulation of [automatic recovery](#automatic-recovery)',
     entryPoints: ['test/sim/lanes/run.ts'],
     steps: inChunks('scripts/sim.mjs --lanes --auto-recover --keep-going --seed', 2000, 100),
+    count: countFleets,
+  },
+  {
+    name: 'sim-groups',
+    title: 'Simulation of [moves between groups](#fleets)',
+    entryPoints: ['test/sim/lanes/run.ts'],
+    steps: ['--groups', '--groups --auto-recover'].flatMap((flags) =>
+      inChunks(`scripts/sim.mjs --lanes ${flags} --keep-going --seed`, 100, 50),
+    ),
     count: countFleets,
   },
   {
