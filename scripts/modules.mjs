@@ -156,8 +156,8 @@ export const PUBLIC_FILES = {
   'core/adapters/produce': 'child-process shown-command',
   'core/adapters/snapshot': 'folder peer scratch',
   'core/adapters/serve': `
-    advertised-url http-files http-peers listen metrics/cluster-reading metrics/fleet-reading server tokens waiting-server
-    watch-leaders watch-tokens`,
+    advertised-url bounds http-files http-peers listen metrics/cluster-reading metrics/fleet-reading server tokens
+    waiting-server watch-leaders watch-tokens`,
   'core/adapters/service': 'service-manager',
   'core/adapters/log': 'log',
   'core/adapters/lock': 'job job-processes',

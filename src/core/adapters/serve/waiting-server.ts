@@ -3,7 +3,9 @@
 import type { FastifyInstance } from 'fastify';
 import { unavailable } from '../../routing/envelope.js';
 import { health } from './health-routes.js';
-import { closeApp, createApp, DEFAULT_BOUNDS, listenOn, type HttpServerOptions } from './server.js';
+import { DEFAULT_BOUNDS } from './bounds.js';
+import { closeApp, createApp, listenOn } from './listener.js';
+import type { HttpServerOptions } from './server.js';
 import { TokenAccess } from './token-access.js';
 
 export interface WaitingServerOptions extends Pick<HttpServerOptions, 'listen' | 'admin' | 'tokens' | 'tls'> {
