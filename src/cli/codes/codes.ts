@@ -15,9 +15,11 @@ import { DATA } from './data.js';
 import { FUEL, FUEL_MESSAGES } from './fuel.js';
 import { CONCEPTS } from './glossary.js';
 import { LAB } from './lab.js';
+import { LANES } from './lanes.js';
 import { LOCKS } from './locks.js';
 import { OPERATOR } from './operator.js';
 import { REFUSALS } from './refusals.js';
+import { REPAIR } from './repair.js';
 import { RESULTS } from './results.js';
 import { search } from './search.js';
 import { SHELL } from './shell.js';
@@ -51,6 +53,8 @@ export const GROUPS: [CodeKind, Record<string, Code>][] = [
   ['data', RESULTS],
   ['lab', LAB],
   ['operator', OPERATOR],
+  ['operator', LANES],
+  ['operator', REPAIR],
   ['command line', LOCKS],
   ['fuel', FUEL],
   ['word', CONNECTION],
@@ -67,6 +71,8 @@ void ({
   ...CALLERS,
   ...LAB,
   ...OPERATOR,
+  ...LANES,
+  ...REPAIR,
   ...LOCKS,
   ...FUEL,
 } satisfies Record<ErrorCode | AlarmCode | TermEndCode | FindingCode | ViolationCode, Code>);
