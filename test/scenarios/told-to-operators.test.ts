@@ -1,5 +1,6 @@
 // What do `status`, `history` and the log say of states that the real engine gets into? In virtual time.
 import { expect, test } from 'vitest';
+import { SeqError } from '../../src/core/base/errors.js';
 import { stepTexts } from '../../src/core/base/step-lines.js';
 import { statusResultOf } from '../support/status-result.js';
 import { readHistory } from '../../src/core/inspect/report/history.js';
@@ -105,6 +106,17 @@ test.each([
     expect((await history()).terms.at(-1)).toMatchObject({ epoch: 1, ended: 'failure STORE_FAILED' });
   },
 );
+
+test('a write of the host fails outside the lane → status names the disk', async () => {
+  const { cluster, leader, done, status } = await running('seq-b');
+  const code = 'STORE_WRITE_FAILED';
+  leader.sequencer.recordHostFailure(
+    new SeqError({ code, message: 'roster', why: 'disk full', changed: 'nothing', next: [] }),
+  );
+  await done(leader.sequencer.stop(code, ''));
+  await cluster.clock.advance(10_000);
+  expect((await status()).absent).toMatchObject([{ id: 'seq-a', lastWord: `${code}: disk full (roster)` }]);
+});
 
 test('log: three start at once, then the leader loses its nodes → no warning for the election, nodes by their ids', async () => {
   const cluster = new VirtualCluster();

@@ -174,6 +174,9 @@ export class Host {
     const error = failed.reason as SeqError | undefined;
     const code = (asked.reason as StopCode | undefined) ?? 'STOPPED';
     const reason = asked.aborted ? `${code} received` : 'drained';
+    // All lanes share the disk. Without a quorum, no lane writes, and the failed write is that of the roster.
+    if (error?.code === 'STORE_WRITE_FAILED')
+      for (const { lane } of this.lanes.running()) lane.sequencer.recordHostFailure(error);
     await Promise.all([this.lanes.stop(error?.code ?? code, error?.message ?? reason), watched]);
     // A duplicate can take longer to show than a new store waits before it joins.
     if (error?.code === 'DUPLICATE_ID' && this.roster?.isNewcomer) await this.roster.leave();

@@ -24,19 +24,20 @@ export class Failure {
     const detail = cause instanceof Error ? `${reason}: ${cause.message}` : reason;
     this.emit({ type: 'fatal-error', code, reason: detail });
     const error = fatalError(code, detail, cause);
-    if (isAnnounced(code)) {
-      // The message of a store's error says what failed, its `why` says what the disk answered.
-      const said = error === cause ? `${error.why} (${error.message})` : error.message;
-      this.announced ??= { code: error.code, reason: said, epoch: this.epoch() };
-    }
+    if (isAnnounced(code)) this.record(error, error === cause ? undefined : error.message);
     this.settle(error);
+  }
+
+  /** The message of a store's error says what failed, and its `why` says what the disk answered. */
+  record({ code, message, why }: SeqError, reason: string = `${why} (${message})`): void {
+    this.announced ??= { code, reason, epoch: this.epoch() };
   }
 
   /** As `fail`, with an error that is worded already. */
   end(error: SeqError): void {
     const { code, message: reason } = error;
     this.emit({ type: 'fatal-error', code, reason });
-    this.announced ??= { code, reason, epoch: this.epoch() };
+    this.record(error, reason);
     this.settle(error);
   }
 }

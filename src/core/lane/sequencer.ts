@@ -87,6 +87,11 @@ export class Sequencer implements SequencerApi {
     return (this.stopped ??= stop(this.options, this.parts, code, reason));
   }
 
+  /** Puts a failure outside this lane into the final heartbeat that `stop` writes. */
+  recordHostFailure(error: SeqError): void {
+    this.parts.failure.record(error);
+  }
+
   /** Hands the lane to the first candidate that could lead. `patient`: not while the nodes are being changed. */
   handOver(candidates: HandOverOrder['candidates'], reason: string, patient: boolean): Promise<HandOver> {
     return handOver(this.options, this.parts, { candidates, reason, patient });
