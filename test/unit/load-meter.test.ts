@@ -219,6 +219,7 @@ describe('sustained symptoms', () => {
     ['BUSY', ['busy'], 'busy'],
     ['OUTCOME_UNKNOWN', ['unknown'], 'unknown'],
     ['KEY_CONFLICT', [], 'refused'],
+    ['LANE_FROZEN', [], 'refused'],
   ] as const)('callers keep getting %s', (code, symptoms, counter) => {
     const lane = new Lane();
     const fail = (): void => {

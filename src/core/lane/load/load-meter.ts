@@ -155,8 +155,6 @@ export class LoadMeter implements LoadApi {
   }
 
   recordFailure(code: ErrorCode, items: number): void {
-    // Planned maintenance is not a symptom of load.
-    if (code === 'LANE_FROZEN') return;
     const now = (this.failedAt = this.options.clock.now());
     const { window, symptoms } = this.measure(now, true)!;
     const symptom = code === 'OUTCOME_UNKNOWN' ? 'unknown' : code === 'BUSY' ? 'busy' : undefined;
