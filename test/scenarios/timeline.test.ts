@@ -238,3 +238,10 @@ test.each([{ since: '8' }, { since: '' }, { until: '2026-03-01 12:00' }, { since
     expect(() => parseTimeWindow(flags)?.(0)).toThrow(expect.objectContaining({ exit: 64 }));
   },
 );
+
+test.each([
+  [{ what: 'lane move', before: 't-1, t-2', after: 'on b', outcome: 'placed' }, 'placed t-1, t-2 on b'],
+  [{ what: 'lane drain', before: 'b leads 2 lanes', after: 'b ends', outcome: 'asked' }, 'requested that b ends'],
+])('the entry of %j names its subject', (change, text) => {
+  expect(timelineOf([], [], [{ at: '1', ...change }])[0]!.text).toContain(text);
+});

@@ -111,7 +111,7 @@ export function historyResult(history: History, { byLane = false } = {}): Result
         rows: shown.map((one) => ({
           ...one,
           at: isoTime(one.at),
-          outcome: outcomeText(one.what, one.outcome),
+          outcome: outcomeText(one),
           what: [one.what, one.kind, one.to].filter(Boolean).join(' '),
         })),
       },

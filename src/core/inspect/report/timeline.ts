@@ -19,7 +19,7 @@ export interface TimelineEntry {
   code: string;
   /** The leader of a term, the node of an event, or the name of a change. */
   subject: string;
-  /** The sequencer, backup or caller of a finding, as `KIND ID`. */
+  /** The subject of a finding that is about neither a node nor a lane, as `KIND ID`. */
   about?: string;
   text: string;
   /** The sequencer that saw the event, or the operator who made the change. */
@@ -125,14 +125,14 @@ export function eventText(
   }
 }
 
-/** The outcomes that are stored and given to programs in a few words. */
-const OUTCOME_TEXTS = new Map([
-  ['no hold', 'failover is not paused'],
-  ['asked', 'the request was sent to the process'],
-]);
+type AuditedChange = Partial<Record<'what' | 'outcome' | 'before' | 'after', string>>;
 
-export function outcomeText(what: string, outcome: string): string {
-  return what === 'request' ? describeAnswer(readAnswer(outcome)) : (OUTCOME_TEXTS.get(outcome) ?? outcome);
+/** Spells out the outcomes that are stored, and given to programs, in a word or two. */
+export function outcomeText({ what, outcome = '', before, after }: AuditedChange): string {
+  if (what === 'request') return describeAnswer(readAnswer(outcome));
+  if (outcome === 'placed') return `placed ${before} ${after}`;
+  if (outcome === 'asked') return `requested that ${after}`;
+  return outcome === 'no hold' ? 'failover is not paused' : outcome;
 }
 
 /** The beginnings of the findings that were open at `at`. Both lists are newest first. */
@@ -143,11 +143,11 @@ export function ongoingAt(entries: readonly TimelineEntry[], at: number): Timeli
 }
 
 function changeEntry(record: Record<string, string>): TimelineEntry {
-  const { what = '', kind = '', to = '', by = '', reason = '', outcome = '' } = record;
+  const { what = '', kind = '', to = '', by = '', reason = '' } = record;
   const entry = { at: Number(record['at']), kind: 'change', phase: 'applied', subject: what, by } as const;
   if (what === 'failure')
     return { ...entry, severity: 'WARN', code: kind, text: `${by} failed with ${kind}: ${reason}` };
-  const result = outcomeText(what, outcome);
+  const result = outcomeText(record);
   const lanes = what === 'lane add' || what === 'lane rm' ? record['after'] : '';
   const name = [what, kind, to, lanes].filter(Boolean).join(' ');
   const text = `${name} by ${by || '?'}${reason && ` (${reason})`}${result && `: ${result}`}`;
