@@ -1,5 +1,6 @@
 // The cluster report: which findings are one cause, their order, when they can end, and how a terminal shows them.
 import { expect, test } from 'vitest';
+import { statusResult } from '../../src/cli/present/cluster/status.js';
 import { renderParts } from '../../src/cli/present/text.js';
 import { IDLE_LOAD } from '../../src/core/base/load.js';
 import { stepLines, stepTexts } from '../../src/core/base/step-lines.js';
@@ -7,6 +8,7 @@ import { seq } from '../../src/core/base/steps.js';
 import type { Subject } from '../../src/core/base/verdicts.js';
 import { EndEvidence } from '../../src/core/host/events/end-evidence.js';
 import { reportForLane } from '../../src/core/inspect/survey/scoped-report.js';
+import type { CallerSummary } from '../../src/core/inspect/view/callers.js';
 import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
 import type { ClusterView, Finding, SummarizeOptions } from '../../src/core/inspect/view/cluster-view.js';
 import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
@@ -33,6 +35,15 @@ const HEALTHY = await inspectCluster({
   limitMs: 100,
   clock: stillClock,
 });
+
+const STATUS = {
+  own: { name: '', nodes: [], probes: [], view: HEALTHY },
+  others: null,
+  isPattern: false,
+  locks: null,
+  report: reportForLane('', HEALTHY),
+};
+const TERMINAL = { format: 'table' as const, width: 80, height: 24, colour: false, quiet: false, fields: [] };
 
 type Row = Partial<SequencerRow>;
 
@@ -117,9 +128,41 @@ test('a group without a standby decides the verdict, and its step has the patter
   ]);
 });
 
-test('lost margin in another lane is listed, and leaves the verdict alone', () => {
+test('lost margin in another lane is WARN for a person, and leaves the released verdict alone', () => {
   const report = reportForLane('', HEALTHY, [laneFindings('t-1', viewOf({}, { ready: false }))]);
   expect(report).toMatchObject({ headline: { verdict: 'OK' }, counted: [], findings: [{ code: 'NO_STANDBY' }] });
+  const result = statusResult({ ...STATUS, report });
+  expect(result).toMatchObject({ verdict: { verdict: 'OK' }, data: { report: { verdict: 'WARN' } } });
+  expect(renderParts(result, TERMINAL, []).head).toMatch(/^WARN /);
+});
+
+test("the restart of a fleet's process has --lanes, and not the lane of the finding", () => {
+  const { next } = viewOf(FLEET, { ...FLEET, alive: false }, { lane: 't-1' });
+  expect(stepTexts(next, { lane: 't-1' })[0]).toBe('seq run --id seq-b --store DIR --lanes PATTERN');
+});
+
+test("a fleet's lane has the callers of its processes, except those of another lane", () => {
+  const rates = { requestsPerSecond: 1, itemsPerSecond: 1, errorsPerSecond: 0, errorCode: '', address: '' };
+  const callers = ['t-1', 't-2', ''].map((lane) => ({ name: lane || 'all', lane, ...rates }));
+  const processes = viewOf({ callers }, {}).sequencers;
+  const { data } = statusResult({ ...STATUS, own: { ...STATUS.own, name: 't-1' }, processes });
+  expect((data as CallerSummary).callers!.map(({ name }) => name).sort()).toEqual(['all', 't-1']);
+});
+
+test('lanes that are held for different reasons are different findings', () => {
+  const held = (reason: string, at: number) =>
+    laneFindings(`t-${at}`, viewOf({}, {}, { heldOn: ['r1'], hold: { by: 'me', reason, ttlMs: 1, nodes: 3 } }));
+  expect(buildReport(['x', 'y', 'x'].map(held)).findings.map(({ lanes }) => lanes)).toEqual([['t-0', 't-2'], ['t-1']]);
+});
+
+test('a hold hides no dead sequencer, and a lost quorum hides no hold', () => {
+  const hold = { by: 'me', reason: '', ttlMs: 1, nodes: 3 };
+  expect(viewOf({ alive: false }, {}, { ...NO_LEADER, hold }).reason).toContain('seq-a has sent no heartbeat');
+  const nodes = NO_LEADER.nodes!.map((one, at) =>
+    at === 0 ? one : { ...one, state: 'DOWN' as const, admitted: false },
+  );
+  const { findings } = viewOf({ role: 'follower' }, {}, { leader: null, nodes, heldOn: ['r1'] });
+  expect(findings.map(({ code }) => code)).toEqual(['NO_QUORUM', 'NODE_DOWN', 'NODE_DOWN', 'HELD']);
 });
 
 test.each<[string, Subject['kind'], string, string, ClusterView, boolean]>([
@@ -136,6 +179,22 @@ test.each<[string, Subject['kind'], string, string, ClusterView, boolean]>([
     'seq-b',
     'syncs are fast',
     viewOf({}, { load: { ...IDLE_LOAD, latency: { sync: { p50Ms: 2, p99Ms: 9 } } } }),
+    true,
+  ],
+  [
+    'STORE_ABSENT',
+    'store',
+    'a1',
+    'the roster is unread',
+    viewOf({}, {}, { powerCut: { recovers: null, why: '' } }),
+    false,
+  ],
+  [
+    'STORE_ABSENT',
+    'store',
+    'a1',
+    'another is offline',
+    viewOf({}, {}, { powerCut: { recovers: false, why: '' } }),
     true,
   ],
   ['DISK_LOW', 'sequencer', 'seq-c', 'it was removed', HEALTHY, true],
@@ -168,8 +227,7 @@ test.each([2, 6, 30])('%i findings fit 24 rows, each with its step, and a blocke
     notices: [{ code: 'START_BLOCKED', reason: 'c cannot start', nodes: [], next: [] }],
   };
   const result = statusResultOf(view, true);
-  const style = { format: 'table' as const, width: 80, height: 24, colour: false, quiet: false, fields: [] };
-  const { head, warnings, body } = renderParts(result, style, result.warnings!);
+  const { head, warnings, body } = renderParts(result, TERMINAL, result.warnings!);
   expect(`${head}${body}`.split('\n').length).toBeLessThanOrEqual(24);
   expect([head.match(/^WARN {2}down\nnext: /gm)!.length, warnings]).toEqual([Math.min(length, 10), []]);
   expect(head).toContain('c cannot start');

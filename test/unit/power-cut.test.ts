@@ -3,9 +3,10 @@ import { expect, test } from 'vitest';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { redis, seq } from '../../src/core/base/steps.js';
 import { restartSteps, type Facts } from '../../src/core/inspect/view/findings/facts.js';
-import { withRecovery } from '../../src/core/inspect/view/findings/roster.js';
+import { ROSTER, withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
 import { withWaiting } from '../../src/core/inspect/view/presence.js';
+import { subjectFields } from '../../src/core/format/event-record.js';
 import { madeAnew } from '../../src/core/format/generation.js';
 import type { SeenPost } from '../../src/core/nodes/roster-posts.js';
 import { configurationText, firstConfiguration } from '../../src/core/protocol/configuration.js';
@@ -207,4 +208,11 @@ test('a restart names the registered store, and stays advice because it lacks th
     { label: 'advice', text: 'seq run --id a --store /s' },
     { label: 'advice', text: 'seq run --id c --store DIR' },
   ]);
+});
+
+test('each absent store has its own entry in the timeline', () => {
+  const away = { isLive: false, ageMs: Infinity };
+  const facts = { nodes: [{ admitted: true }], quorum: 1 } as Facts;
+  const found = ROSTER.rule!({ facts, options: { roster: seenWith({ a: {}, b: away, c: away }) }, blocker: undefined });
+  expect(found.map(({ subject }) => subjectFields(subject!).about)).toEqual(['store b', 'store c']);
 });

@@ -58,6 +58,8 @@ export interface Result {
   /** First line. */
   verdict?: Omit<Judgement, 'next'>;
   findings?: ListedFinding[];
+  /** What a person sees in place of the verdict that programs get. */
+  terminalVerdict?: Verdict;
   /** `name: value` lines below the verdict. */
   facts?: [name: string, value: Cell][];
   /** Further facts, which only `-o wide` shows. */

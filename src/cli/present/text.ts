@@ -237,7 +237,8 @@ function people(result: Result, style: TextStyle, allWarnings: readonly string[]
   if (!result.verdict || style.fields.length > 0 || style.quiet)
     return { head: [], warnings: allWarnings, body: bodyLines(result, style, false) };
   const warnings = allWarnings.filter((text) => !result.findings?.some(({ warning }) => warning === text));
-  const verdict = [...verdictLines(result.verdict, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
+  const headline = { ...result.verdict, verdict: result.terminalVerdict ?? result.verdict.verdict };
+  const verdict = [...verdictLines(headline, style), ...(result.isSummary ? bestStepLines(result, style) : [])];
   const head = [...verdict, ...(result.isSummary ? findingLines(result, style) : [])];
   const body = bodyLines(result, style, true);
   // The prompt takes a line of its own.

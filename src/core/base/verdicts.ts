@@ -20,7 +20,7 @@ export interface Finding<Code extends string = string> {
 
 /** What a finding is about. The id of a backup is that of the sequencer that writes it. */
 export interface Subject {
-  kind: 'node' | 'sequencer' | 'lane' | 'backup' | 'caller' | 'group';
+  kind: 'node' | 'sequencer' | 'lane' | 'backup' | 'caller' | 'group' | 'store';
   id: string;
 }
 

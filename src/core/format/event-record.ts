@@ -22,7 +22,7 @@ export interface EventRecord {
   code: string;
   /** '' unless the event concerns exactly one node. */
   node: string;
-  /** `KIND ID`, for a finding about a sequencer, a backup or a caller. Releases before 0.6.0 ignore it. */
+  /** `KIND ID`, unless the finding is about a node or the lane. Releases before 0.6.0 ignore it. */
   about?: string;
   severity: Verdict;
   /** The reason of a finding that began. */
@@ -59,7 +59,9 @@ export function subjectFields({ kind, id }: Subject): Pick<EventRecord, 'node' |
 }
 
 export function recordedSubject({ node, about = '' }: Pick<EventRecord, 'node' | 'about'>): Subject {
-  const kind = (['sequencer', 'backup', 'caller'] as const).find((known) => about.startsWith(`${known} `));
+  const kind = (['sequencer', 'backup', 'caller', 'group', 'store'] as const).find((known) =>
+    about.startsWith(`${known} `),
+  );
   if (kind !== undefined) return { kind, id: about.slice(kind.length + 1) };
   return { kind: node === '' ? 'lane' : 'node', id: node };
 }

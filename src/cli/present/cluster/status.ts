@@ -3,7 +3,7 @@
 import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import type { Status } from '../../../core/inspect/report/status.js';
 import { countsText } from '../../../core/inspect/survey/whole.js';
-import { summarizeCallers } from '../../../core/inspect/view/callers.js';
+import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
 import { findDelays } from '../../../core/inspect/view/delays.js';
 import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/lane-load.js';
 import { powerCutOfAll } from '../../../core/inspect/view/power-cut.js';
@@ -14,7 +14,7 @@ import { callerFacts } from './callers.js';
 import { briefDetails, isShownInDetails, laneDetails, type ClusterFacts } from './cluster-view.js';
 import { withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { findingData, findingFacts, listFindings, reportData, withAge } from './report.js';
+import { findingData, findingFacts, listFindings, overallVerdict, reportData, withAge } from './report.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -32,7 +32,8 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
   const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
   const notices = isBrief ? briefNotices(report) : report.notices;
   const listed = listFindings({ ...report, findings, notices }, own.name);
-  const callers = summarizeCallers(own.view.sequencers);
+  const processes = status.processes?.map((one) => withCallersOf(own.name, one)) ?? [];
+  const callers = summarizeCallers([...own.view.sequencers, ...processes]);
   const groups = others?.survey?.groups ?? [];
   const tables = [...(details.tables ?? [])];
   // A full screen loses its last tables first, and the groups name their sequencers.
@@ -51,6 +52,7 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
       ...headline,
       ...(isBrief && { reason: withAge(headline.reason, report.counted[0]) }),
     },
+    terminalVerdict: overallVerdict(report),
     next: details.next ?? next,
     findings: listed,
     warnings: [...listed.flatMap(({ warning }) => warning ?? []), ...(details.warnings ?? [])],

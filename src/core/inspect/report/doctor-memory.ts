@@ -91,7 +91,7 @@ function ofForecast(nodes: readonly CheckedNode[]): Found[] {
     const what =
       one.reachedInMs === 0
         ? `memory use is ${mib(one.usedBytes)}, which is ${Math.round((100 * one.usedBytes) / one.limitBytes)}% of ` +
-          `${limit}; the node needs about ${mib(one.fullBytes)} at its retention limit`
+          `${limit}; at the current block size, the node needs about ${mib(one.fullBytes)} at its retention limit`
         : `memory use will grow from ${mib(one.usedBytes)} to about ${mib(one.fullBytes)} as the node fills up to ` +
           `its retention limit; 90% of ${limit} will be used in about ${duration(one.reachedInMs)}`;
     return [

@@ -1,14 +1,19 @@
 // Reads everything that `seq status` shows, for one lane or many.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { readLocks } from '../../nodes/keep-locks.js';
+import { readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
 import type { Agreed } from '../../protocol/lock.js';
 import type { LocksView } from '../../protocol/types.js';
 import type { ClusterReading, Scope } from '../survey/scope.js';
-import { addRecordedAges } from './event-log.js';
+import type { ReadLane } from '../survey/survey.js';
+import { mergePresence, type SequencerRow } from '../view/presence.js';
+import { addRecordedAges, answeringNodes } from './event-log.js';
 
 export interface Status extends ClusterReading {
   /** Null when they are unknown, or when a named lane was asked about. */
   locks: Agreed<LocksView> | null;
+  /** For a named lane of a fleet, the default lane's rows of its processes, which report their callers only there. */
+  processes?: SequencerRow[] | undefined;
 }
 
 export async function readStatus(scope: Scope): Promise<Status> {
@@ -20,6 +25,16 @@ export async function readStatus(scope: Scope): Promise<Status> {
     identity.lane === DEFAULT_LANE && !isBundle ? readLocks(answering, '', { limitMs, clock }) : null,
     scope.read('closed too'),
   ]);
-  await addRecordedAges(reading.report.findings, reading.own, { limitMs, clock });
-  return { ...reading, locks };
+  const [processes] = await Promise.all([
+    isBundle ? undefined : readProcesses(reading.own, { limitMs, clock }),
+    addRecordedAges(reading.report.findings, reading.own, { limitMs, clock }),
+  ]);
+  return { ...reading, locks, processes };
+}
+
+async function readProcesses(lane: ReadLane, options: Omit<LaneNodes, 'nodes'>): Promise<SequencerRow[] | undefined> {
+  const ids = lane.view.sequencers.flatMap(({ id, lanes }) => (lanes === 'many' ? id : []));
+  if (lane.name === DEFAULT_LANE || ids.length === 0) return undefined;
+  const views = await readViews({ ...options, nodes: answeringNodes(lane) }, DEFAULT_LANE);
+  return mergePresence(views, null).filter(({ id }) => ids.includes(id));
 }

@@ -40,6 +40,8 @@ type Reading = Partial<Pick<LaneOptions, 'known' | 'twice' | 'limitMs' | 'expect
 /** The other lanes get this long. */
 const SURVEY_MS = 5000;
 
+const LEADER_FAULTS = ['NO_LEADER', 'LEADER_SILENT', 'LEADER_STALLED', 'LOCK_STUCK'];
+
 const NOT_READ: Finding = {
   verdict: 'UNKNOWN',
   code: 'DEADLINE',
@@ -89,7 +91,7 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       return { own, others: { survey, sources: survey.sources }, isPattern: true, report };
     }
     // The list of lanes needs the quorum of the default lane, but not its leader.
-    const canList = !isWorse(lane.view, { verdict: 'WARN' }) || view.reasonCode === 'NO_LEADER';
+    const canList = !isWorse(lane.view, { verdict: 'WARN' }) || LEADER_FAULTS.includes(view.reasonCode);
     const others = canList ? await this.readOthersInTime(view.verdict, 'all', view.sequencers) : null;
     return { own, others, isPattern: false, report: reportForLane(own.name, view, others?.sources) };
   }

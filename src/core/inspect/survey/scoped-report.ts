@@ -45,11 +45,13 @@ export function reportForPattern(
   const isNew = ({ key, code }: { key: string; code: string }): boolean => !known.has(key) && !known.has(code);
   const [first] = counted;
   const summary = countsText(counts);
+  const ofProcesses = ofHosts.findings.filter((one) => isNew(one) && isAboutProcess(one));
+  const passed = ok(ofProcesses.length === 0 ? summary : `${summary}, but the sequencers have warnings`);
   return {
-    findings: [...counted, ...ofHosts.findings.filter((one) => isNew(one) && isAboutProcess(one))],
+    findings: [...counted, ...ofProcesses],
     notices: [...notices, ...ofHosts.notices.filter((one) => isNew(one) && one.code !== 'LEADER_FLAPPING')],
     counted,
-    headline: first ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` } : ok(summary),
+    headline: first ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` } : passed,
   };
 }
 
@@ -71,7 +73,7 @@ function countsBeyondItsLane({ verdict, impact, code, lane, subject }: ClusterFi
 }
 
 function isAboutProcess({ subject }: ClusterFinding): boolean {
-  return subject.kind !== 'lane' && subject.kind !== 'node';
+  return ['sequencer', 'backup', 'caller'].includes(subject.kind);
 }
 
 /** The default lane has the start reports too. */

@@ -22,6 +22,12 @@ export function summarizeCallers(sequencers: readonly SequencerRow[]): CallerSum
   return { callers: callers.sort(byTraffic), consumers: consumers.sort(byLag) };
 }
 
+/** Leaves out the callers and consumers of a process that use only some other lane. */
+export function withCallersOf(lane: string, process: SequencerRow): SequencerRow {
+  const mayUse = (row: CallerRow | ConsumerRow): boolean => !row.lane || row.lane === lane;
+  return { ...process, callers: process.callers?.filter(mayUse), consumers: process.consumers?.filter(mayUse) };
+}
+
 function addCallerRows(rows: readonly CallerRow[]): CallerRow {
   const total = (rate: keyof CallerRow & `${string}PerSecond`): number =>
     Math.round(100 * rows.reduce((sum, row) => sum + row[rate], 0)) / 100;

@@ -39,6 +39,8 @@ export interface LaneFindings {
   notices?: readonly Notice[];
   /** The share of a shared child process's time that this lane takes. */
   childPercent?: number | undefined;
+  /** By code, the reason that an operator gave. A freeze or a hold for another reason is another cause. */
+  operatorReasons?: Partial<Record<string, string>>;
 }
 
 export function laneFindings(lane: string, view: ClusterView): LaneFindings {
@@ -49,6 +51,7 @@ export function laneFindings(lane: string, view: ClusterView): LaneFindings {
     findings: findings.map((one, at) => (at === 0 ? { ...one, next } : one)),
     notices,
     childPercent: laneLoad(view)?.childPercent,
+    operatorReasons: { LANE_FROZEN: view.freeze?.reason, HELD: view.hold?.reason, NO_LEADER: view.hold?.reason },
   };
 }
 
@@ -95,7 +98,7 @@ function groupByCause<T extends Found>(
   const groups = new Map<string, Occurrence<T>[]>();
   for (const source of lanes)
     for (const [position, found] of select(source).entries()) {
-      let key = causeKey(found);
+      let key = causeKey(found) + (source.operatorReasons?.[found.code] ?? '');
       // Two findings of one lane are two causes.
       while (groups.get(key)?.at(-1)?.source === source) key += '+';
       if (!groups.has(key)) groups.set(key, []);

@@ -19,6 +19,8 @@ export function isObservable({ code, subject }: { code: string; subject: Subject
   if (code === 'NODES_UNREACHED') return view.answered >= view.quorum;
   if (view.nodes.filter(canVote).length < view.quorum) return false;
   if (subject.kind === 'sequencer' || subject.kind === 'backup') return showsSequencer(code, subject, view);
+  // Unknown while the roster cannot be read.
+  if (subject.kind === 'store') return view.powerCut.recovers !== null;
   const declared = declarationOf(code);
   const isAboutQuorum = declared !== undefined && 'check' in declared && declared.check === 'quorum';
   return isAboutQuorum || hasWorkingLeader(view) || (code === 'LEADER_UNKNOWN' && view.leaderKnown);

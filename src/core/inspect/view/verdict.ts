@@ -7,7 +7,7 @@ import type { Diagnosis, Finding, Notice, SummarizeOptions } from './cluster-vie
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
 import { withFork } from './findings/fork.js';
-import { withGroup } from './findings/groups.js';
+import { withGroup, withLanesFlag } from './findings/groups.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
 import { withLostHosts, withRecovery } from './findings/roster.js';
 import { isFault, type Observation } from './findings/topic.js';
@@ -50,7 +50,8 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
   const advised = [...ofCluster, ...others]
     .map((one) => withLostHosts(one, facts, options))
     .map((one) => withStoreDirectories(one, facts, options))
-    .map((one) => withGroup(one, options));
+    .map((one) => withGroup(one, options))
+    .map((one) => withLanesFlag(one, facts));
   return withStartReports(withFork(advised, facts, options), facts);
 }
 

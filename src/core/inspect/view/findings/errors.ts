@@ -59,5 +59,6 @@ function rejectedRequests(sequencers: readonly SequencerRow[]): Observation[] {
 
 function failedBackup({ id, backupFailure, backupBehind }: SequencerRow): Observation[] {
   if (backupFailure === undefined || backupBehind !== undefined) return [];
-  return [observed('BACKUP_RUN_FAILED', `the latest backup run of ${id} failed (${backupFailure})`, [], [])];
+  const reason = `the latest backup run of ${id} failed (${backupFailure})`;
+  return [{ subject: { kind: 'backup', id }, ...observed('BACKUP_RUN_FAILED', reason, [], []) }];
 }

@@ -1,7 +1,7 @@
 // A lane's group has no standby, or no process at all. No other group takes over, so the steps must name the group.
 import { advice, blank, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
-import { runStep } from './facts.js';
+import { runStep, type Facts } from './facts.js';
 import { withoutRetired } from './known-stores.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -46,4 +46,14 @@ export function withGroup(finding: Observation, { group }: SummarizeOptions): Ob
   const empty = seq('lane balance', { 'across-groups': true, empty: name });
   if (hasOthers) next.push(advice('if the group is lost, move its lanes to the other groups', empty));
   return { ...finding, subject, next, reason: `group ${name} has no running process; ${reason}` };
+}
+
+/** A fleet's process that is restarted without `--lanes` would run only the lane of the finding. */
+export function withLanesFlag(finding: Observation, { sequencers, absent }: Facts): Observation {
+  const next = finding.next.map((step): NextStep => {
+    if (!isSeq(step, 'run') || step.flags['lanes'] !== undefined) return step;
+    const isOfFleet = [...sequencers, ...absent].some(({ id, lanes }) => id === step.flags['id'] && lanes === 'many');
+    return isOfFleet ? { ...step, flags: { ...step.flags, lanes: blank('PATTERN') } } : step;
+  });
+  return { ...finding, next };
 }

@@ -203,7 +203,16 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
   const { hold, quorum, sequencers } = facts;
   const noLeader = (why: string, next: readonly NextStep[]): Observation =>
     observed('NO_LEADER', `there is no leader; ${why}`, [], next);
-  if (hold !== null) return noLeader(`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, [seq('resume')]);
+  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
+  const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
+  const withAbsent = (why: string, next: readonly NextStep[]): Observation => ({
+    ...noLeader(why, next),
+    toldAbsent: facts.absent,
+  });
+  if (hold !== null)
+    return withAbsent([`elections are paused (seq hold by ${hold.by}: ${hold.reason})`, ...unable].join('; '), [
+      seq('resume'),
+    ]);
   if (isHeld(facts))
     return noLeader(
       `a failover pause (seq hold) is still set on ${list(facts.heldOn)}, and the other nodes are too ` +
@@ -220,12 +229,6 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
         ? [seq('status', { watch: true })]
         : known(options.startSequencers?.(), ...restartSteps(facts, holders[0]!)),
     );
-  const unable = [...sequencers.filter((one) => !canLead(one)).map(whyUnable), ...facts.absent.map(lastSeen)];
-  const told = unable.length === 0 ? '' : ` (${unable.join('; ')})`;
-  const withAbsent = (why: string, next: readonly NextStep[]): Observation => ({
-    ...noLeader(why, next),
-    toldAbsent: facts.absent,
-  });
   const able = sequencers.filter(canLead).map(({ id }) => id);
   if (able.length > 0)
     return withAbsent(`${list(able)} ${able.length === 1 ? 'is' : 'are'} ready and should take over soon${told}`, [

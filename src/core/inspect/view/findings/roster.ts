@@ -236,17 +236,20 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
   const replaced = missed.filter((seat) => isReplaced(seat, seen)).map(({ id }) => id);
   return missed
     .sort((a, b) => Number(replaced.includes(a.id)) - Number(replaced.includes(b.id)))
-    .map((seat) => {
+    .map((seat): Observation => {
       // A store that was replaced cannot come back, so one command takes all of those with it.
       const forget = {
         ...seq('store forget', ...new Set([seat.id, ...replaced]), { 'dry-run': true }),
         lane: DEFAULT_LANE,
       };
       const effect = 'automatic recovery is unavailable until that store is';
-      if (isReplaced(seat, seen))
-        return observed('STORE_ABSENT', `${seatText(seat)} was replaced; ${effect} forgotten`, [], [forget]);
-      const reason = `${seatText(seat)} is offline; ${effect} back`;
-      return observed('STORE_ABSENT', reason, [], [...bringBack(seat, seen, options), forget]);
+      const [state, next] = isReplaced(seat, seen)
+        ? [`was replaced; ${effect} forgotten`, [forget]]
+        : [`is offline; ${effect} back`, [...bringBack(seat, seen, options), forget]];
+      return {
+        subject: { kind: 'store', id: seat.id },
+        ...observed('STORE_ABSENT', `${seatText(seat)} ${state}`, [], next),
+      };
     });
 }
 

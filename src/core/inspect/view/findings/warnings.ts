@@ -200,7 +200,7 @@ export const WARNINGS: Topic<typeof FINDINGS> = {
 function softFindings(facts: Facts, blocker: Observation | undefined): Observation[] {
   return [
     ...pendingFindings(facts, blocker),
-    ...holdFindings(facts),
+    ...holdFindings(facts, blocker),
     ...facts.sequencers.flatMap((one) => (one.alive ? sequencerFindings(one, facts.leader) : [])),
     ...evictionFindings(facts),
     ...clockFindings(facts),
@@ -225,8 +225,14 @@ function pendingFindings(facts: Facts, blocker: Observation | undefined): Observ
   ];
 }
 
-function holdFindings({ hold, heldOn, leader }: Facts): Observation[] {
-  if (heldOn.length === 0 || leader === null) return [];
+function holdFindings({ hold, heldOn, leader }: Facts, blocker: Observation | undefined): Observation[] {
+  if (heldOn.length === 0) return [];
+  if (leader === null) {
+    // With a quorum, NO_LEADER names the pause.
+    if (blocker?.code !== 'NO_QUORUM') return [];
+    const paused = `a failover pause (seq hold) is set on ${list(heldOn)}, and may prevent the next election`;
+    return [observed('HELD', paused, [], [advice('when the quorum is back', seq('resume'))])];
+  }
   if (hold === null) {
     const left =
       `a failover pause (seq hold) is still set on ${list(heldOn)}, which will not vote for a new ` +
@@ -306,14 +312,15 @@ function evictionFindings(facts: Facts): Observation[] {
 }
 
 function clockFindings({ clocks }: Facts): Observation[] {
-  return clocks.map(({ node, sequencer, aheadMs }) =>
-    observed(
+  return clocks.map(({ node, sequencer, aheadMs }) => {
+    const found = observed(
       'CLOCK_OFF',
       wrongClockText(`the clock of ${node ?? `sequencer ${sequencer}`}`, aheadMs),
       node === undefined ? [] : [node],
       [seq('doctor')],
-    ),
-  );
+    );
+    return sequencer === undefined ? found : aboutSequencer(sequencer, found);
+  });
 }
 
 function driftFindings({ sequencers }: Facts): Observation[] {
