@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { exitOf, judge, renew, type Baseline } from './budget.js';
 import { machineOf } from './machine.js';
 import { buildPreviousRelease, startReleasedBench } from './previous-release.js';
+import { addToRecording, type Recording } from './recording.js';
 import { summaryText } from './report.js';
 import type { Bench, Outcome, Ratio } from './words.js';
 
@@ -53,7 +54,7 @@ const ORDER = [
 ];
 const CHECK_LIMIT_S = 3000;
 /** The other cases of these benches give no ratio, so a check leaves them out, unless it writes its results. */
-const CHECKED_CASES: Record<string, string> = { items: 'reading', disk: 'commit', startup: 'start' };
+const CHECKED_CASES: Record<string, string[]> = { items: ['reading'], disk: ['commit'], startup: ['start'] };
 const BASELINE = 'bench/baseline.json';
 const LATEST = 'bench/latest.json';
 const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TEXT] [--json] [--write]
@@ -61,10 +62,10 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --check   the short form of the benches in ${BASELINE}, each also with the previous release;
             exits 1 when a ratio is worse than its budget
   --short   the short form without the verdict
-  --only    only cases with TEXT in their name, e.g. 'npm run bench -- commit --only "n3 none"'
+  --only    only cases with TEXT in their name (repeatable), e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
-  --write   puts the results into ${LATEST} (benches that did not run keep theirs),
-            and ratios that it lacks into ${BASELINE}
+  --write   puts the results into ${LATEST}, and new ratios into ${BASELINE};
+            other benches keep their results, unless those are of another release or machine
   npm run bench -- watch live|beside     what the live screen costs
 `;
 
@@ -73,7 +74,7 @@ const say = (text: string): void => {
   process.stderr.write(text);
 };
 
-let parsed: { values: Record<string, string | boolean | undefined>; positionals: string[] };
+let parsed: { values: Record<string, string[] | boolean | undefined>; positionals: string[] };
 try {
   parsed = parseArgs({
     args: process.argv.slice(3),
@@ -82,7 +83,7 @@ try {
     options: {
       check: { type: 'boolean' },
       short: { type: 'boolean' },
-      only: { type: 'string' },
+      only: { type: 'string', multiple: true },
       json: { type: 'boolean' },
       write: { type: 'boolean' },
       help: { type: 'boolean', short: 'h' },
@@ -98,10 +99,7 @@ if (values['help'] || strangers.length > 0) {
   say(strangers.length > 0 ? `there is no bench ${strangers.join(', ')}\n${USAGE}` : USAGE);
   process.exit(strangers.length > 0 ? 64 : 0);
 }
-if (values['write'] && values['only'] !== undefined) {
-  say('--write keeps whole benches: leave out --only\n');
-  process.exit(64);
-}
+const only = values['only'] as string[] | undefined;
 
 const read = <T>(file: string): T | null => (existsSync(file) ? (JSON.parse(readFileSync(file, 'utf8')) as T) : null);
 const baseline = read<Baseline>(BASELINE);
@@ -118,9 +116,9 @@ const previous = values['check']
 const startedAt = performance.now();
 const secondsLeft = (): number => (values['check'] ? CHECK_LIMIT_S - (performance.now() - startedAt) / 1000 : Infinity);
 
-function casesOf(name: string): string {
+function casesOf(name: string): string[] {
   const checked = values['check'] && !values['write'] ? CHECKED_CASES[name] : undefined;
-  return (values['only'] as string | undefined) ?? checked ?? '';
+  return only ?? checked ?? [];
 }
 
 async function runOne(name: string, at: number): Promise<Outcome> {
@@ -136,7 +134,7 @@ async function runOne(name: string, at: number): Promise<Outcome> {
   try {
     const child = spawn(
       process.execPath,
-      [join(bundle, 'one.mjs'), name, module, file, short ? 'short' : 'full', casesOf(name)],
+      [join(bundle, 'one.mjs'), name, module, file, short ? 'short' : 'full', ...casesOf(name)],
       { stdio: ['ignore', 2, 2] },
     );
     running = child;
@@ -204,7 +202,7 @@ for (const [at, name] of names.entries()) {
 const seconds = (performance.now() - startedAt) / 1000;
 // A partial run says nothing about missing ratios.
 const judgements = values['check']
-  ? judge(outcomes, baseline, released).filter(({ verdict }) => values['only'] === undefined || verdict !== 'gone')
+  ? judge(outcomes, baseline, released).filter(({ verdict }) => only === undefined || verdict !== 'gone')
   : null;
 const exit = interrupted
   ? 130
@@ -241,17 +239,21 @@ if (values['write'] && !interrupted) write();
 process.exitCode = exit;
 
 function write(): void {
-  const whole = outcomes
-    .filter(({ failure }) => failure === null)
-    .map((outcome) => ({ ...outcome, measuredOn: `Release ${version} on ${machine['processors']}` }));
-  const before = read<{ machine: Record<string, string>; outcomes: Outcome[] }>(LATEST)?.outcomes ?? [];
-  const merged = ORDER.flatMap(
-    (name) => whole.find((one) => one.name === name) ?? before.find((one) => one.name === name) ?? [],
-  );
-  const at = new Date().toISOString();
-  writeFileSync(LATEST, `${JSON.stringify({ machine, outcomes: merged }, null, 1)}\n`);
-  const measuredOn = `${machine['processors']}, node ${machine['node']}, redis ${machine['redis']}`;
-  writeFileSync(BASELINE, `${JSON.stringify(renew(baseline, whole, measuredOn, at), null, 2)}\n`);
-  if (whole.some(({ name }) => name === 'client')) execFileSync(process.execPath, ['scripts/peers-chart.mjs']);
-  say(`written: ${LATEST}, ${BASELINE} (${whole.map(({ name }) => name).join(', ') || 'nothing new'})\n`);
+  const completed = outcomes.filter(({ failure }) => failure === null);
+  if (completed.length === 0) return;
+  const recording = addToRecording(read<Recording>(LATEST), completed, {
+    machine,
+    cases: only ?? [],
+    env: process.env,
+  });
+  recording.outcomes.sort((a, b) => ORDER.indexOf(a.name) - ORDER.indexOf(b.name));
+  writeFileSync(LATEST, `${JSON.stringify(recording, null, 1)}\n`);
+  // A partial run would remove the ratios of the other cases.
+  if (only === undefined) {
+    const measuredOn = `${machine['processors']}, node ${machine['node']}, redis ${machine['redis']}`;
+    const renewed = renew(baseline, completed, measuredOn, new Date().toISOString());
+    writeFileSync(BASELINE, `${JSON.stringify(renewed, null, 2)}\n`);
+  }
+  if (completed.some(({ name }) => name === 'client')) execFileSync(process.execPath, ['scripts/peers-chart.mjs']);
+  say(`${LATEST} now has: ${recording.outcomes.map(({ name }) => name).join(', ')}\n`);
 }

@@ -16,7 +16,7 @@ export class Collector implements Measuring {
     name: string,
     title: string,
     readonly short: boolean,
-    private readonly only: string | null,
+    private readonly only: readonly string[],
     private readonly file: string,
   ) {
     this.outcome = {
@@ -41,7 +41,7 @@ export class Collector implements Measuring {
   }
 
   wants(name: string): boolean {
-    return this.only === null || name.includes(this.only);
+    return this.only.length === 0 || this.only.some((text) => name.includes(text));
   }
 
   say(text: string): void {

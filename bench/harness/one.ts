@@ -3,7 +3,7 @@
 import { Collector } from './measuring.js';
 import type { Bench } from './words.js';
 
-const [name, module, file, form, only] = process.argv.slice(2) as [string, string, string, string, string | undefined];
+const [name, module, file, form, ...only] = process.argv.slice(2) as [string, string, string, string, ...string[]];
 for (const [signal, code] of [
   ['SIGTERM', 143],
   ['SIGINT', 130],
@@ -12,18 +12,12 @@ for (const [signal, code] of [
   process.on(signal, () => process.exit(code));
 
 const { bench } = (await import(module)) as { bench: Bench };
-const collector = new Collector(
-  name,
-  bench.title,
-  form === 'short',
-  only === undefined || only === '' ? null : only,
-  file,
-);
+const collector = new Collector(name, bench.title, form === 'short', only, file);
 try {
   await bench.run(collector);
   const { tables, figures, ratios, skipped } = collector.outcome;
-  if (only && tables.length + figures.length + ratios.length + skipped.length === 0)
-    collector.skip(`no case has '${only}' in its name`);
+  if (only.length > 0 && tables.length + figures.length + ratios.length + skipped.length === 0)
+    collector.skip(`no case has '${only.join("' or '")}' in its name`);
   collector.end(null);
 } catch (error) {
   collector.end(error instanceof Error ? error.message : String(error));

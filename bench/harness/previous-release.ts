@@ -28,9 +28,10 @@ export async function buildPreviousRelease(): Promise<BuiltRelease> {
 export function startReleasedBench(
   { folder }: BuiltRelease,
   name: string,
-  only: string,
+  only: readonly string[],
 ): { child: ChildProcess; ratios: Promise<Ratio[]> } {
-  const child = spawn(process.execPath, ['scripts/bench.mjs', name, '--short', '--json', `--only=${only}`], {
+  const cases = only.map((text) => `--only=${text}`);
+  const child = spawn(process.execPath, ['scripts/bench.mjs', name, '--short', '--json', ...cases], {
     cwd: folder,
     stdio: ['ignore', 'pipe', 'inherit'],
   });

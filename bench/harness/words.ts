@@ -59,8 +59,6 @@ export interface Outcome {
   seconds: number;
   loadBefore: number;
   loadAfter: number;
-  /** The release and the processors. `--write` adds it, because the benches of one file may be of several runs. */
-  measuredOn?: string;
   tables: Table[];
   ratios: Ratio[];
   figures: Figure[];

@@ -2,6 +2,7 @@
 // runs here.
 import { describe, expect, test } from 'vitest';
 import { exitOf, judge, meets, renew, type Baseline } from '../../bench/harness/budget.js';
+import { addToRecording } from '../../bench/harness/recording.js';
 import { digits, summaryText } from '../../bench/harness/report.js';
 import { interleave } from '../../bench/harness/rounds.js';
 import { quantile, ratioOfRounds, ratioOfTails, rowOf } from '../../bench/harness/statistics.js';
@@ -212,5 +213,32 @@ describe('bench report', () => {
     const text = summaryText(outcomes, judge(outcomes, baselineOf({ 'x.a': 1 })));
     expect(text).toMatch(/x\.a: x\.a +3\.00 +3\.00 … 3\.00 +≤ 1 +MISSED/);
     for (const part of ['worse', 'skipped  x: no etcd here', 'BROKEN   y: boom']) expect(text).toContain(part);
+  });
+});
+
+describe('the recording', () => {
+  const machine = { seq: '1.0.0', processors: '2 × A', node: 'v20' };
+  const run = { machine, cases: [], env: {} };
+
+  test.each([
+    ['the same conditions', {}, ['a 1', 'b 2']],
+    ['a peer that was installed since', { etcd: '3.4' }, ['a 1', 'b 2']],
+    ['another release', { seq: '1.1.0' }, ['b 2']],
+    ['another processor', { processors: '2 × B' }, ['b 2']],
+    ['another Node.js', { node: 'v22' }, ['b 2']],
+  ])('a run with %s → only comparable results stay', (_, change, expected) => {
+    const before = addToRecording(null, [outcome('a', []), outcome('b', [])], run);
+    const after = addToRecording(before, [outcome('b', [], { seconds: 2 })], {
+      ...run,
+      machine: { ...machine, ...change },
+    });
+    expect(after.outcomes.map(({ name, seconds }) => `${name} ${seconds}`)).toEqual(expected);
+  });
+
+  test('a partial run → its command has the cases and the variables of the benches', () => {
+    const partial = { machine, cases: ['load', 'hot lanes'], env: { BENCH_SECONDS: '30', SEQ_TOKEN: 'secret' } };
+    expect(addToRecording(null, [outcome('a', [])], partial).outcomes[0]!.command).toBe(
+      "BENCH_SECONDS=30 npm run bench -- a --short --only load --only 'hot lanes'",
+    );
   });
 });
