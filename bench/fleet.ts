@@ -1,5 +1,6 @@
 // A fleet as an operator runs it: three servers, three processes of `seq run --lanes`, a lease of 3 s. What do its lanes
 // cost at rest and at work, and what do they notice when something comes or goes? The full form has 1,000 lanes.
+// BENCH_SECONDS sets how long the idle fleet is observed.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
@@ -15,11 +16,13 @@ import { runSeq, type Run } from './support/program.js';
 
 const IDS = ['seq-a', 'seq-b', 'seq-c'];
 const CLIENTS = 16;
+const LISTINGS = { ls: 'lane ls', status: 'status --lanes tile-*' };
 /** For 10,000 lanes, which one process leads. Three processes with the default lease would need more than two cores. */
 const LONG_LEASE = ['--ttl', '15s', '--block-time', '5s'];
 
 const CASES: Record<string, (on: Measuring, fleet: RunningFleet) => Promise<void>> = {
   'rest: idle': idle,
+  'rest: commands': timeListings,
   'work: one busy lane': oneBusy,
   // First, because it gives every lane blocks, which a process that joins has to catch up with.
   'server: restarts empty': emptied,
@@ -80,7 +83,7 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
   const before = read();
   const at = Date.now();
   // Long enough for the probes and presence records that quiet lanes repeat every few minutes.
-  const watchMs = on.pick(180_000, 3000);
+  const watchMs = 1000 * Number(process.env['BENCH_SECONDS'] ?? on.pick(180, 3));
   await setTimeout(watchMs);
   const after = read();
   const ms = Date.now() - at;
@@ -103,6 +106,16 @@ async function idle(on: Measuring, fleet: RunningFleet): Promise<void> {
     on.figure({ what: `${fleet.lanes.length} idle lanes: ${what}`, value, unit, goal: atMost(goal) });
 }
 
+async function timeListings(on: Measuring, fleet: RunningFleet): Promise<void> {
+  for (const command of Object.values(LISTINGS)) {
+    const runs: Run[] = [];
+    while (runs.length < 3) runs.push(await runSeq([...command.split(' '), ...fleet.flags], { watchMemory: true }));
+    const peakMb = Math.max(...runs.map((run) => run.peakMb));
+    on.figure({ what: `seq ${command}, p50`, value: median(runs.map(({ ms }) => ms)), unit: 'ms', goal: atMost(1500) });
+    on.figure({ what: `seq ${command}: memory`, value: peakMb, unit: 'MB', goal: atMost(150) });
+  }
+}
+
 /** 0.3.0 creates this fleet, because it cannot read the format level at which this build starts a cluster. */
 async function listing(on: Measuring): Promise<void> {
   const script = pathToFileURL(resolve('scripts/releases.mjs')).href;
@@ -112,22 +125,15 @@ async function listing(on: Measuring): Promise<void> {
 }
 
 async function compareListings(on: Measuring, fleet: RunningFleet, released: string): Promise<void> {
-  for (const [id, command] of [
-    ['ls', 'lane ls'],
-    ['status', 'status --lanes tile-*'],
-  ] as const) {
+  for (const [id, command] of Object.entries(LISTINGS)) {
     const args = [...command.split(' '), ...fleet.flags];
-    const runs: Run[] = [];
     const measured = await interleave(
       [
-        { name: '0.3.0', work: async () => void (await runSeq(args, { watchMemory: true, bin: released })) },
-        { name: 'this build', work: async () => void runs.push(await runSeq(args, { watchMemory: true })) },
+        { name: '0.3.0', work: async () => void (await runSeq(args, { bin: released })) },
+        { name: 'this build', work: async () => void (await runSeq(args)) },
       ],
       { rounds: on.pick(6, 4), perRound: 1, warm: 0 },
     );
-    const peakMb = Math.max(...runs.map((run) => run.peakMb));
-    on.figure({ what: `seq ${command}, p50`, value: median(runs.map(({ ms }) => ms)), unit: 'ms', goal: atMost(1500) });
-    on.figure({ what: `seq ${command}: memory`, value: peakMb, unit: 'MB', goal: atMost(150) });
     on.ratio({
       id: `fleet.${id}.${fleet.lanes.length}`,
       what: `time of seq ${command} with ${fleet.lanes.length} lanes, this build over 0.3.0`,
