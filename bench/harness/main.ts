@@ -32,6 +32,7 @@ const ORDER = [
   'items',
   'leadership',
   'failover',
+  'power-cuts',
   'lock',
   'wan',
   'slow-links',

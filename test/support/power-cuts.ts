@@ -1,6 +1,6 @@
 // Power cuts on real processes: every server and sequencer is killed at once under keyed load, and started again.
 // Nobody types a command, and the clients and consumers are the same objects from first to last.
-import { expect } from 'vitest';
+import { deepStrictEqual } from 'node:assert';
 import { SequencerClient } from '../../src/index.js';
 import { laneNames } from '../../src/lab/plan.js';
 import type { Lab } from './lab.js';
@@ -41,7 +41,7 @@ export class LaneLoad {
     await this.submitting;
     await until('the consumer to catch up', async () => this.read.length >= this.count || undefined);
     this.stop();
-    expect(this.read).toEqual(this.receipts);
+    deepStrictEqual(this.read, this.receipts);
     return this.receipts.length;
   }
 
