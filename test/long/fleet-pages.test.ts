@@ -7,17 +7,20 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { SequencerClient } from '../../src/index.js';
 import { laneNames } from '../../src/lab/plan.js';
+import { startPrometheus } from '../support/prometheus.js';
 import { done, fleetPage, follow, labDown, rows } from '../support/runbooks.js';
 import { environment, newHome, root } from '../support/spawn-seq.js';
 
 const LIMIT_MS = 600_000;
 
 test(
-  'add and remove machines, while every lane is written → each item is in its chain once, in order',
+  'add and remove machines, while every lane is written → each item is in its chain once, in order, and nothing pages',
   async () => {
     onTestFinished(labDown, LIMIT_MS);
     await done('lab up --lanes 8 --sequencers 2', 'context use lab');
     const urls = [...(await rows()).values()].map(({ url }) => url).filter((url) => url.startsWith('http'));
+    const prometheus = await startPrometheus(urls);
+    onTestFinished(prometheus.stop);
     let isOver = false;
     const write = async (lane: string): Promise<void> => {
       const client = new SequencerClient({ urls, lane });
@@ -33,6 +36,9 @@ test(
     };
     await Promise.all([follow(fleetPage).finally(() => (isOver = true)), ...laneNames(8).map(write)]);
     expect((await rows()).get('seq-a')?.state).toBe('dead');
+    // The retired process is still a target.
+    await prometheus.untilQuiet('alertname!="SeqSequencerDown"');
+    expect(await prometheus.paged()).toEqual([]);
   },
   LIMIT_MS,
 );

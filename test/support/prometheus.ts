@@ -4,12 +4,16 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { expect } from 'vitest';
 import { allCodes } from '../../src/cli/codes/codes.js';
 import { alertRules } from '../../src/cli/deploy/alerts.js';
 import { dashboard } from '../../src/cli/deploy/dashboard.js';
 import { freePort } from '../../src/lab/free-port.js';
-import { until } from './patience.js';
+import { eventually, until } from './patience.js';
 import { StagingError } from './staging.js';
+
+const INTERVAL_SECONDS = 3;
 
 interface Sample {
   metric: Record<string, string>;
@@ -22,6 +26,8 @@ export interface Prometheus {
   firing(matchers?: string): Promise<string[]>;
   /** The names of the alerts that have paged since the start, or since `sinceMs`, even if they have resolved. */
   paged(sinceMs?: number): Promise<string[]>;
+  /** Waits until the rules have seen the present state, and no alert that matches is pending or firing. */
+  untilQuiet(matchers?: string): Promise<void>;
   stop(): Promise<void>;
 }
 
@@ -30,6 +36,10 @@ interface PrometheusOptions {
   /** What the scrape adds to every sample. */
   labels?: Record<string, string>;
   intervalSeconds?: number;
+  /** HOST:PORT of an Alertmanager. */
+  alertmanager?: string;
+  /** HOST:PORT of a server with the output of `seq check`, which is scraped every 15 s. */
+  checks?: string;
 }
 
 /** `urls` are the sequencers' addresses, which must survive their restarts. Resolves after the first good scrape. */
@@ -63,7 +73,7 @@ export async function startPrometheus(urls: readonly string[], options: Promethe
   };
   await until('Prometheus to scrape', async () => {
     if (child.exitCode !== null) throw log.includes('address already in use') ? new StagingError(log) : new Error(log);
-    return (await query('up == 1').catch(() => [])).length > 0;
+    return (await query('up{job="seq"} == 1').catch(() => [])).length > 0;
   }).catch(async (error: unknown) => {
     await stop();
     throw error;
@@ -74,12 +84,20 @@ export async function startPrometheus(urls: readonly string[], options: Promethe
     firing: (matchers = '') => names(`ALERTS{alertstate="firing",${matchers}}`),
     paged: (sinceMs = scrapedAt) =>
       names(`count_over_time(ALERTS{alertstate="firing",page="now"}[${Date.now() - sinceMs + 1}ms])`),
+    async untilQuiet(matchers = '') {
+      // One interval for a scrape, and one for the evaluation after it.
+      await delay(2000 * (options.intervalSeconds ?? INTERVAL_SECONDS));
+      await eventually(async () => {
+        await delay(500);
+        expect(await names(`ALERTS{${matchers}}`)).toEqual([]);
+      });
+    },
     stop,
   };
 }
 
 function writeConfiguration(dir: string, urls: readonly string[], options: PrometheusOptions): void {
-  const { token, labels, intervalSeconds = 3 } = options;
+  const { token, labels, alertmanager, checks, intervalSeconds = INTERVAL_SECONDS } = options;
   const rules = alertRules({ job: 'seq', runbooks: 'RUNBOOKS.md', target: '' }, allCodes());
   const job = {
     job_name: 'seq',
@@ -88,7 +106,14 @@ function writeConfiguration(dir: string, urls: readonly string[], options: Prome
   };
   const global = { scrape_interval: `${intervalSeconds}s`, evaluation_interval: `${intervalSeconds}s` };
   writeFileSync(join(dir, 'rules.yml'), JSON.stringify({ groups: [{ name: 'seq', rules }] }));
-  writeFileSync(join(dir, 'config.yml'), JSON.stringify({ global, rule_files: ['rules.yml'], scrape_configs: [job] }));
+  const at = (address?: string): object => ({ static_configs: [{ targets: address ? [address] : [] }] });
+  const configuration = {
+    global,
+    rule_files: ['rules.yml'],
+    alerting: { alertmanagers: [at(alertmanager)] },
+    scrape_configs: [job, { job_name: 'checks', scrape_interval: '15s', scrape_timeout: '14s', ...at(checks) }],
+  };
+  writeFileSync(join(dir, 'config.yml'), JSON.stringify(configuration));
 }
 
 /** The queries of the dashboard by the title of their panel, with all clusters and lanes selected. */
