@@ -185,7 +185,8 @@ const ROWS: readonly (readonly [title: string, panels: readonly Panel[]])[] = [
         title: 'Height',
         kind: 'timeseries',
         queries: [
-          ['committed', `max by (${LANE}) (seq_committed_height{SEL} or seq_lanes_committed_height{SEL})`],
+          // Each group has other lanes, so the sums of a fleet's processes cannot be merged.
+          ['committed {{instance}}', `max by (${LANE}) (seq_committed_height{SEL}) or seq_lanes_committed_height{SEL}`],
           ['store of {{instance}}', 'seq_store_height{SEL} or seq_lanes_store_height{SEL}'],
         ],
       },
