@@ -16,15 +16,20 @@ export class EndEvidence {
 
   constructor(private readonly ownId: string) {}
 
-  /** Takes a sample, and returns the test for its findings. */
-  update(view: ClusterView, probes: readonly NodeProbe[], at: number): (finding: OpenFinding) => boolean {
-    const running = view.sequencers.filter(({ alive }) => alive);
+  /** Notes when each running process was first seen. */
+  trackProcesses(sequencers: readonly { id: string; pid: number; alive: boolean }[], at: number): void {
+    const running = sequencers.filter(({ alive }) => alive);
     this.processes = new Map(
       running.map(({ id, pid }) => {
         const known = this.processes.get(id);
         return [id, known?.pid === pid ? known : { pid, firstSeenAt: at }];
       }),
     );
+  }
+
+  /** Takes a sample, and returns the test for its findings. */
+  update(view: ClusterView, probes: readonly NodeProbe[], at: number): (finding: OpenFinding) => boolean {
+    this.trackProcesses(view.sequencers, at);
     return (finding) => {
       const { code, by } = finding;
       const subject = recordedSubject(finding);

@@ -1,11 +1,13 @@
 // Evaluates one lane by the rules of `seq status`, and writes the changes to the lane's event log. The leader records
 // new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
+import { quorumOf } from '../../base/config.js';
 import type { EventLoopDelays } from '../../base/load.js';
 import type { Clock, SequencerStatus } from '../../base/ports.js';
 import { concernsAllLanes, readEventRecords, subjectFields, writeEventRecord } from '../../format/event-record.js';
 import type { NodeLink } from '../../format/host-reports.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
-import { inspectWithProbes } from '../../inspect/view/inspect.js';
+import { inspectWithProbes, probeWithRetry } from '../../inspect/view/inspect.js';
+import { mergePresence } from '../../inspect/view/presence.js';
 import { buildReport, laneFindings } from '../../inspect/view/cluster-report.js';
 import { ReplicatedLog, type ReplicatedLogOptions } from '../../lane/terms/replicated-log.js';
 import { medianClock, readingOf } from '../../nodes/node-clocks.js';
@@ -80,8 +82,8 @@ export class EventRecorder {
     // After a recovery, the store of a follower may have open findings that the leader has never read.
     if (this.wasResponsible === undefined || (isResponsible && !this.wasResponsible)) await this.adoptOpenFindings();
     this.wasResponsible = isResponsible;
-    // A follower of a single lane keeps looking, so that it knows the incarnations when it takes over.
-    if (isResponsible || !isFleetLane || !this.isSettled) await this.recordChanges(isResponsible);
+    if (isResponsible || this.tracker.hasOpen || this.hasUnconfirmed) await this.recordChanges(isResponsible);
+    else if (!isFleetLane) await this.watchNodes();
     if (clock.now() >= this.exchangeAt && status().role !== 'stopping') await this.exchange();
   }
 
@@ -115,6 +117,25 @@ export class EventRecorder {
       this.log.add(writeEventRecord({ cluster, by: id, ...change }));
       this.exchangeAt = 0;
     }
+  }
+
+  /** A follower without open findings evaluates nothing. It reports its links, and notes what a takeover needs. */
+  private async watchNodes(): Promise<void> {
+    const { identity, nodes, clock, timeoutMs, status } = this.options;
+    const startedAt = clock.now();
+    const probes = await probeWithRetry({
+      nodes: nodes(),
+      limitMs: timeoutMs,
+      clock,
+      expectedCluster: identity.cluster,
+    });
+    if (status().role === 'stopping') return;
+    this.setClock(probes, quorumOf(probes.length));
+    this.publishLinks(probes);
+    const at = Math.round(startedAt + this.clockOffsetMs);
+    const views = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
+    this.evidence.trackProcesses(mergePresence(views, null), at);
+    this.takeReadmissions(probes, at);
   }
 
   private publishLinks(probes: readonly NodeProbe[]): void {

@@ -59,7 +59,7 @@ export async function inspectCluster(options: InspectOptions): Promise<ClusterVi
 /** The view of the cluster, together with the nodes' answers. */
 export async function inspectWithProbes(given: InspectOptions): Promise<{ view: ClusterView; probes: NodeProbe[] }> {
   const startedAt = given.clock.now();
-  let first = markForeign(await secondTry(await probeNodes(given), given), given.expectedCluster);
+  let first = await probeWithRetry(given);
   const lane = given.nodes[0]?.lane ?? DEFAULT_LANE;
   const options = { brief: false, ...given, lane, roster: await postsBeside(first, given) };
   let view = summarize(first, options);
@@ -86,6 +86,11 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const atHeads = compared === second ? now : summarize(compared, earlier);
   const forks = await findForks(atHeads, options);
   return { view: forks.length === 0 ? atHeads : summarize(compared, { ...earlier, forks }), probes: compared };
+}
+
+/** The nodes' answers, without an evaluation. */
+export async function probeWithRetry(options: InspectOptions): Promise<NodeProbe[]> {
+  return markForeign(await secondTry(await probeNodes(options), options), options.expectedCluster);
 }
 
 /** Every probe is compared with the first one, because a busy chain always has a newer block in flight. */
