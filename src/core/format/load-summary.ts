@@ -27,20 +27,21 @@ const COUNTS = [
 
 export function writeLoad({ summary, idleAtMs }: PublishedLoad): string {
   if (summary === IDLE_LOAD) return IDLE_TEXT;
-  const fields = Object.entries(summary).filter(([name, value]) => value !== IDLE_LOAD[name as keyof LoadSummary]);
-  return JSON.stringify({ idleAtMs, ...Object.fromEntries(fields) });
+  const fields: Record<string, unknown> = { idleAtMs };
+  let name: keyof LoadSummary;
+  for (name in summary) if (summary[name] !== IDLE_LOAD[name]) fields[name] = summary[name];
+  return JSON.stringify(fields);
 }
 
 /** Reads only well-formed fields, because any process with access to a node can write a heartbeat. */
 export function readLoad(text: string): PublishedLoad | undefined {
   if (text === IDLE_TEXT) return { summary: IDLE_LOAD };
   const fields = parseObject(text);
-  const counts = fields && readNumbers({ ...IDLE_LOAD, ...fields }, COUNTS);
+  const counts = fields && readNumbers(fields, COUNTS, 0);
   if (fields === undefined || counts === undefined) return undefined;
   const { latency, sustained, slowNodes, eventLoopDelayMs, bottleneck, refusedWith, idleAtMs } = fields;
   return {
-    summary: {
-      ...counts,
+    summary: Object.assign(counts, {
       refusedWith: typeof refusedWith === 'string' && /^[A-Z_]{1,40}$/.test(refusedWith) ? refusedWith : null,
       latency: readTable(latency, LATENCY_NAMES, ['p50Ms', 'p99Ms']),
       eventLoopDelayMs: isAmount(eventLoopDelayMs) ? eventLoopDelayMs : null,
@@ -48,7 +49,7 @@ export function readLoad(text: string): PublishedLoad | undefined {
       slowNodes: Array.isArray(slowNodes) ? slowNodes.filter((id) => typeof id === 'string') : [],
       bottleneck: BOTTLENECKS.find((name) => name === bottleneck) ?? null,
       ...readFloodingCaller(fields['floodingCaller']),
-    },
+    }),
     idleAtMs: isAmount(idleAtMs) ? idleAtMs : undefined,
   };
 }
@@ -77,9 +78,19 @@ function readTable<Row extends string, Column extends string>(
   return result;
 }
 
-function readNumbers<Name extends string>(object: unknown, names: readonly Name[]): Record<Name, number> | undefined {
-  if (!names.every((name) => isAmount(fieldOf(object, name)))) return undefined;
-  return Object.fromEntries(names.map((name) => [name, fieldOf(object, name)])) as Record<Name, number>;
+function readNumbers<Name extends string>(
+  object: unknown,
+  names: readonly Name[],
+  ifAbsent?: number,
+): Record<Name, number> | undefined {
+  const numbers = {} as Record<Name, number>;
+  for (const name of names) {
+    const written = fieldOf(object, name);
+    const value = written === undefined ? ifAbsent : written;
+    if (!isAmount(value)) return undefined;
+    numbers[name] = value;
+  }
+  return numbers;
 }
 
 function fieldOf(object: unknown, name: string): unknown {

@@ -7,9 +7,9 @@ import type { Clock } from '../../base/ports.js';
 import type { PublishedLoad } from '../../format/load-summary.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import type { Inbox, ProposedItems } from '../lead/inbox.js';
-import { LoadWindow } from './load-window.js';
+import { COUNTER, LATENCY, LoadWindow } from './load-window.js';
+import { findFloodingCaller, OpenSubmissions } from './open-submissions.js';
 import { slowThresholdsMs, Symptoms, type Delay } from './symptoms.js';
-import { UnansweredItems } from './unanswered-items.js';
 
 const MIN_PERIOD_MS = 5000;
 /** A refused caller waits about this long before it retries. */
@@ -66,9 +66,10 @@ export class LoadMeter implements LoadApi {
   private offeredAt = -Infinity;
   private applyingSince = Infinity;
   private refusedWith: ErrorCode | null = null;
-  /** The submissions that wait for another sequencer, the oldest first. */
-  private forwarding: Set<{ items: number; at: number }> | undefined;
-  private unanswered: UnansweredItems | undefined;
+  /** The submissions that wait for another sequencer. */
+  private readonly forwarding = new OpenSubmissions();
+  /** Those that arrived while this sequencer led. The inbox knows how long they have waited. */
+  private readonly local = new OpenSubmissions();
 
   constructor(private readonly options: LoadMeterOptions) {
     this.periodMs = Math.max(MIN_PERIOD_MS, options.eager ? 0 : 2 * options.timing.blockTimeMs);
@@ -81,8 +82,8 @@ export class LoadMeter implements LoadApi {
     const measured = this.measure(now, proposal.items > 0);
     if (measured === undefined) return;
     measured.blocks.set(proposal.height, { proposal, proposedAt: now, committedAt: now, syncedAt: now });
-    measured.window.add('blocks', 1);
-    if (proposal.isFull) measured.window.add('fullBlocks', 1);
+    measured.window.add(COUNTER.blocks, 1);
+    if (proposal.isFull) measured.window.add(COUNTER.fullBlocks, 1);
     if (this.options.hasChild) this.recordWork(measured, 'child', now, now - proposal.offeredAt);
   }
 
@@ -90,7 +91,7 @@ export class LoadMeter implements LoadApi {
     const now = this.options.clock.now();
     const measured = this.measure(now, items > 0);
     if (measured === undefined) return;
-    measured.window.add('items', items);
+    measured.window.add(COUNTER.items, items);
     const block = measured.blocks.get(height);
     if (block?.proposal.hash !== hash) return void measured.blocks.delete(height);
     block.committedAt = block.syncedAt = now;
@@ -114,7 +115,7 @@ export class LoadMeter implements LoadApi {
     const block = measured.blocks.get(height);
     if (block !== undefined) block.syncedAt = now;
     // Weighted by time, so that the blocks that share a sync do not count as many fast syncs.
-    measured.window.observe('sync', tookMs, tookMs);
+    measured.window.observe(LATENCY.sync, tookMs, tookMs);
     this.recordWork(measured, 'disk', now, tookMs);
   }
 
@@ -129,13 +130,13 @@ export class LoadMeter implements LoadApi {
     if (items === 0) return;
     const { window } = this.measure(now, true)!;
     for (const arrivedAt of arrivals) {
-      window.observe('receipt', now - arrivedAt, items / arrivals.length);
-      window.observe('queue', offeredAt - arrivedAt, items / arrivals.length);
+      window.observe(LATENCY.receipt, now - arrivedAt, items / arrivals.length);
+      window.observe(LATENCY.queue, offeredAt - arrivedAt, items / arrivals.length);
     }
     // After its sync, a block waits only for the child to apply earlier blocks.
-    if (this.options.hasChild) window.observe('child', proposedAt - offeredAt + now - syncedAt, items);
-    window.observe('nodes', committedAt - proposedAt, items);
-    window.observe('disk', syncedAt - committedAt, items);
+    if (this.options.hasChild) window.observe(LATENCY.child, proposedAt - offeredAt + now - syncedAt, items);
+    window.observe(LATENCY.nodes, committedAt - proposedAt, items);
+    window.observe(LATENCY.disk, syncedAt - committedAt, items);
   }
 
   /** The next block or its receipts wait until `applied` resolves. */
@@ -148,7 +149,7 @@ export class LoadMeter implements LoadApi {
       this.applyingSince = Infinity;
       const measured = this.measure(now);
       if (measured === undefined) return;
-      measured.window.add('child', now - since);
+      measured.window.add(COUNTER.child, now - since);
       this.checkChildWait(measured, now, since);
     };
     applied.then(finish, finish);
@@ -159,33 +160,25 @@ export class LoadMeter implements LoadApi {
     const { window, symptoms } = this.measure(now, true)!;
     const symptom = code === 'OUTCOME_UNKNOWN' ? 'unknown' : code === 'BUSY' ? 'busy' : undefined;
     if (symptom !== 'unknown') {
-      window.add('refused', items);
+      window.add(COUNTER.refused, items);
       this.refusedWith = code;
     }
     if (symptom !== undefined) {
-      window.add(symptom, items);
+      window.add(COUNTER[symptom], items);
       symptoms.observe(symptom, now, 0, FAILURE_AFFECTS_MS);
     }
     this.options.changed();
   }
 
   beginSubmission(items: number, caller: string): () => void {
-    const unanswered = (this.unanswered ??= new UnansweredItems());
-    unanswered.add(caller, items);
-    // On a leader, the inbox knows how long the items have waited.
-    if (this.options.isLeader()) return () => unanswered.add(caller, -items);
-    const submission = { items, at: this.options.clock.now() };
-    const forwarding = (this.forwarding ??= new Set()).add(submission);
-    return () => {
-      unanswered.add(caller, -items);
-      forwarding.delete(submission);
-    };
+    if (this.options.isLeader()) return this.local.add(items, caller);
+    return this.forwarding.add(items, caller, this.options.clock.now());
   }
 
   recordWait(name: 'forward' | 'result', tookMs: number): void {
     const now = this.options.clock.now();
     const measured = this.measure(now, true)!;
-    measured.window.observe(name, tookMs);
+    measured.window.observe(LATENCY[name], tookMs);
     this.checkDelay(measured, name === 'result' ? 'child' : name, now, tookMs);
   }
 
@@ -193,8 +186,8 @@ export class LoadMeter implements LoadApi {
     const { clock, inbox, eventLoop } = this.options;
     const now = clock.now();
     const waiting = inbox.waiting();
-    const forwarding = [...(this.forwarding ?? [])];
-    const measured = this.measure(now, waiting.items + forwarding.length > 0);
+    const { forwarding, local } = this;
+    const measured = this.measure(now, waiting.items + forwarding.items > 0);
     if (measured === undefined) return IDLE_LOAD;
     this.examineUnfinished(measured, now, waiting.oldestQueuedAt);
     const { window, symptoms } = measured;
@@ -202,26 +195,26 @@ export class LoadMeter implements LoadApi {
     const sustained = symptoms.sustained(now);
     const isOverloaded = (sustained.queue ?? sustained.busy) !== undefined;
     const childWorkMs = this.options.childWorkMs();
-    window.add('childWork', childWorkMs - measured.childWorkMs);
+    window.add(COUNTER.childWork, childWorkMs - measured.childWorkMs);
     measured.childWorkMs = childWorkMs;
     return {
       windowMs,
-      itemsPerSecond: Math.round((100_000 * window.total('items')) / windowMs) / 100,
+      itemsPerSecond: Math.round((100_000 * window.total(COUNTER.items)) / windowMs) / 100,
       latency: window.latencies(),
       waitingItems: waiting.items,
       oldestWaitingMs: Math.max(0, Math.round(now - waiting.oldestAt)),
-      forwardingItems: forwarding.reduce((sum, { items }) => sum + items, 0),
-      oldestForwardingMs: Math.round(now - (forwarding[0]?.at ?? now)),
-      childPercent: Math.min(100, Math.round((100 * window.total('childWork')) / windowMs)),
-      refused: window.total('refused'),
-      refusedWith: window.total('refused') > 0 ? this.refusedWith : null,
-      busy: window.total('busy'),
-      unknown: window.total('unknown'),
+      forwardingItems: forwarding.items,
+      oldestForwardingMs: Math.round(now - (forwarding.oldestAt ?? now)),
+      childPercent: Math.min(100, Math.round((100 * window.total(COUNTER.childWork)) / windowMs)),
+      refused: window.total(COUNTER.refused),
+      refusedWith: window.total(COUNTER.refused) > 0 ? this.refusedWith : null,
+      busy: window.total(COUNTER.busy),
+      unknown: window.total(COUNTER.unknown),
       eventLoopDelayMs: eventLoop === undefined ? null : Math.round(eventLoop.maxDelayMs(windowMs)),
       sustained,
       slowNodes: Object.keys(measured.slowNodes.sustained(now)).sort(),
       bottleneck: isOverloaded ? this.findBottleneck(window, windowMs) : null,
-      floodingCaller: isOverloaded ? this.unanswered?.findMajority(waiting.items) : undefined,
+      floodingCaller: isOverloaded ? findFloodingCaller([...local, ...forwarding], waiting.items) : undefined,
     };
   }
 
@@ -237,11 +230,11 @@ export class LoadMeter implements LoadApi {
     const { clock, inbox } = this.options;
     const now = clock.now();
     const { items, oldestAt } = inbox.waiting();
-    const [forwarded] = this.forwarding ?? [];
-    const measured = this.measure(now, items > 0 || forwarded !== undefined);
+    const forwardedAt = this.forwarding.oldestAt;
+    const measured = this.measure(now, items > 0 || forwardedAt !== undefined);
     if (measured === undefined) return 0;
     const hasProblem =
-      now - Math.min(oldestAt, forwarded?.at ?? now) > measured.thresholdsMs.queue ||
+      now - Math.min(oldestAt, forwardedAt ?? now) > measured.thresholdsMs.queue ||
       now - this.failedAt < this.periodMs ||
       Object.keys(measured.symptoms.sustained(now)).length > 0;
     return hasProblem ? Math.ceil(now / REFRESH_MS) : 0;
@@ -249,15 +242,16 @@ export class LoadMeter implements LoadApi {
 
   /** Undefined while a lane of a fleet is idle. `hasWork` ends that. */
   private measure(now: number, hasWork = false): Measurements | undefined {
-    const { isInFleet, timing, eager } = this.options;
-    const isStillSyncing = isInFleet && this.measurements !== undefined && this.options.pendingSyncMs() > REFRESH_MS;
-    if (hasWork || isStillSyncing) this.activeAt = now;
-    if (isInFleet && now - this.activeAt > 2 * this.periodMs) return (this.measurements = undefined);
+    if (hasWork) this.activeAt = now;
+    else if (now - this.activeAt > REFRESH_MS && this.options.isInFleet) {
+      if (this.measurements !== undefined && this.options.pendingSyncMs() > REFRESH_MS) this.activeAt = now;
+      if (now - this.activeAt > 2 * this.periodMs) return (this.measurements = undefined);
+    }
     this.measurements ??= {
       window: new LoadWindow(this.periodMs, now),
       symptoms: new Symptoms(),
       slowNodes: new Symptoms(),
-      thresholdsMs: slowThresholdsMs(timing, eager),
+      thresholdsMs: slowThresholdsMs(this.options.timing, this.options.eager),
       blocks: new Map(),
       childWorkMs: this.options.childWorkMs(),
     };
@@ -266,7 +260,7 @@ export class LoadMeter implements LoadApi {
   }
 
   private recordWork(measured: Measurements, stage: (typeof WORKING_STAGES)[number], now: number, ms: number): void {
-    measured.window.add(stage, ms);
+    measured.window.add(COUNTER[stage], ms);
     this.checkDelay(measured, stage, now, ms);
   }
 
@@ -296,8 +290,10 @@ export class LoadMeter implements LoadApi {
   }
 
   private findBottleneck(window: LoadWindow, windowMs: number): Bottleneck | null {
-    const busiest = WORKING_STAGES.reduce((max, stage) => (window.total(stage) > window.total(max) ? stage : max));
-    if (window.total(busiest) > windowMs / 2) return busiest;
-    return window.total('fullBlocks') > window.total('blocks') / 2 ? 'block-size' : null;
+    const busiest = WORKING_STAGES.reduce((max, stage) =>
+      window.total(COUNTER[stage]) > window.total(COUNTER[max]) ? stage : max,
+    );
+    if (window.total(COUNTER[busiest]) > windowMs / 2) return busiest;
+    return window.total(COUNTER.fullBlocks) > window.total(COUNTER.blocks) / 2 ? 'block-size' : null;
   }
 }

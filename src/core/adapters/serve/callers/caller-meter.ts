@@ -76,8 +76,9 @@ export class CallerMeter {
 
   #countRequest(request: FastifyRequest): void {
     const { name, address, isCounted } = callerOf(request);
-    const route = isCounted ? routeOf(request) : undefined;
-    if (route !== undefined && !isProbe(route)) this.#rates.countersFor(name, address).requests += 1;
+    if (!isCounted || request.is404) return;
+    // No probe is a POST, which spares every submission the lookup of its route.
+    if (request.method === 'POST' || !isProbe(routeOf(request))) this.#rates.countersFor(name, address).requests += 1;
   }
 
   #publish(): void {
@@ -96,6 +97,8 @@ export class CallerMeter {
 }
 
 /** Balancers, scrapers and sequencers send these all the time, so they count only when they are rejected. */
-function isProbe({ id, needs }: Route): boolean {
+function isProbe(route: Route | undefined): boolean {
+  if (route === undefined) return true;
+  const { id, needs } = route;
   return needs === 'metrics' || needs === 'nothing' || id === 'getStatus';
 }

@@ -23,7 +23,9 @@ declare module 'fastify' {
   }
 }
 
-const CALLER_HEADER = 'seq-caller';
+const MAX_CACHED_NAMES = 256;
+const encodeName = memoize(escape);
+const decodeName = memoize((header) => limitName(unescape(header)));
 
 /** Stands for the callers of a follower that runs a release before 0.6.0, and so does not name them. */
 export const UNKNOWN_CALLER = '(forwarded)';
@@ -43,16 +45,27 @@ export function callerName(request: FastifyRequest): string {
 function identifyCaller({ headers, bearer, socket, method }: FastifyRequest): Caller {
   const remote = socket.remoteAddress ?? OTHER_CALLERS;
   const address = remote.startsWith('::ffff:') ? remote.slice('::ffff:'.length) : remote;
-  const passedName = headers[CALLER_HEADER];
+  const passedName = headers['seq-caller'];
   const isMarked = (passedName ?? headers[HOP_HEADER] ?? headers[REPLICATION_HEADER]) !== undefined;
   // Only a token with full access can be a sequencer's, so a tenant can neither hide nor blame another tenant.
   if (!isMarked || bearer?.hasFullAccess === false) return { name: bearer?.name ?? address, address, isCounted: true };
-  if (typeof passedName === 'string') return { name: limitName(unescape(passedName)), address, isCounted: false };
+  if (typeof passedName === 'string') return { name: decodeName(passedName), address, isCounted: false };
   // A follower of a release before 0.6.0 does not count the submissions that it forwards.
   return { name: UNKNOWN_CALLER, address, isCounted: method === 'POST' };
 }
 
 /** The headers for forwarding this request to another sequencer. A name may have characters that a header may not. */
 export function callerHeaders(request: FastifyRequest): Record<string, string> {
-  return { [CALLER_HEADER]: escape(callerName(request)) };
+  return { 'seq-caller': encodeName(callerName(request)) };
+}
+
+function memoize(convert: (name: string) => string): (name: string) => string {
+  const cache = new Map<string, string>();
+  return (name) => {
+    let converted = cache.get(name);
+    if (converted !== undefined) return converted;
+    if (cache.size >= MAX_CACHED_NAMES) cache.clear();
+    cache.set(name, (converted = convert(name)));
+    return converted;
+  };
 }

@@ -50,6 +50,7 @@ export class FleetMetrics extends ProcessMetrics {
   readonly #items = new Map<string, number>();
   #countedSince = performance.now();
   #ratesDueAt = 0;
+  #uncountedLedItems = 0;
 
   constructor(
     private readonly directory: LaneDirectory,
@@ -64,7 +65,7 @@ export class FleetMetrics extends ProcessMetrics {
     super.observe(event, lane);
     if (event.type === 'fatal-error') this.#failures.inc();
     if (event.type !== 'committed' || event.items === 0) return;
-    if (event.by === 'leader') this.#ledItems.inc(event.items);
+    if (event.by === 'leader') this.#uncountedLedItems += event.items;
     this.#items.set(lane, (this.#items.get(lane) ?? 0) + event.items);
   }
 
@@ -78,6 +79,8 @@ export class FleetMetrics extends ProcessMetrics {
     for (const role of ['leader', 'follower', 'promoting'] as const) this.#roles.set({ role }, counts[role]);
     this.#wanted.set(counts.wanted);
     this.#ready.set(counts.ready);
+    this.#ledItems.inc(this.#uncountedLedItems);
+    this.#uncountedLedItems = 0;
     this.#showChains();
     this.#showUnhealthy();
     this.#showLoads();

@@ -105,8 +105,8 @@ export abstract class ProcessMetrics {
   /** The same for successful POST requests, by route. */
   readonly #uncountedPosts = new Map<string, number>();
   readonly #cluster: ClusterMetrics | undefined;
-  /** When each block that is not synced yet was committed, by lane and height. */
-  readonly #unsynced = new Map<string, number>();
+  /** When each block that is not synced yet was committed, by lane, in the order of height. */
+  readonly #unsynced = new Map<string, { height: number; committedAt: number }[]>();
   /** The takeovers under way, by lane. */
   readonly #takeovers = new Map<string, { phase: Phase; since: number }>();
   /** Noted while a takeover runs, and counted at the next scrape: nothing waits for a histogram meanwhile. */
@@ -145,12 +145,14 @@ export abstract class ProcessMetrics {
         this.#uncounted.items += event.items;
         this.#uncounted.bytes += event.bytes;
         if (event.by === 'leader') this.#times.commit.observe(event.commitMs / 1000);
-        if (this.#unsynced.size >= MOST_NOTED) this.#unsynced.clear();
-        this.#unsynced.set(`${lane} ${event.height}`, performance.now());
-        this.#phaseEnded(lane, 'first_block');
+        this.#beginSync(lane, event.height);
+        if (this.#takeovers.size > 0) this.#phaseEnded(lane, 'first_block');
         break;
       case 'stored':
-        this.#synced(`${lane} ${event.height}`);
+        this.#endSync(lane, event.height);
+        break;
+      case 'stopped':
+        this.#unsynced.delete(lane);
         break;
       case 'role':
         this.#changed(lane, event.to);
@@ -205,11 +207,16 @@ export abstract class ProcessMetrics {
     }
   }
 
-  #synced(block: string): void {
-    const committedAt = this.#unsynced.get(block);
-    if (committedAt === undefined) return;
-    this.#unsynced.delete(block);
-    this.#times.sync.observe((performance.now() - committedAt) / 1000);
+  #beginSync(lane: string, height: number): void {
+    let blocks = this.#unsynced.get(lane);
+    if (blocks === undefined || blocks.length >= MOST_NOTED) this.#unsynced.set(lane, (blocks = []));
+    blocks.push({ height, committedAt: performance.now() });
+  }
+
+  #endSync(lane: string, height: number): void {
+    const blocks = this.#unsynced.get(lane) ?? [];
+    while (blocks.length > 0 && blocks[0]!.height <= height)
+      this.#times.sync.observe((performance.now() - blocks.shift()!.committedAt) / 1000);
   }
 
   #changed(lane: string, role: string): void {
