@@ -41,9 +41,10 @@ const SERVER_CODES: ReadonlySet<string> = new Set([
   'EVICTION',
   'CLOCK_OFF',
   'BACKUP_BEHIND',
+  'STORE_FOREIGN',
 ]);
 
-/** The fault of a server or a backup affects every lane, so a fleet records such an event only in the default lane. */
+/** The fault of a server, a backup or a start affects every lane, so a fleet records it only in the default lane. */
 export function concernsAllLanes({ phase, code }: Pick<EventRecord, 'phase' | 'code'>): boolean {
   return phase === 'readmitted' || SERVER_CODES.has(code);
 }

@@ -21,6 +21,7 @@ interface Asking extends SurveyedLane {
   nodes: readonly NodePort[];
   lane: string;
   isListed?: boolean;
+  brief?: boolean;
   limitMs: number;
   clock: Clock;
 }
@@ -35,8 +36,9 @@ export async function fleetFacts(view: ClusterView, asking: Asking): Promise<Fle
   const group = await groupOf(view, asking);
   const ofProcesses = await processFacts(view, asking, group?.runners);
   const facts = group ? { ...ofProcesses, group } : ofProcesses;
-  // A fleet reports only in the default lane. A survey of listed lanes reads those reports once for all of them.
-  const isOneLaneOfFleet = asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
+  // A fleet reports only in the default lane. A reader of many lanes reads those reports once for all of them.
+  const isOneLaneOfFleet =
+    !asking.brief && asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
   const needsOtherLanes =
     asking.lane === DEFAULT_LANE
       ? view.serviceFindings?.some(({ code }) => code === 'STORE_FOREIGN') && !view.committed?.height
