@@ -24,7 +24,7 @@ import { build } from 'esbuild';
 import { clientBundle, clientTypes } from './client-package.mjs';
 import { codePages } from './code-reference.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
-import { inkCaches } from './ink-caches.mjs';
+import { inkPatches } from './ink-patches.mjs';
 import { writeLicences } from './licences.mjs';
 import { wholeScripts } from './lua.mjs';
 import { manPages, manPaths } from './man-pages.mjs';
@@ -135,7 +135,7 @@ async function bundle(outdir) {
     outdir,
     outbase: join(root, 'src'),
     chunkNames: 'chunks/[name]-[hash]',
-    plugins: [keepPlaces, inkCaches],
+    plugins: [keepPlaces, inkPatches],
     // The ES modules of the S3 library can be split and shaken.
     mainFields: ['module', 'main'],
     metafile: true,
