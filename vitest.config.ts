@@ -8,6 +8,8 @@ const moduleCache = process.env['SEQ_TEST_MODULE_CACHE'];
 // nothing about speed: on a machine that others use a test may take ten times longer. Only what stands still reaches them.
 export default defineConfig({
   plugins: [{ name: 'ink-patches', enforce: 'pre', load: readPatched }],
+  // React's production build has no development runtime for JSX.
+  oxc: { jsx: { development: false } },
   test: {
     server: { deps: { inline: [PATCHED_PACKAGES] } },
     include: ['test/**/*.test.ts', 'test/**/*.test.tsx'],

@@ -109,7 +109,7 @@ export const PUBLIC_FILES = {
     report/doctor-registry view/findings/registry view/findings/topic view/service view/cluster-report view/in-flight
     report/check report/check-read report/doctor report/doctor-finding report/doctor-lanes report/doctor-memory
     report/status survey/scoped-report view/observable view/report-text view/callers
-    report/history report/timeline report/trace report/wait
+    report/event-log report/history report/timeline report/trace report/wait
     stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
     survey/hanging view/findings/cordon
@@ -148,8 +148,8 @@ export const PUBLIC_FILES = {
     act chaos/faults/index chaos/report chaos/run demo demo-file down environment fleet/demo plan processes
     scenario/catalog scenario/running-lab scenario/stage self state status up`,
   tui: `
-    event-feed lines once session sources/fleet-source sources/lane-source sources/poller sources/source
-    terminal/theme`,
+    event-feed lines once session sources/fleet-source sources/lane-source sources/other-lanes sources/poller
+    sources/source terminal/theme`,
   'core/adapters/redis': 'bench-lane follow-name fuel/fuel-node keys node node-certificates rights shared/lines',
   'core/adapters/store': `
     chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,

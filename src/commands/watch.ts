@@ -6,6 +6,7 @@ import { usageError } from '../cli/support/failure.js';
 import { asLane } from '../cli/support/setting-types.js';
 import { Interrupted, noteCtrlCKey } from '../cli/support/interrupt.js';
 import type { Result } from '../cli/present/result.js';
+import { startCommands } from '../cli/compose/target.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import type { Cluster } from '../cli/compose/open-cluster.js';
 import { EXIT } from '../core/base/errors.js';
@@ -14,6 +15,7 @@ import { aimAt } from '../cli/cluster/aim.js';
 import { secretsOf } from '../cli/support/operator.js';
 import { blanked } from '../core/base/printable.js';
 import { cleaner } from '../core/base/redact.js';
+import { familyOf } from '../core/format/generation.js';
 import type { Fleet } from '../core/inspect/survey/fleet.js';
 import { systemClock } from '../core/nodes/system-clock.js';
 import { runAction, type WatchFlags as AccessFlags } from '../cli/compose/run-action.js';
@@ -21,6 +23,7 @@ import { saveWatchSnapshot } from '../cli/compose/watch-snapshot.js';
 import { watchLines } from '../tui/lines.js';
 import { FleetSource } from '../tui/sources/fleet-source.js';
 import { LaneSource } from '../tui/sources/lane-source.js';
+import { readOtherLanes } from '../tui/sources/other-lanes.js';
 import { Budget } from '../tui/sources/poller.js';
 import type { Source } from '../tui/sources/source.js';
 import { themeOf } from '../tui/terminal/theme.js';
@@ -46,14 +49,21 @@ interface Target {
   sources: Source[];
 }
 
+interface LaneSetup {
+  clock: Clock;
+  isBundle?: boolean;
+  /** No tab or fleet shows the other lanes, so the default lane reports on them. */
+  isAlone?: boolean;
+  budget?: Budget;
+}
+
 export default class Watch extends SeqCommand {
   static override summary = 'Show a live dashboard of the leader, the nodes and recent events';
   static override description = [
     'Shows the same verdict and findings as `seq status`, the load and the receipt times, and the timeline of the ' +
       'last 24 hours. Enter opens the selected row and Esc goes back. Press f for all findings, and ? for the keys.',
     'No key changes the cluster unless --allow-actions is given. With it, the key a runs the suggested ' +
-      'command, and S, C and R run stepdown, cordon and repair. A command asks for confirmation as it does ' +
-      'in a shell, so an undo runs at once.',
+      'command, and S, C and R run stepdown, cordon and repair. Each change asks for confirmation first.',
     '--once prints one frame as text. Without a terminal on stdin and stdout, the command behaves like ' +
       '`seq status --watch -o ndjson`.',
     '--lanes shows a map of all matching lanes, the number of lanes per leader, and the lanes with problems. ' +
@@ -117,10 +127,10 @@ export default class Watch extends SeqCommand {
   }
 
   private async openTarget(flags: WatchFlags, budget?: Budget): Promise<Target> {
-    if (flags.lanes !== undefined && (await this.namedLanes(flags.lanes)) !== null) {
-      const fleet = await this.fleet(flags.lanes);
+    const fleet = await this.namedLanes(flags.lanes, { withUnlisted: true });
+    if (fleet !== null) {
       const sources = [await fleetSourceOf(fleet)];
-      return { title: fleet.cluster.settings.context ?? flags.lanes, isBundle: false, clock: systemClock, sources };
+      return { title: fleet.cluster.settings.context ?? fleet.pattern, isBundle: false, clock: systemClock, sources };
     }
     const lanes = lanesOf(flags);
     const clusters = await Promise.all(
@@ -129,16 +139,27 @@ export default class Watch extends SeqCommand {
     const { settings, identity, clock: recorded } = clusters[0]!;
     const isBundle = flags['from-bundle'] !== undefined;
     const clock = isBundle ? stillClock(recorded) : systemClock;
-    const sources = clusters.map((cluster) => this.sourceOf(cluster, clock, isBundle, budget));
-    return { title: settings.context ?? (identity.cluster || 'nodes'), isBundle, clock, sources };
+    const isAlone = clusters.length === 1;
+    const sources = clusters.map((cluster) => this.sourceOf(cluster, { clock, isBundle, isAlone, budget }));
+    // The title has no generation, because a recovery changes that.
+    return { title: settings.context ?? (familyOf(identity.cluster) || 'nodes'), isBundle, clock, sources };
   }
 
-  private sourceOf(cluster: Cluster, clock: Clock, isBundle: boolean, budget?: Budget): Source {
+  private sourceOf(cluster: Cluster, { clock, isBundle, isAlone, budget }: LaneSetup): Source {
     const { signal } = this;
     const reopening = { signal, surroundings: this.surroundings.bind(this), onClose: this.onClose.bind(this) };
     const lane = watchedLane(cluster, isBundle ? undefined : reopening);
+    const starts = startCommands(cluster.settings);
     const redact = cleaner(secretsOf(cluster));
-    return new LaneSource({ ...lane, clock, budget, redact, limitMs: cluster.nodeTimeoutMs, still: isBundle });
+    return new LaneSource({
+      ...lane,
+      clock,
+      budget,
+      redact,
+      limitMs: cluster.nodeTimeoutMs,
+      still: isBundle,
+      readOthers: isAlone ? (own) => readOtherLanes(lane.current(), own, { signal, starts }) : undefined,
+    });
   }
 
   private async asFrames(flags: WatchFlags): Promise<void> {
@@ -179,9 +200,9 @@ export default class Watch extends SeqCommand {
       theme: themeOf(process.env, this.colour),
       openSource: async (lane) =>
         lane === null
-          ? fleetSourceOf((allLanes ??= await this.fleet('*')))
-          : this.sourceOf(await this.cluster({ lane }), systemClock, false),
-      runAction: flags['allow-actions'] ? (step, aim) => runAction(step, aim, actionOptions) : undefined,
+          ? fleetSourceOf((allLanes ??= await this.fleet('*', { withUnlisted: true })))
+          : this.sourceOf(await this.cluster({ lane }), { clock: systemClock }),
+      runAction: flags['allow-actions'] ? (action) => runAction(action, actionOptions) : undefined,
       saveSnapshot: saveWatchSnapshot,
     });
     if (end === 'interrupt') noteCtrlCKey();

@@ -28,7 +28,10 @@ export async function watchLines(sources: readonly Source[], options: LineOption
 function changedLines(before: Reading | undefined, reading: Reading): string[] {
   const printed = before?.lane?.events[0]?.seq ?? 0;
   const events = (reading.lane?.events ?? []).filter(({ seq }) => seq > printed).reverse();
-  const lines = events.map(({ wall, text }) => `${clockOf(wall)} ${text}`);
+  // The verdict of the default lane alone could contradict that of the report.
+  const lines = events
+    .filter(({ kind }) => kind !== 'verdict' || !reading.others)
+    .map(({ wall, text }) => `${clockOf(wall)} ${text}`);
   if (before && signatureOf(before) === signatureOf(reading)) return lines;
   return [...lines, `${clockOf(reading.wall)} ${verdictLine(reading)}`];
 }

@@ -48,7 +48,7 @@ export async function runSession(options: SessionOptions): Promise<SessionEnd> {
     quit: () => terminal.finish('quit'),
     refresh: () => scheduler.refresh(),
     copy: (text) => terminal.copy(text),
-    run: ({ step, aim }) => terminal.lend(async () => runAction?.(step, aim)),
+    run: (action) => terminal.lend(async () => runAction?.(action)),
     save: (reading) => options.saveSnapshot(snapshotOf(reading)),
     readBlock: async (address) => (await scheduler.shownSource?.readBlock?.(address)) ?? null,
   };

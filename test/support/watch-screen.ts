@@ -15,6 +15,7 @@ export const HEALTHY = 'x9@3 x9@3 x9@3';
 
 export class WatchScreen {
   lane = start(3);
+  others: Reading['others'] = null;
   now = 0;
   /** With colours and Unicode. */
   frame = '';
@@ -57,7 +58,7 @@ export class WatchScreen {
 
   probe(words: string, options?: ProbeOptions): this {
     this.lane = probe(this.lane, words, options);
-    const reading = nextLaneReading(this.reading, this.lane, 1000);
+    const reading = nextLaneReading(this.reading, this.lane, 1000, this.others);
     return reading ? this.show(reading) : this.probe(words, options);
   }
 

@@ -138,7 +138,7 @@ const rows: Row[] = [
       for (const block of early) await writer.put(block, only('r3'));
     },
     code: 'OK',
-    shows: [/r3 has caught up/, /1 can fail/],
+    shows: [/NODE_LAGGING ended/, /1 can fail/],
   },
   {
     state: 'a block on r3 alone',
@@ -209,7 +209,7 @@ const rows: Row[] = [
       servers[2]!.unpause();
     },
     code: 'OK',
-    shows: [/r3 is back after/, /1 can fail/],
+    shows: [/NODE_DOWN ended .*r3/, /1 can fail/],
   },
   {
     state: 'r3 is wiped',

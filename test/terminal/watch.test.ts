@@ -73,7 +73,7 @@ describe('watch: a real terminal', () => {
       // Nobody asked for the bell.
       expect(t.bells()).toBe(0);
       lab.unpause('r3');
-      await t.until('r3 back', (s) => s.some((row) => row.includes('r3 is back after')));
+      await t.until('r3 back', (s) => s.some((row) => /NODE_DOWN ended .*r3/.test(row)));
       await agrees(t, 'OK');
       const leader = (await status()).leader.id as string;
       await lab.kill(leader);
@@ -113,7 +113,7 @@ describe('watch: a real terminal', () => {
     t.keys('m');
     await t.until('what changed', (s) => s.some((row) => /node r3 +OK, now DOWN/.test(row)));
     lab.unpause('r3');
-    await t.until('nothing but events', (s) => s.some((row) => /r3 is back after/.test(row)));
+    await t.until('nothing but events', (s) => s.some((row) => /NODE_DOWN ended .*r3/.test(row)));
     t.keys('m');
     await t.until('marked anew', (s) => s.some((row) => row.includes('SEQUENCERS')));
     t.keys('q');

@@ -1,6 +1,7 @@
 // What the action keys of `seq watch` run, and what they refuse.
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { actionArguments } from '../../src/cli/compose/run-action.js';
+import { actionArguments, missingConfirmation } from '../../src/cli/compose/run-action.js';
 import { advice, blank, redis, seq, shellLine, type NextStep } from '../../src/core/base/steps.js';
 import { suggestedAction, type ActionContext } from '../../src/tui/model/action.js';
 
@@ -20,6 +21,24 @@ test.each([
   ['a sequencer', suggesting(seq('run', { id: 'a' }))],
 ])('the key a runs nothing for %s', (_name, context) => {
   expect(suggestedAction({ ...ALLOWED, ...context })).toHaveProperty('refusal');
+});
+
+test.each([
+  [seq('cordon', 'a', { undo: true }), 'plan and question'],
+  [seq('cordon', 'a', { undo: false }), null],
+  [seq('lab start', 'r1'), 'question'],
+  [seq('resume', { 'dry-run': true }), null],
+  [seq('status'), null],
+])('the watch puts before %j: %s', (step, expected) => {
+  expect(missingConfirmation(step)).toBe(expected);
+});
+
+test('every command with --dry-run has a confirmation, its own or that of the watch', () => {
+  const manifest = readFileSync('oclif.manifest.json', 'utf8');
+  const { commands } = JSON.parse(manifest) as { commands: Record<string, { flags: Record<string, unknown> }> };
+  for (const [id, { flags }] of Object.entries(commands))
+    if (flags['dry-run'] && !flags['yes'] && !flags['confirm'])
+      expect(missingConfirmation(seq(id.replace(':', ' '))), id).toBe('plan and question');
 });
 
 test.each([

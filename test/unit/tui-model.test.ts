@@ -325,6 +325,19 @@ describe('tui: findings as events', () => {
     expect(lagging(readingAfter(...probes))).toEqual(expected.map((text) => `NODE_LAGGING ${text}`));
   });
 
+  test.each([
+    ['x9@3 x9@3 ?', 'NODE_DOWN'],
+    ['x9@3 x9@3 x5@3', 'NODE_LAGGING'],
+    ['x9@3 x9@3 x9@3r', 'NODE_NOT_ADMITTED'],
+  ])('%s comes and goes for two minutes → only the start and the end of %s are listed', (words, code) => {
+    const events = listEvents(readingAfter(...Array.from({ length: 60 }, () => [words, 'x9@3 x9@3 x9@3']).flat()));
+    expect(events.map((one) => one.transition ?? one.text)).toEqual([
+      `${code} ended`,
+      `${code} began`,
+      'watch started',
+    ]);
+  });
+
   test('the cluster has recorded the same start → listed once', () => {
     const reading = readingAfter('x9@3 x9@3 x5@3');
     const entry = {

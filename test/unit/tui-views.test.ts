@@ -1,6 +1,6 @@
 // The screens of `seq watch`: what they show of a reading, and where the keys lead.
 import { readdirSync, readFileSync } from 'node:fs';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { IDLE_LOAD } from '../../src/core/base/load.js';
 import { seq } from '../../src/core/base/steps.js';
 import type { FleetMember } from '../../src/core/fleet/processes.js';
@@ -15,6 +15,10 @@ import { widthOf } from '../../src/tui/text.js';
 import { as, fleet } from '../support/fleet-overview.js';
 import { HEALTHY, WatchScreen } from '../support/watch-screen.js';
 import { entry, start } from '../support/watch-states.js';
+
+// Loads React as it is shipped. Its development build takes twice the time.
+vi.hoisted(() => vi.stubEnv('NODE_ENV', 'production'));
+vi.unstubAllEnvs();
 
 const ESC = '\u001b';
 const LAGGING = 'x9@3 x9@3 x5@3';
@@ -95,6 +99,7 @@ describe('one lane', () => {
     ['+', /polling every 500 ?ms/],
     ['o', /saved to seq-watch-2{40}\.json/],
     ['aR', /read-only/],
+    ['S', /S needs a sequencer/],
   ])('the keys %j → %s, and no effect', async (keys, expected) => {
     const screen = after(LAGGING);
     expect(await screen.press(keys)).toMatch(expected);
@@ -168,7 +173,7 @@ describe('one lane', () => {
       ['x9@3 x9@3 ?'],
       /OK, now WARN NODE_DOWN margin 1 can fail, now 0 can fail node r3 OK, now DOWN.*r3 is unreachable/,
     ],
-    [['x9@3 x9@3 ?', HEALTHY], /unchanged.*r3 is back after.*r3 is unreachable/],
+    [['x9@3 x9@3 ?', HEALTHY], /unchanged.*NODE_DOWN ended after 1 s.*NODE_DOWN began: r3 is unreachable/],
     [
       ['-x9@3 -x9@3 -x9@3', 'b:x9@4 b:x9@4 b:x9@4'],
       /now seq-b, epoch 4 elections 0, now 1.*now LEADER.*seq-b leads in/,
@@ -215,6 +220,16 @@ describe('one lane', () => {
     );
   });
 
+  test('a new leader → each sparkline marks it', async () => {
+    expect(await after(HEALTHY, 'b:x9@4 b:x9@4 b:x9@4').press()).toMatch(
+      /items\/s \? +\^ .*p99 \? +\^ .*oldest \? +\^/,
+    );
+  });
+
+  test('a finding began 3 s ago → AGE says so', async () => {
+    expect(await after(...Array<string>(4).fill('x9@3 x9@3 ?')).press('f')).toMatch(/NODE_DOWN +3s /);
+  });
+
   test('tabs → each has its verdict, those that do not fit are counted, and the keys change the lane', async () => {
     const roots = ['', ...laneNames(19)];
     const screen = open({ roots }).probe(HEALTHY);
@@ -231,7 +246,7 @@ describe('a fleet', () => {
     const frame = await open(FLEET)
       .survey(fleet(count, { [count - 2]: as('WARN'), [count - 1]: as('CRIT') }))
       .press();
-    expect(frame).toContain(`CRIT   ${count} lanes: 1 CRIT, 1 WARN, ${count - 2} OK`);
+    expect(frame).toContain(`CRIT   ${laneNames(count).at(-1)}: ${as('CRIT').reason!.slice(0, 15)}`);
     expect(frame).toMatch(/X +2 not OK/);
     expect(frame).toMatch(new RegExp(`> ${laneNames(count).at(-1)} +CRIT`));
     expect(frame).toMatch(/seq-g gone.*r5 +OUT in 1/);
@@ -291,13 +306,35 @@ describe('a fleet', () => {
     expect(await screen.press(ESC.repeat(2))).toContain('Press 7');
   });
 
+  test('the default lane is watched, and another is CRIT → its verdict, finding and step, until it has recovered', async () => {
+    const screen = open({ allowsActions: true }).probe(HEALTHY);
+    const next = [{ ...seq('resume'), lane: 't' }];
+    const findings = [{ verdict: 'CRIT' as const, code: 'NO_LEADER' as const, reason: 'no leader', nodes: [], next }];
+    screen.others = { survey: fleet(2, [as('CRIT')]), sources: [{ lane: 't', findings }] };
+    expect(await screen.probe(HEALTHY).press('a')).toMatch(/CRIT +t: no leader.*1 CRIT, 1 OK.*t: NO_LEADER began/s);
+    expect(screen.calls).toEqual(['seq resume -c lab --lane t']);
+    screen.others = { survey: null, sources: [] };
+    expect(await screen.probe(HEALTHY).press()).not.toContain('ended');
+    screen.others = { survey: fleet(2), sources: [] };
+    expect(await screen.probe(HEALTHY).press()).toMatch(/\[lab\] +OK.*t: NO_LEADER ended after 2 s/s);
+  });
+
+  test('S on a sequencer → its lanes, where S runs the stepdown', async () => {
+    const overview = fleet(2, [{ leader: 'seq-b' }, { leader: 'seq-a' }]);
+    overview.sequencers[0]!.led = 1;
+    const screen = open({ ...FLEET, allowsActions: true }).survey(overview);
+    expect(await screen.resize(120, 24).press('4/seq-a\rS')).toMatch(/2 lanes: all OK.*led by seq-a.*press S again/s);
+    await screen.press('S');
+    expect(screen.calls).toEqual(['seq stepdown --expect-leader seq-a -c lab --lane tile-0002']);
+  });
+
   test('three readings → rates from the heights, a takeover counted once, old data said to be old', async () => {
     const screen = open(FLEET)
       .survey(fleet(2))
       .survey(fleet(2, [{ leader: null }]))
       .survey(fleet(2, [{ leader: 'seq-b', height: 10 }]));
     screen.now += 5000;
-    expect(await screen.press('g')).toMatch(/data 5.0s old.*tile-0001 +o\..*1 leader change.*2.5 blocks\/s/s);
+    expect(await screen.press('g')).toMatch(/data 5.0s old.*tile-0001 \+1 +o\..*1 leader change.*2.5 blocks\/s/s);
   });
 
   test('twelve long findings at 80x24 → each can be read and run, and start reports stay in sight', async () => {

@@ -16,6 +16,8 @@ export interface WatchedLane {
   rediscover: (() => Promise<NodePort[] | null>) | undefined;
   /** Closes the connections that are open now. */
   disconnect(): Promise<void>;
+  /** The cluster as it was opened last. */
+  current(): Cluster;
   identified: boolean;
   summarize: SummarizeOptions & { aim: Aim };
 }
@@ -32,7 +34,9 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
   return {
     name: settings.lane,
     nodes: everyNamed(cluster),
-    ...(reopening ? rediscovery(cluster, reopening) : { rediscover: undefined, disconnect: () => cluster.close() }),
+    ...(reopening
+      ? rediscovery(cluster, reopening)
+      : { rediscover: undefined, disconnect: () => cluster.close(), current: () => cluster }),
     identified: identity.cluster !== '',
     summarize: {
       expectedCluster: settings.cluster,
@@ -46,7 +50,7 @@ export function watchedLane(cluster: Cluster, reopening?: Reopening): WatchedLan
 function rediscovery(
   first: Cluster,
   { surroundings, onClose, signal }: Reopening,
-): Pick<WatchedLane, 'rediscover' | 'disconnect'> {
+): Pick<WatchedLane, 'rediscover' | 'disconnect' | 'current'> {
   let present = first;
   const disconnect = (): Promise<void> => present.close();
   onClose(disconnect);
@@ -61,5 +65,5 @@ function rediscovery(
     await former.close();
     return everyNamed(cluster);
   };
-  return { rediscover, disconnect };
+  return { rediscover, disconnect, current: () => present };
 }

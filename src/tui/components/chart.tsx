@@ -3,12 +3,13 @@ import { Box } from 'ink';
 import type { ReactNode } from 'react';
 import { useSize } from '../hooks/use-size.js';
 import { useReading } from '../hooks/use-watch.js';
-import { condense } from '../model/chart.js';
+import { condense, type Sample } from '../model/chart.js';
 import { currentText, peakOf, type Figure } from '../model/figures.js';
 import { age } from '../text.js';
 import { Label, Line } from './label.js';
 
 const BARS = ' ▁▂▃▄▅▆▇█';
+const hasNewLeader = (sample: Sample): boolean => sample.hasNewLeader;
 
 /** Top row first. The bottom row tells zero, a small value and a gap apart. */
 export function barRows(values: readonly (number | null)[], height: number): string[] {
@@ -21,8 +22,23 @@ export function barRows(values: readonly (number | null)[], height: number): str
   );
 }
 
-/** `isInline`: there is no time axis, so a short history stays beside the text on its left. */
-export function Bars({ figure, isInline }: { figure: Figure; isInline?: boolean }): ReactNode {
+/** Without a time axis, the mark of a new leader goes between the bars, where it hides no peak. */
+export function Sparkline({ figure }: { figure: Figure }): ReactNode {
+  const { ref, width } = useSize();
+  const { samples } = useReading();
+  const { columns } = condense(samples, width - Math.min(Math.ceil(width / 2), samples.filter(hasNewLeader).length));
+  const values = columns.map((column) => peakOf(figure, column));
+  const bars = [...barRows(values, 1)[0]!].map((bar, index) => (columns[index]!.some(hasNewLeader) ? `▲${bar}` : bar));
+  return (
+    <Box ref={ref} flexGrow={1} flexBasis={0}>
+      <Box position="absolute" width={width}>
+        <Label tone={values.some(Boolean) ? 'accent' : 'dim'}>{bars.join('').trimStart()}</Label>
+      </Box>
+    </Box>
+  );
+}
+
+export function Bars({ figure }: { figure: Figure }): ReactNode {
   const { ref, width, height } = useSize();
   const values = condense(useReading().samples, width).columns.map((column) => peakOf(figure, column));
   return (
@@ -30,7 +46,7 @@ export function Bars({ figure, isInline }: { figure: Figure; isInline?: boolean 
       <Box position="absolute" flexDirection="column" width={width}>
         {barRows(values, height).map((row, index) => (
           <Label key={index} tone={values.some(Boolean) ? 'accent' : 'dim'}>
-            {isInline ? row.trimStart() : row}
+            {row}
           </Label>
         ))}
       </Box>
@@ -42,7 +58,7 @@ export function Bars({ figure, isInline }: { figure: Figure; isInline?: boolean 
 export function TimeAxis(): ReactNode {
   const { ref, width } = useSize();
   const { columns, spanMs } = condense(useReading().samples, width);
-  const marks = columns.map((column) => (column.some(({ hasNewLeader }) => hasNewLeader) ? '▲' : ' ')).join('');
+  const marks = columns.map((column) => (column.some(hasNewLeader) ? '▲' : ' ')).join('');
   const unlessMarked = (label: string, at: number): string => (marks.slice(at, at + label.length).trim() ? '' : label);
   const scale = unlessMarked(`${age(spanMs)} ago`, 0).padEnd(width - 3) + unlessMarked('now', width - 3);
   return (

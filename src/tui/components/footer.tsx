@@ -8,6 +8,7 @@ import { useKeys } from '../hooks/use-keys.js';
 import { useTerminalFits } from '../hooks/use-size.js';
 import { useWatch, type Selection } from '../hooks/use-watch.js';
 import { suggestedAction } from '../model/action.js';
+import { COMMAND_HINTS, type RowCommand } from '../model/commands.js';
 import { divergentHeight } from '../model/findings.js';
 import { wrap } from '../text.js';
 import { Label, Line, type Tone } from './label.js';
@@ -23,9 +24,15 @@ export function Footer({ selection }: { selection: Selection }): ReactNode {
   const notify = (text: string): void => dispatch({ type: 'message', text });
 
   function run(steps: readonly NextStep[]): void {
-    const action = suggestedAction({ ...context, steps });
+    const action = suggestedAction({ ...context, steps, findings: reading?.report.findings });
     if ('refusal' in action) notify(action.refusal);
     else effects?.run(action);
+  }
+
+  function start(command: RowCommand): void {
+    if ('step' in command) return run([command.step]);
+    dispatch({ type: 'open', route: command.route });
+    notify(command.hint);
   }
 
   function copy(): void {
@@ -37,7 +44,8 @@ export function Footer({ selection }: { selection: Selection }): ReactNode {
     a: () => run(steps),
     y: copy,
     d: () => height !== undefined && dispatch({ type: 'open', route: { view: 'height', height } }),
-    ...Object.fromEntries(commands.map(({ hotkey, step }) => [hotkey, () => run([step])])),
+    ...Object.fromEntries(Object.entries(COMMAND_HINTS).map(([hotkey, hint]) => [hotkey, () => notify(hint)])),
+    ...Object.fromEntries(commands.map((command) => [command.hotkey, () => start(command)])),
   });
 
   const hints: Hint[] = [

@@ -4,6 +4,7 @@ import { VERDICT_RANK } from '../../core/base/verdicts.js';
 import { countsText } from '../../core/inspect/survey/whole.js';
 import { voterCount } from '../../core/inspect/view/write-refusal.js';
 import { useWatch } from '../hooks/use-watch.js';
+import { reasonWithLanes } from '../model/findings.js';
 import { staleAgeMs, type Reading } from '../model/reading.js';
 import { hasTabs, type WatchState } from '../model/state.js';
 import { marginText } from '../model/summary.js';
@@ -25,9 +26,14 @@ export function Header(): ReactNode {
 }
 
 /** The first clause of the reason. The findings have the rest. */
-function headline({ fleet, verdict, reason }: Reading): string {
-  if (fleet) return fleet.lanes.length > 0 ? countsText(fleet.whole.counts) : 'no lane is known';
-  return verdict === 'OK' ? reason.replace(/, [^;]*/, '') : reason.split('; ', 1)[0]!;
+function headline(reading: Reading): string {
+  const { fleet, verdict, reason, reasonCode, report } = reading;
+  const worst = report.findings.find(({ code }) => code === reasonCode) ?? report.findings[0];
+  if (fleet?.lanes.length === 0) return 'no lane is known';
+  if (!worst) return fleet ? countsText(fleet.whole.counts) : reason.replace(/, [^;]*/, '');
+  const cause = reasonWithLanes(reading, worst).split('; ', 1)[0]!;
+  if (verdict === 'OK') return `${worst.verdict} elsewhere: ${cause}`;
+  return fleet ? `${cause}; ${countsText(fleet.whole.counts)}` : cause;
 }
 
 function Vitals({ reading }: { reading: Reading }): ReactNode {

@@ -2,20 +2,24 @@
 // No text from a node or from the screen is ever parsed into a command. Pure.
 import { stepLine, stepLines, type Aim } from '../../core/base/step-lines.js';
 import { isSeq, type NextStep, type SeqStep } from '../../core/base/steps.js';
+import type { ClusterFinding } from '../../core/inspect/view/cluster-report.js';
 
 export interface Action {
   step: SeqStep;
   aim: Aim;
+  /** For an undo, the findings that its sequencer still has. */
+  warnings: string[];
 }
 
 /** Runs the command on the normal screen, and resolves when the operator wants the live screen back. */
-export type RunAction = (step: SeqStep, aim: Aim) => Promise<void>;
+export type RunAction = (action: Action) => Promise<void>;
 
 export interface ActionContext {
   allowsActions: boolean;
   isFrozen: boolean;
   steps: readonly NextStep[];
   aim: Aim | undefined;
+  findings?: readonly ClusterFinding[];
 }
 
 export function suggestedAction({
@@ -23,6 +27,7 @@ export function suggestedAction({
   isFrozen,
   steps,
   aim = {},
+  findings = [],
 }: ActionContext): Action | { refusal: string } {
   if (!allowsActions) return { refusal: 'this watch is read-only; start it with --allow-actions to run commands' };
   if (isFrozen) return { refusal: 'the screen is frozen, so its suggestion may be outdated; press Space first' };
@@ -31,6 +36,8 @@ export function suggestedAction({
   const step = steps.find((one) => stepLine(one, aim).text === shown.text);
   if (!isSeq(step)) return { refusal: 'other programs are not run from here; press y to copy the command' };
   if (step.command === 'run') return { refusal: 'a sequencer must outlive this watch; press y to copy the command' };
+  const remaining = findings.filter(({ subject }) => subject.kind === 'sequencer' && subject.id === step.args[0]);
+  const warnings = step.flags['undo'] ? remaining.map(({ reason }) => reason) : [];
   // The command must ask for its confirmation itself.
-  return { step: { ...step, flags: { ...step.flags, yes: undefined, confirm: undefined } }, aim };
+  return { step: { ...step, flags: { ...step.flags, yes: undefined, confirm: undefined } }, aim, warnings };
 }

@@ -1,7 +1,9 @@
 // The events on the screen: findings that began or ended between two readings, the other changes of a lane, and the
 // timeline that the cluster has recorded. Pure.
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { stepLines, type Aim } from '../../core/base/step-lines.js';
 import { eventText, groupAcrossLanes, type TimelineEntry } from '../../core/inspect/report/timeline.js';
+import type { OtherLanes } from '../../core/inspect/survey/scope.js';
 import type { ClusterFinding, ClusterReport } from '../../core/inspect/view/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { isObservable } from '../../core/inspect/view/observable.js';
@@ -14,10 +16,12 @@ export interface EventRow extends Omit<WatchEvent, 'seq' | 'at' | 'kind'> {
   kind: string;
   /** Set for the start or the end of a finding. */
   transition?: string;
+  /** The first time of an event that has recurred. */
+  firstWall?: number;
 }
 
 export interface EventLog {
-  /** The findings that have not ended. `beganAt` is null for one that is older than the watch. */
+  /** The findings that have not ended. `beganAt` is null if the start was neither seen nor recorded. */
   open: ReadonlyMap<string, OpenFinding>;
   /** Both lists are newest first. */
   observed: readonly EventRow[];
@@ -25,6 +29,7 @@ export interface EventLog {
 }
 
 interface OpenFinding {
+  /** As it was first seen. */
   finding: ClusterFinding;
   beganAt: number | null;
 }
@@ -35,6 +40,7 @@ interface Moment {
   wall: number;
   aim: Aim;
   lane?: LaneData;
+  others?: OtherLanes | null;
 }
 
 /** Within this time, a repeated event is counted, and a recorded event is the same as an observed one. */
@@ -47,15 +53,25 @@ export function trackFindings(log: EventLog | undefined, now: Moment): EventLog 
     const id = identityOf(finding);
     if (open.has(id)) continue;
     const known = log?.open.get(id);
-    open.set(id, { finding, beganAt: known ? known.beganAt : log ? now.wall : null });
+    const ageMs = finding.ageMs ?? (log ? 0 : null);
+    open.set(id, known ?? { finding, beganAt: ageMs === null ? null : now.wall - ageMs });
     if (log && !known) added.push(findingEvent('began', { finding, beganAt: null }, now));
   }
   for (const [id, known] of log?.open ?? []) {
     if (open.has(id)) continue;
-    if (isObservable(known.finding, now.cluster)) added.push(findingEvent('ended', known, now));
+    const isUnread = now.others?.survey === null && known.finding.lane !== DEFAULT_LANE;
+    if (!isUnread && isObservable(known.finding, now.cluster)) added.push(findingEvent('ended', known, now));
     else open.set(id, known);
   }
   return { open, observed: added.reduceRight(addCounted, log?.observed ?? []), recorded: log?.recorded ?? [] };
+}
+
+export function withAges(report: ClusterReport, { open }: EventLog, wall: number): ClusterReport {
+  const findings = report.findings.map((finding) => {
+    const { beganAt } = open.get(identityOf(finding))!;
+    return beganAt === null ? finding : { ...finding, ageMs: wall - beganAt };
+  });
+  return { ...report, findings };
 }
 
 /** A finding goes on while its severity, its remedy or its set of lanes changes. */
@@ -68,7 +84,7 @@ function findingEvent(phase: 'began' | 'ended', { finding, beganAt }: OpenFindin
   const about = subject.kind === 'lane' ? '' : subject.id;
   const record = { phase, code, node: subject.kind === 'node' ? about : '', message: reason, at: now.wall };
   const text = eventText(record, beganAt === null ? undefined : { ...record, at: beganAt });
-  const namesLanes = !now.lane && about === '' && lanes.length > 0;
+  const namesLanes = (!now.lane || now.others) && about === '' && lanes.length > 0;
   return {
     id: `${now.wall} ${phase} ${identityOf(finding)}`,
     transition: `${code} ${phase}`,
@@ -86,44 +102,67 @@ function findingEvent(phase: 'began' | 'ended', { finding, beganAt }: OpenFindin
 }
 
 /** For example `tile-0001 +7`. */
-export function lanesText({ lane, lanes }: Pick<ClusterFinding, 'lane' | 'lanes'>): string {
+export function lanesText({ lane, lanes }: { lane: string | null; lanes: readonly unknown[] }): string {
   return lane === null ? '' : `${laneName(lane)}${lanes.length > 1 ? ` +${lanes.length - 1}` : ''}`;
 }
 
-function isRepeat(event: EventRow, other: EventRow): boolean {
-  return event.transition === other.transition && Math.abs(event.wall - other.wall) < SAME_EVENT_MS;
+function isRepeat(
+  event: Pick<EventRow, 'transition' | 'wall'>,
+  { transition, wall, firstWall = wall }: EventRow,
+): boolean {
+  return event.transition === transition && event.wall > firstWall - SAME_EVENT_MS && event.wall < wall + SAME_EVENT_MS;
+}
+
+/** A finding about several nodes or sequencers has no subject, and includes each of them. */
+function isObserved({ observed }: EventLog, event: Pick<EventRow, 'transition' | 'wall' | 'subject'>): boolean {
+  return observed.some((one) => isRepeat(event, one) && (!one.subject || [one.subject, ''].includes(event.subject)));
 }
 
 function addCounted(events: readonly EventRow[], event: EventRow): readonly EventRow[] {
   const earlier = events.find((other) => isRepeat(event, other) && other.subject === event.subject);
-  const counted = { ...event, count: (earlier?.count ?? 0) + 1 };
+  const counted = { ...event, count: (earlier?.count ?? 0) + 1, firstWall: earlier?.firstWall ?? event.wall };
   return [counted, ...events.filter((other) => other !== earlier)].slice(0, EVENT_LIMIT);
 }
 
-export function withTimeline(log: EventLog, entries: readonly TimelineEntry[]): EventLog {
-  const isObserved = (event: EventRow): boolean =>
-    log.observed.some((other) => isRepeat(event, other) && [other.subject, ''].includes(event.subject));
-  const recorded = groupAcrossLanes(entries).map(
-    ({ at, severity, code, phase, subject, text, lane, lanes }): EventRow => ({
-      id: `${at} ${lane} ${text}`,
-      transition: `${code} ${phase}`,
-      wall: at,
-      level: levelOf(severity),
-      kind: 'history',
-      subject,
-      text: lane ? `${lanes}: ${text}` : text,
-      count: 1,
-      facts: [],
-    }),
-  );
-  return { ...log, recorded: recorded.filter((event) => !isObserved(event)) };
+function recordedRows(entries: readonly TimelineEntry[]): EventRow[] {
+  return groupAcrossLanes(entries).map(({ at, kind, severity, code, phase, subject, text, lane, lanes }) => ({
+    id: `${at} ${lane} ${text}`,
+    transition: `${code} ${phase}`,
+    wall: at,
+    level: levelOf(severity),
+    kind: 'history',
+    subject,
+    // The other entries of a fleet's default lane concern all lanes.
+    text: lane || (lane === DEFAULT_LANE && kind === 'term') ? `${lanes}: ${text}` : text,
+    count: 1,
+    facts: [],
+  }));
 }
 
-/** Newest first. A change is left out if the start of a finding says the same. */
+export function withTimeline(log: EventLog, entries: readonly TimelineEntry[]): EventLog {
+  return { ...log, recorded: recordedRows(entries).filter((event) => !isObserved(log, event)) };
+}
+
+/** Adds the operators' changes, which are the only part of a lane's timeline that its probes do not show. */
+export function withChanges(log: EventLog, entries: readonly TimelineEntry[]): EventLog {
+  const known = new Set(log.recorded.map(({ id }) => id));
+  const added = recordedRows(entries.filter(({ kind }) => kind === 'change')).filter(({ id }) => !known.has(id));
+  return added.length === 0 ? log : { ...log, recorded: [...added, ...log.recorded].slice(0, EVENT_LIMIT) };
+}
+
+/** Newest first. A change is left out if the start or the end of a finding says the same. */
 export function listEvents({ log, lane }: { log: EventLog; lane?: LaneData }): EventRow[] {
-  const starts = new Set(log.observed.map(({ wall, subject, level }) => `${wall} ${subject} ${level}`));
-  const isRedundant = ({ kind, seq, level, wall, subject }: WatchEvent): boolean =>
-    kind === 'verdict' ? seq > 1 : level === 'warn' && starts.has(`${wall} ${subject} ${level}`);
+  const starts = new Set(
+    log.observed.flatMap(({ wall, subject, level }) => (level === 'warn' ? `${wall} ${subject}` : [])),
+  );
+  const isRedundant = ({ kind, seq, level, wall, subject, codes = [] }: WatchEvent): boolean => {
+    if (kind === 'verdict') return seq > 1;
+    if (level === 'warn' && starts.has(`${wall} ${subject}`)) return true;
+    const phase = level === 'warn' || level === 'crit' ? 'began' : 'ended';
+    // The subject of a block's event is its height, which no finding has.
+    const about = kind === 'chain' && Number(subject) > 0 ? '' : subject;
+    return codes.some((code) => isObserved(log, { transition: `${code} ${phase}`, wall, subject: about }));
+  };
   const changes = (lane?.events ?? [])
     .filter((event) => !isRedundant(event))
     .map((event) => ({ id: String(event.seq), ...event }));

@@ -1,6 +1,7 @@
 // Selects from the cluster report. Pure.
 import type { ClusterFinding, ClusterNotice } from '../../core/inspect/view/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import { lanesText } from './event-log.js';
 import type { Reading } from './reading.js';
 
 /** A notice has no verdict. */
@@ -13,6 +14,12 @@ export function listFindings({ report }: Reading): FindingRow[] {
 
 export function findingsAbout(reading: Reading, kind: 'node' | 'sequencer', id: string): FindingRow[] {
   return listFindings(reading).filter((one) => (kind === 'node' ? one.nodes.includes(id) : sequencerOf(one) === id));
+}
+
+/** Names the lanes where the report covers several. */
+export function reasonWithLanes({ fleet, others }: Reading, row: FindingRow): string {
+  const isSelfEvident = row.lane === null || row.subject.kind !== 'lane' || !(fleet ?? others);
+  return isSelfEvident ? row.reason : `${lanesText(row)}: ${row.reason}`;
 }
 
 export function sequencerOf({ subject }: FindingRow): string | undefined {

@@ -5,7 +5,7 @@ import { describeNodeProblem } from '../../core/format/node-problems.js';
 import { activeLeader, connectionProblem } from '../../core/inspect/view/leader-view.js';
 import { pendingText } from '../../core/inspect/view/pending-text.js';
 import { serverOf } from '../../core/protocol/types.js';
-import type { ClusterView, NodeRow } from '../../core/inspect/view/cluster-view.js';
+import type { ClusterView, Finding, NodeRow } from '../../core/inspect/view/cluster-view.js';
 import { age } from '../text.js';
 
 type EventLevel = 'ok' | 'info' | 'warn' | 'crit';
@@ -23,15 +23,18 @@ export interface WatchEvent {
   /** Another sequencer that it concerns: the former leader, or the one that is fenced. */
   also?: string | undefined;
   text: string;
+  /** The findings whose start or end says the same. */
+  codes?: readonly Finding['code'][];
   /** How often in a row. */
   count: number;
   /** The state of the cluster at that moment. */
   facts: string[];
 }
 
-export type Change = Pick<WatchEvent, 'level' | 'kind' | 'subject' | 'also' | 'text'>;
+export type Change = Pick<WatchEvent, 'level' | 'kind' | 'subject' | 'also' | 'text' | 'codes'>;
 export const EVENT_LIMIT = 1000;
 const MERGE_MS = 60_000;
+const DIVERGENCES: Finding['code'][] = ['NODE_ORPHAN', 'DIVERGED'];
 
 /** `downSince`: when each node last gave a good answer, for "back after". */
 export function changes(
@@ -40,7 +43,7 @@ export function changes(
   now: number,
   downSince: ReadonlyMap<string, number | undefined>,
 ): Change[] {
-  if (before === null) return opening(after);
+  if (before === null) return [{ level: 'info', kind: 'verdict', subject: '', text: 'watch started' }];
   return [
     ...leadership(before, after),
     ...after.nodes.flatMap((node) => {
@@ -60,11 +63,6 @@ export function levelOf(verdict: ClusterView['verdict']): EventLevel {
   return verdict === 'OK' ? 'ok' : verdict === 'CRIT' ? 'crit' : 'warn';
 }
 
-function opening(view: ClusterView): Change[] {
-  const level = levelOf(view.verdict);
-  return [{ level, kind: 'verdict', subject: '', text: `watch started; the verdict is ${view.verdict}` }];
-}
-
 function leadership(before: ClusterView, after: ClusterView): Change[] {
   const was = before.leader;
   const is = after.leader;
@@ -77,12 +75,14 @@ function leadership(before: ClusterView, after: ClusterView): Change[] {
             kind: 'leader',
             subject: was?.id ?? '',
             text: `${was?.id} is no longer the leader (epoch ${was?.epoch}); there is no leader`,
+            codes: ['NO_LEADER'],
           }
         : {
             level: 'warn',
             kind: 'leader',
             subject: was?.id ?? '',
             text: `it is unknown whether ${was?.id} is still the leader`,
+            codes: ['LEADER_UNKNOWN'],
           },
     ];
   }
@@ -111,28 +111,47 @@ const answers = (node: NodeRow): boolean => node.state !== 'DOWN' && node.state 
 
 function nodeChanges(old: NodeRow, node: NodeRow, now: number, downSince: number | undefined): Change[] {
   const found: Change[] = [];
-  const say = (level: EventLevel, kind: EventKind, text: string) =>
-    found.push({ level, kind, subject: node.id, text: `${node.id} ${text}` });
+  const say = (level: EventLevel, kind: EventKind, text: string, ...codes: Finding['code'][]) =>
+    found.push({ level, kind, subject: node.id, text: `${node.id} ${text}`, codes });
   if (answers(old) && !answers(node)) {
-    say('warn', 'node', `${node.state === 'DOWN' ? 'is unreachable' : 'rejects requests'} (${node.note})`);
+    say(
+      'warn',
+      'node',
+      `${node.state === 'DOWN' ? 'is unreachable' : 'rejects requests'} (${node.note})`,
+      'NODE_DOWN',
+      'NODE_REFUSED',
+    );
     return found;
   }
   if (!answers(old) && answers(node))
-    say('ok', 'node', `is back${downSince === undefined ? '' : ` after ${age(now - downSince)}`}`);
+    say(
+      'ok',
+      'node',
+      `is back${downSince === undefined ? '' : ` after ${age(now - downSince)}`}`,
+      'NODE_DOWN',
+      'NODE_REFUSED',
+    );
   if (old.runId !== '' && node.runId !== '' && serverOf(old.runId) !== serverOf(node.runId))
     say('warn', 'node', 'has restarted');
   if (node.admission !== null && old.admission !== null && node.admission !== old.admission) {
-    if (node.admitted) say('ok', 'admission', 'is admitted');
-    else if (node.state !== 'FOREIGN') say('warn', 'admission', `is not admitted; ${node.note}`);
+    if (node.admitted) say('ok', 'admission', 'is admitted', 'NODE_NOT_ADMITTED');
+    else if (node.state !== 'FOREIGN') say('warn', 'admission', `is not admitted; ${node.note}`, 'NODE_NOT_ADMITTED');
   } else if (answers(node) && !answers(old) && !node.admitted && node.state !== 'FOREIGN') {
-    say('warn', 'admission', `is not admitted; ${node.note}`);
+    say('warn', 'admission', `is not admitted; ${node.note}`, 'NODE_NOT_ADMITTED');
   }
   if (old.state !== 'FOREIGN' && node.state === 'FOREIGN')
-    say('crit', 'admission', `is not this cluster's node; ${node.note}`);
+    say('crit', 'admission', `is not this cluster's node; ${node.note}`, 'NODE_FOREIGN');
   const wasBehind = (old.lag ?? 0) > 0;
   const isBehind = (node.lag ?? 0) > 0;
-  if (isBehind && !wasBehind) say('warn', 'chain', `is ${node.lag} ${node.lag === 1 ? 'block' : 'blocks'} behind`);
-  if (wasBehind && !isBehind && node.lag !== null) say('ok', 'chain', 'has caught up');
+  if (isBehind && !wasBehind)
+    say(
+      'warn',
+      'chain',
+      `is ${node.lag} ${node.lag === 1 ? 'block' : 'blocks'} behind`,
+      'NODE_LAGGING',
+      ...DIVERGENCES,
+    );
+  if (wasBehind && !isBehind && node.lag !== null) say('ok', 'chain', 'has caught up', 'NODE_LAGGING', ...DIVERGENCES);
   return found;
 }
 
@@ -170,7 +189,7 @@ function fencing(before: ClusterView, after: ClusterView): Change[] {
 }
 
 export function divergenceFindings({ findings }: ClusterView): ClusterView['findings'] {
-  return findings.filter(({ code }) => code === 'NODE_ORPHAN' || code === 'DIVERGED');
+  return findings.filter(({ code }) => DIVERGENCES.includes(code));
 }
 
 function chain(before: ClusterView, after: ClusterView): Change[] {
@@ -182,6 +201,7 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
         kind: 'chain',
         subject: String(conflict.height),
         text: `CONFLICT at height ${conflict.height}: ${conflict.why}`,
+        codes: ['CONFLICT'],
       });
   }
   const { pending } = after;
@@ -191,6 +211,7 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
       kind: 'chain',
       subject: String(pending.height),
       text: pendingText(pending, after),
+      codes: ['PENDING_BLOCK'],
     });
   }
   if (before.pending !== null && pending === null) {
@@ -212,11 +233,11 @@ function chain(before: ClusterView, after: ClusterView): Change[] {
     nodes: [id = ''],
     reason,
   } of divergenceFindings(after))
-    if (!were.includes(id)) found.push({ level: 'warn', kind: 'chain', subject: id, text: reason });
+    if (!were.includes(id)) found.push({ level: 'warn', kind: 'chain', subject: id, text: reason, codes: DIVERGENCES });
   const answering = new Set(after.nodes.filter((node) => node.admitted).map((node) => node.id));
   for (const id of were)
     if (!are.includes(id) && answering.has(id) && after.conflicts.length === 0)
-      found.push({ level: 'ok', kind: 'chain', subject: id, text: `${id} no longer diverges` });
+      found.push({ level: 'ok', kind: 'chain', subject: id, text: `${id} no longer diverges`, codes: DIVERGENCES });
   // While a node is silent less can be proven. That does not mean that something was lost.
   if (
     before.committed !== null &&
@@ -270,10 +291,18 @@ function holds(before: ClusterView, after: ClusterView): Change[] {
   if (after.answered < after.quorum) return [];
   if (before.hold === null && after.hold !== null)
     return [
-      { level: 'warn', kind: 'hold', subject: '', text: `${after.hold.by} has paused failover (${after.hold.reason})` },
+      {
+        level: 'warn',
+        kind: 'hold',
+        subject: '',
+        text: `${after.hold.by} has paused failover (${after.hold.reason})`,
+        codes: ['HELD'],
+      },
     ];
   if (before.hold !== null && after.hold === null)
-    return [{ level: 'info', kind: 'hold', subject: '', text: 'the failover pause (seq hold) has ended' }];
+    return [
+      { level: 'info', kind: 'hold', subject: '', text: 'the failover pause (seq hold) has ended', codes: ['HELD'] },
+    ];
   return [];
 }
 

@@ -4,11 +4,13 @@ import type { Aim } from '../../core/base/step-lines.js';
 import type { Judgement } from '../../core/base/verdicts.js';
 import { factOf } from '../../core/format/presence.js';
 import { rateOf, type Overview } from '../../core/inspect/survey/overview.js';
-import { buildReport, laneFindings, type ClusterReport } from '../../core/inspect/view/cluster-report.js';
+import type { OtherLanes } from '../../core/inspect/survey/scope.js';
+import { reportForLane } from '../../core/inspect/survey/scoped-report.js';
+import type { ClusterReport } from '../../core/inspect/view/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { laneLoad } from '../../core/inspect/view/lane-load.js';
 import { addSample, type Sample } from './chart.js';
-import { trackFindings, type EventLog } from './event-log.js';
+import { trackFindings, withAges, type EventLog } from './event-log.js';
 import type { LaneData, LaneState } from './lane-state.js';
 import { loadSample } from './load.js';
 import { slope } from './series.js';
@@ -30,6 +32,8 @@ export interface Reading extends Judgement {
   /** Exactly one of `lane` and `fleet` is present. */
   lane?: LaneData;
   fleet?: FleetData;
+  /** With `lane`: the other lanes that the verdict and the report cover too. */
+  others?: OtherLanes | null;
   leaderChanges: number;
   samples: readonly Sample[];
   log: EventLog;
@@ -47,16 +51,17 @@ export function nextLaneReading(
   before: Reading | undefined,
   { data, options }: LaneState,
   intervalMs: number,
+  others: OtherLanes | null = null,
 ): Reading | undefined {
   const { view, at, wall, polls, heights } = data;
   if (view === null) return undefined;
-  const { verdict, reason, reasonCode, next, margin } = view;
-  const report = buildReport([laneFindings(options.lane ?? '', view)]);
+  const { headline, findings, notices } = reportForLane(options.lane ?? '', view, others?.sources);
+  const report = { verdict: headline.verdict, findings, notices };
   const rate = heights.at(-1)?.at === at ? slope(heights, Math.max(RATE_WINDOW_MS, 1.5 * intervalMs)) : null;
   const lane = { aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
   return withHistory(
     before,
-    { verdict, reason, reasonCode, next, margin, report, at, wall, polls, intervalMs, ...lane },
+    { ...headline, margin: view.margin, report, others, at, wall, polls, intervalMs, ...lane },
     {
       load: loadSample([laneLoad(view)], view.sequencers),
       blocksPerSecond: rate === null ? null : Math.max(0, rate),
@@ -108,10 +113,12 @@ function withHistory(
   figures: Omit<Sample, 'at' | 'validMs' | 'hasNewLeader'>,
 ): Reading {
   const hasNewLeader = now.leaderChanges > (before?.leaderChanges ?? 0);
+  const log = trackFindings(before?.log, now);
   return {
     ...now,
+    report: withAges(now.report, log, now.wall),
     samples: addSample(before?.samples ?? [], { ...figures, at: now.at, validMs: staleAfterMs(now), hasNewLeader }),
-    log: trackFindings(before?.log, now),
+    log,
   };
 }
 

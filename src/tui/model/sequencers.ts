@@ -60,6 +60,6 @@ function hasConfigDrift({ configDigest }: SequencerRow, all: readonly SequencerR
   return configDigest !== '' && 2 * all.filter((other) => other.configDigest === configDigest).length <= all.length;
 }
 
-export function belongsToFleet({ cluster }: Reading): boolean {
-  return [...cluster.sequencers, ...cluster.absent].some(({ lanes }) => lanes === 'many');
+export function belongsToFleet({ cluster, others }: Reading): boolean {
+  return Boolean(others?.survey) || [...cluster.sequencers, ...cluster.absent].some(({ lanes }) => lanes === 'many');
 }

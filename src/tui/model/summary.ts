@@ -1,9 +1,10 @@
 // A reading in a few words. Pure.
 import { stepLines } from '../../core/base/step-lines.js';
-import { age } from '../text.js';
+import { age, plural } from '../text.js';
 import { staleAgeMs, type Reading } from './reading.js';
 
-export function marginText({ margin, reasonCode }: Reading): string {
+export function marginText({ margin, reasonCode, fleet }: Reading): string {
+  if (fleet && margin !== null && margin >= 0) return `${plural(margin, 'node')} can fail`;
   if (margin === null || margin >= 0) return `${margin ?? '?'} can fail`;
   // A watch that is locked out or cut off cannot tell whether the leader has a quorum.
   return reasonCode === 'NODES_UNREACHED' || reasonCode === 'NODE_DENIED' ? 'quorum unknown' : 'no quorum';

@@ -2,6 +2,7 @@
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { Aim } from '../../core/base/step-lines.js';
 import type { LaneEntry } from '../../core/fleet/entries.js';
+import { addRecordedAges } from '../../core/inspect/report/event-log.js';
 import type { Redact } from '../../core/inspect/report/history.js';
 import { overviewOf } from '../../core/inspect/survey/overview.js';
 import type { LaneReader } from '../../core/inspect/survey/reader.js';
@@ -9,7 +10,7 @@ import { reportForPattern } from '../../core/inspect/survey/scoped-report.js';
 import { withTimeline } from '../model/event-log.js';
 import { nextFleetReading, type Reading } from '../model/reading.js';
 import { FleetTimeline, openEntry } from './fleet-timeline.js';
-import { DEFAULT_INTERVAL_MS, type ReadRequest, type Source } from './source.js';
+import { DEFAULT_INTERVAL_MS, LANES_AT_ONCE, type ReadRequest, type Source } from './source.js';
 
 interface FleetOptions {
   reader: LaneReader;
@@ -21,8 +22,6 @@ interface FleetOptions {
 /** By default a node is asked about at most 500 lanes a second. */
 const PAUSE_MS_PER_LANE = 2;
 const ONCE_RATE_MS = 250;
-/** A key waits while one batch of answers is evaluated. */
-const LANES_AT_ONCE = 32;
 
 export class FleetSource implements Source {
   readonly scope = null;
@@ -40,13 +39,16 @@ export class FleetSource implements Source {
     const list = await reader.list();
     // While the list cannot be read, the lanes that were known are asked.
     if (list.doubt === null || list.entries.length > this.entries.length) this.entries = list.entries;
+    const own = (await reader.each([openEntry(DEFAULT_LANE)], (lane) => lane))[0]!;
+    const cluster = own.view;
+    reader.hosts = cluster.sequencers;
     const lanes = reader.over(() => ({ ...list, entries: this.entries }));
     const survey: typeof lanes.survey = (evaluate) => lanes.survey(evaluate, LANES_AT_ONCE);
     const overview = await overviewOf({ ...lanes, survey }, request.isOnly ? ONCE_RATE_MS : 0);
-    const [cluster] = await reader.each([openEntry(DEFAULT_LANE)], ({ view }) => view);
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
-    const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster: cluster! };
+    const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster };
     const { findings, notices } = reportForPattern(overview.sources, overview.whole.counts, cluster);
+    if (this.timeline && !this.reading) await addRecordedAges(findings, own, reader.options);
     const report = { ...overview.report, findings, notices };
     const reading = nextFleetReading(this.reading, { ...overview, report }, context);
     if (this.timeline) reading.log = withTimeline(reading.log, await this.timeline.read(overview));

@@ -1,11 +1,16 @@
 // The readings of one lane.
 import { decodeBlockData, type BlockContent } from '../../core/format/items.js';
-import type { Redact } from '../../core/inspect/report/history.js';
+import { addRecordedAges } from '../../core/inspect/report/event-log.js';
+import { readRecentTimeline, type Redact } from '../../core/inspect/report/history.js';
+import type { TimelineEntry } from '../../core/inspect/report/timeline.js';
+import type { OtherLanes } from '../../core/inspect/survey/scope.js';
+import type { ReadLane } from '../../core/inspect/survey/survey.js';
 import { bounded } from '../../core/nodes/ask-all.js';
-import { withTimeline } from '../model/event-log.js';
+import { trackFindings, withChanges, withTimeline } from '../model/event-log.js';
 import { initialState, reduce } from '../model/lane.js';
 import type { Judging, LaneState } from '../model/lane-state.js';
 import { nextLaneReading, type Reading } from '../model/reading.js';
+import { BackgroundRead } from './background-read.js';
 import { Poller, type Demand, type PollOptions } from './poller.js';
 import { DEFAULT_INTERVAL_MS, type BlockAddress, type ReadRequest, type Source } from './source.js';
 
@@ -14,31 +19,41 @@ interface LaneOptions extends Omit<PollOptions, 'state' | 'dispatch' | 'demand' 
   summarize: Judging;
   /** With this, the recorded timeline is read too. */
   redact?: Redact;
+  /** With this, the report covers the other lanes too. Null where there are none. */
+  readOthers?(own: ReadLane): Promise<OtherLanes | null>;
   disconnect?(): Promise<void>;
 }
 
 /** A payload can be megabytes, for which the timeout of a probe is too short. */
 const BLOCK_TIMEOUT_MS = 5000;
+const TIMELINE_PAUSE_MS = 30_000;
+/** The search for lanes scans the servers' keys, so a cluster without any is rarely searched. */
+const OTHERS_PAUSE_MS = { min: 2000, perLane: 15, withoutLanes: 30_000 };
 
 export class LaneSource implements Source {
   readonly scope: string;
   private readonly poller: Poller;
+  private readonly others: BackgroundRead<OtherLanes | null>;
+  private readonly timeline: BackgroundRead<TimelineEntry[]>;
   private state: LaneState;
   private reading: Reading | undefined;
   private demand: Demand = { newestEntries: true };
-  /** A bug in the poller's background work, which the next reading throws. */
+  /** A bug in the background work, which the next reading throws. */
   private failure: unknown;
 
   constructor(private readonly options: LaneOptions) {
     const { name, nodes, summarize, clock } = options;
     this.scope = name;
     this.state = initialState({ nodes, summarize, at: clock.now(), wall: clock.wall() });
+    const onError = (error: unknown): unknown => (this.failure = error);
+    this.others = new BackgroundRead(clock, onError);
+    this.timeline = new BackgroundRead(clock, onError);
     this.poller = new Poller({
       ...options,
       state: () => this.state,
       dispatch: (input) => (this.state = reduce(this.state, input)),
       demand: () => this.demand,
-      onError: (error) => (this.failure = error),
+      onError,
     });
   }
 
@@ -47,11 +62,35 @@ export class LaneSource implements Source {
     const { redact } = this.options;
     this.demand = demand;
     await (before ? poller.poll() : poller.first());
+    const { view, nodes } = this.state.data;
+    if (view === null) return undefined;
+    const lane = { name: this.scope, nodes: poller.nodes, probes: nodes.flatMap(({ probe }) => probe ?? []), view };
+    const refreshed = this.refreshInBackground(lane);
+    if (!before) await refreshed;
     if (this.failure) throw this.failure;
-    const reading = nextLaneReading(before, this.state, intervalMs);
-    if (reading && !before && redact) reading.log = withTimeline(reading.log, await poller.readTimeline(redact));
+    const reading = nextLaneReading(before, this.state, intervalMs, this.others.value)!;
+    const entries = this.timeline.value ?? [];
+    if (before) reading.log = withChanges(reading.log, entries);
+    else if (redact) {
+      await addRecordedAges(reading.report.findings, lane, this.options);
+      reading.log = withTimeline(trackFindings(undefined, reading), entries);
+    }
     this.reading = reading;
     return reading;
+  }
+
+  private async refreshInBackground(lane: ReadLane): Promise<void> {
+    const { others, timeline } = this;
+    const { readOthers, redact: clean, clock, limitMs } = this.options;
+    const { cluster, findings, notices, leader, sequencers } = lane.view;
+    const trigger = [cluster, leader?.id, sequencers.length, [...findings, ...notices].map(({ code }) => code)].join();
+    const { min, perLane, withoutLanes } = OTHERS_PAUSE_MS;
+    const hasLanes = others.value ?? sequencers.some(({ lanes }) => lanes === 'many');
+    const pauseMs = hasLanes ? Math.max(min, perLane * (others.value?.sources.length ?? 0)) : withoutLanes;
+    await Promise.all([
+      readOthers && others.refresh(trigger, pauseMs, () => readOthers(lane)),
+      clean && timeline.refresh(trigger, TIMELINE_PAUSE_MS, () => readRecentTimeline(lane, { clock, limitMs, clean })),
+    ]);
   }
 
   async readBlock({ node, height, hash }: BlockAddress): Promise<BlockContent | null> {

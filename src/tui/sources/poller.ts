@@ -2,9 +2,6 @@
 // per second and node, for any interval, any number of lanes, and however often a key asks. Read-only.
 import { familyOf, generationOf } from '../../core/format/generation.js';
 import { bounded } from '../../core/nodes/ask-all.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
-import { readRecentTimeline, type Redact } from '../../core/inspect/report/history.js';
-import type { TimelineEntry } from '../../core/inspect/report/timeline.js';
 import type { NodeProbe } from '../../core/nodes/node-probe.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { findForks, hasDivergence } from '../../core/inspect/view/forks.js';
@@ -201,16 +198,6 @@ export class Poller {
     await this.factsRead.done;
     if (Object.keys(state().extraFacts).length > 0 && !this.stopped)
       this.options.dispatch({ type: 'settled', at: clock.now(), wall: clock.wall() });
-  }
-
-  /** Call it once, after `first`. */
-  async readTimeline(clean: Redact): Promise<TimelineEntry[]> {
-    const { clock, limitMs, state } = this.options;
-    const { data, options } = state();
-    if (data.view === null || this.stopped) return [];
-    const probes = data.nodes.flatMap(({ probe }) => probe ?? []);
-    const lane = { name: options.lane ?? DEFAULT_LANE, nodes: this.nodes, probes, view: data.view };
-    return readRecentTimeline(lane, { clock, limitMs, clean });
   }
 
   stop(): void {

@@ -37,6 +37,8 @@ export interface Pace {
 }
 
 export const DEFAULT_INTERVAL_MS = 1000;
+/** A key waits while one batch of answers is evaluated. */
+export const LANES_AT_ONCE = 32;
 
 /** For output without a screen. Resolves when aborted, or after `count` readings. */
 export async function eachReading(source: Source, pace: Pace, use: (reading: Reading) => Promise<void>): Promise<void> {

@@ -8,8 +8,14 @@ import { Focusable } from '../components/focus.js';
 import { Label, Line } from '../components/label.js';
 import { Table } from '../components/table.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
-import { lanesText } from '../model/event-log.js';
-import { divergentHeight, isStartReport, listFindings, sequencerOf, type FindingRow } from '../model/findings.js';
+import {
+  divergentHeight,
+  isStartReport,
+  listFindings,
+  reasonWithLanes,
+  sequencerOf,
+  type FindingRow,
+} from '../model/findings.js';
 import { age, laneName, plural, shortAge } from '../text.js';
 
 const MAX_START_REPORTS = 2;
@@ -17,13 +23,11 @@ const MAX_START_REPORTS = 2;
 export function Findings({ rows, maxLines }: { rows?: FindingRow[]; maxLines?: number }): ReactNode {
   const reading = useReading();
   const isPanel = maxLines !== undefined;
-  const where = (row: FindingRow): string =>
-    reading.fleet && row.lane && row.subject.kind === 'lane' ? `${lanesText(row)}: ` : '';
   const columns: Column<FindingRow>[] = [
     { head: 'STATE', text: ({ verdict }) => verdict ?? 'notice', tone: ({ verdict }) => verdict ?? 'dim' },
     { head: 'CODE', text: ({ code }) => code, tone: () => 'bold', optional: 1 },
     { head: 'AGE', text: ({ ageMs }) => (ageMs === null ? '-' : shortAge(ageMs)), isNumber: true, optional: 2 },
-    { head: 'WHY', text: (row) => where(row) + row.reason, minWidth: isPanel ? 90 : 44 },
+    { head: 'WHY', text: (row) => reasonWithLanes(reading, row), minWidth: isPanel ? 90 : 44 },
   ];
   return (
     <Table
@@ -87,12 +91,15 @@ export function FindingDetails(): ReactNode {
         reading.lane && nodes.length > 0 && divergenceFact(divergentHeight(reading.cluster)),
         ...steps,
         ageMs !== null && ['began', `${age(ageMs)} ago`],
-        harmedLanes.length > 0 && ['impact', `callers wait or fail in ${plural(harmedLanes.length, 'lane')}`],
+        harmedLanes.length > 0 && [
+          'impact',
+          `callers wait or fail in ${harmedLanes.length} of ${plural(lanes.length, 'lane')}`,
+        ],
         typeof explanation === 'object' && ['meaning', explanation.meaning],
         typeof explanation === 'object' && ['causes', explanation.causes.join('; ')],
         sequencer !== undefined && ['sequencer', sequencer, { route: { view: 'sequencer', id: sequencer } }],
         ...nodes.map((id): Fact => ['node', id, { route: { view: 'node', id } }]),
-        ...(reading.fleet ? lanes : []).map((scope): Fact => [
+        ...((reading.fleet ?? reading.others) ? lanes : []).map((scope): Fact => [
           'lane',
           laneName(scope),
           { route: { view: 'overview', scope } },

@@ -25,7 +25,7 @@ const KEYS: Fact[] = [
 
 export function Help(): ReactNode {
   const mode: Fact = useWatch().state.allowsActions
-    ? ['actions', 'Only a, S, C and R can change the cluster.']
+    ? ['actions', 'Only a, S, C and R can change the cluster, and they ask first.']
     : ['read-only', 'No key changes the cluster without --allow-actions.'];
   return <Details title="KEYS" facts={[mode, ...KEYS]} />;
 }

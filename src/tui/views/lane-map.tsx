@@ -7,9 +7,10 @@ import { worstFirst } from '../../core/inspect/survey/whole.js';
 import { Label, Line } from '../components/label.js';
 import { Panel, useBorderSize } from '../components/panel.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
+import { lanesText } from '../model/event-log.js';
 
 const MARKS = { CRIT: 'X', UNKNOWN: '?', WARN: '!' };
-const NAME_WIDTH = 14;
+const NAME_WIDTH = 17;
 /** For `2000 not OK`, the gaps and the border. */
 const COUNT_WIDTH = 16;
 
@@ -27,7 +28,7 @@ export function LaneMap({ maxLines }: { maxLines: number }): ReactNode {
         return (
           <Box key={index}>
             <Line width={NAME_WIDTH} paddingLeft={2}>
-              <Label tone="dim">{row[0]!.name}</Label>
+              <Label tone="dim">{lanesText({ lane: row[0]!.name, lanes: row })}</Label>
             </Line>
             <Line flexGrow={1} flexBasis={0} paddingLeft={0} right={unhealthy > 0 && `${unhealthy} not OK`}>
               {runsOf(chunks(row, lanesPerCell)).map(({ verdict, text }, run) => (

@@ -6,6 +6,7 @@ import { latencyText, worstWaitMs } from '../../core/inspect/view/lane-load.js';
 import type { Column } from '../components/columns.js';
 import { Table } from '../components/table.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
+import { stepdownCommand } from '../model/commands.js';
 import { countText } from '../text.js';
 
 const waitMs = ({ load }: LaneRow): number => (load ? worstWaitMs(load) : 0);
@@ -54,6 +55,7 @@ export function Lanes(): ReactNode {
       sorts={{ name: LANE_ORDERS.name, rate: LANE_ORDERS.rate, wait: (a, b) => waitMs(b) - waitMs(a) }}
       route={({ name }) => ({ view: 'overview', scope: name })}
       steps={({ next }) => next}
+      commands={(row) => (row.leader === null ? [] : [stepdownCommand(row.leader, row.name)])}
       empty="no lane"
     />
   );

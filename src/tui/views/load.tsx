@@ -1,11 +1,11 @@
 // What callers experience, and how the chain has grown, over the last 15 minutes at most.
 import { Box } from 'ink';
 import { Fragment, type ReactNode } from 'react';
-import { Bars, Chart, Peak, TimeAxis } from '../components/chart.js';
+import { Bars, Chart, Peak, Sparkline, TimeAxis } from '../components/chart.js';
 import { Label } from '../components/label.js';
 import { Panel } from '../components/panel.js';
 import { useSize, useTerminalFits } from '../hooks/use-size.js';
-import { useReading } from '../hooks/use-watch.js';
+import { useReading, useWatch } from '../hooks/use-watch.js';
 import { CHAIN_FIGURES, currentText, LOAD_FIGURES, MAIN_FIGURES } from '../model/figures.js';
 import { percentile } from '../model/series.js';
 import { countText, plural } from '../text.js';
@@ -20,10 +20,12 @@ export function LoadSummary(): ReactNode {
   const failures = (['refused', 'unknown'] as const).flatMap((name) =>
     load?.[name] ? `${countText(load[name])} ${name}` : [],
   );
+  // Charts of equal width have the same time scale.
+  const spareColumns = (useWatch().state.size.columns - 2) % MAIN_FIGURES.length;
   if (useTerminalFits(100, 40))
     return (
       <Panel title="LOAD" notes={[...failures, LEGEND]} flexGrow={0} flexShrink={0} flexBasis={7}>
-        <Box flexGrow={1}>
+        <Box flexGrow={1} paddingRight={spareColumns}>
           {MAIN_FIGURES.map((figure) => (
             <Chart key={figure.name} figure={figure} />
           ))}
@@ -39,7 +41,7 @@ export function LoadSummary(): ReactNode {
               <Label tone="dim">{figure.name}</Label> {currentText(figure, samples).padEnd(5)}
             </Label>
           </Box>
-          <Bars figure={figure} isInline />
+          <Sparkline figure={figure} />
         </Fragment>
       ))}
       {failures.length > 0 && (

@@ -1,6 +1,7 @@
 // The first screen. Its panels are the other views at a smaller size.
 import { Box } from 'ink';
 import type { ReactNode } from 'react';
+import { countsText } from '../../core/inspect/survey/whole.js';
 import { Focusable, FocusGroup } from '../components/focus.js';
 import { Label, Line } from '../components/label.js';
 import { useBorderSize } from '../components/panel.js';
@@ -99,14 +100,17 @@ function FleetOverview(): ReactNode {
   );
 }
 
-/** The verdict of one lane must not be taken for that of its fleet. */
+/** The panels of one lane must not be taken for those of its fleet. */
 function FleetHint(): ReactNode {
   const { state, effects } = useWatch();
-  if (!belongsToFleet(useReading()) || isInFleet(state) || state.isBundle) return null;
+  const reading = useReading();
+  const survey = reading.others?.survey;
+  if (!belongsToFleet(reading) || isInFleet(state) || state.isBundle) return null;
   return (
     <Line>
-      <Label tone="WARN">
-        This is one lane of a fleet. {effects ? 'Press 7' : "Use --lanes '*'"} to see all lanes.
+      <Label tone={survey?.whole.verdict ?? 'WARN'}>
+        {survey ? `Besides this one, ${countsText(survey.whole.counts)}.` : 'This is one lane of a fleet.'}{' '}
+        {effects ? 'Press 7' : "Use --lanes '*'"} to see all.
       </Label>
     </Line>
   );

@@ -19,6 +19,12 @@ const waitMs = ({ load }: SequencerLine): number =>
 const waitText = (row: SequencerLine): string => (waitMs(row) > 0 ? latencyText(waitMs(row)) : '-');
 const roleTone = ({ role, isAlive }: SequencerLine): Tone => (!isAlive ? 'WARN' : role === 'LEADER' ? 'OK' : 'plain');
 
+/** A sequencer that leads no lane still writes to its disk. */
+function syncText({ load, running }: SequencerLine): string {
+  const sync = load?.latency.sync ?? running?.load?.latency.sync;
+  return sync ? latencyText(sync.p99Ms) : '-';
+}
+
 const SORTS: Record<string, (a: SequencerLine, b: SequencerLine) => number> = {
   role: (a, b) => (b.share?.led ?? Number(b.role === 'LEADER')) - (a.share?.led ?? Number(a.role === 'LEADER')),
   lag: (a, b) => (b.running?.lag ?? 0) - (a.running?.lag ?? 0),
@@ -52,7 +58,7 @@ export function Sequencers(): ReactNode {
       optional: 5,
       isNumber: true,
       minWidth: 6,
-      text: ({ load }) => (load?.latency.sync ? latencyText(load.latency.sync.p99Ms) : '-'),
+      text: syncText,
     },
     { head: 'FREE', optional: 6, isNumber: true, text: ({ running }) => bytes(running?.storeFreeBytes) },
     { head: 'VERSION', optional: 7, text: ({ running }) => running?.version ?? '', tone: () => 'dim' },

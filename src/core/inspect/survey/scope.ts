@@ -13,13 +13,14 @@ import { tellAll } from '../../nodes/ask-all.js';
 import type { Fleet, Listing } from './fleet.js';
 import { showsLaterGeneration, showsLosslessRecovery } from '../../nodes/recovered.js';
 import { type OpenCluster, askingOf } from '../../nodes/found-cluster.js';
-import type { StartCommands } from '../view/cluster-view.js';
+import type { ClusterView, StartCommands } from '../view/cluster-view.js';
+import { declarationOf } from '../view/findings/registry.js';
 import type { SequencerRow } from '../view/presence.js';
 import { findingText } from '../view/report-text.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForLane, reportForPattern, type ScopedReport } from './scoped-report.js';
 
-interface OtherLanes extends Outside {
+export interface OtherLanes extends Outside {
   /** Null: there was no time to read them. */
   survey: Overview | null;
 }
@@ -54,6 +55,8 @@ interface ScopeHooks {
   starts: StartCommands;
   /** Called when the servers hold too many keys to find every lane. */
   onPartialScan: (warning: string) => void;
+  /** How many of the other lanes are evaluated without a pause. */
+  lanesAtOnce?: number;
 }
 
 export class Scope<Cluster extends OpenCluster = OpenCluster> {
@@ -90,10 +93,15 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
       const report = reportForPattern(survey.sources, survey.whole.counts, view);
       return { own, others: { survey, sources: survey.sources }, isPattern: true, report };
     }
-    // The list of lanes needs the quorum of the default lane, but not its leader.
-    const canList = !isWorse(lane.view, { verdict: 'WARN' }) || LEADER_FAULTS.includes(view.reasonCode);
-    const others = canList ? await this.readOthersInTime(view.verdict, 'all', view.sequencers) : null;
+    const others = await this.readOtherLanes(view);
     return { own, others, isPattern: false, report: reportForLane(own.name, view, others?.sources) };
+  }
+
+  /** The lanes that a report on the default lane covers too. The view must have its service findings. */
+  async readOtherLanes({ verdict, reasonCode, findings, sequencers }: ClusterView): Promise<OtherLanes | null> {
+    // The list of lanes needs the quorum of the default lane, but not its leader.
+    const isAvailable = findings.every((one) => one.verdict === 'WARN' || declarationOf(one.code)?.kind === 'service');
+    return isAvailable || LEADER_FAULTS.includes(reasonCode) ? this.readOthersInTime(verdict, 'all', sequencers) : null;
   }
 
   private async readListed(fleet: Fleet, listing: Listing, ownLane: Promise<ReadLane>): Promise<Overview> {
@@ -181,11 +189,9 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     if (reader === undefined) return null;
     reader.hosts = hosts;
     const { overviewOf } = await import('./overview.js');
-    const survey = await overviewOf(
-      reader.over(() => reader.list()),
-      0,
-      coverage,
-    );
+    const lanes = reader.over(() => reader.list());
+    const inBatches: typeof lanes.survey = (evaluate) => lanes.survey(evaluate, this.hooks.lanesAtOnce);
+    const survey = await overviewOf({ ...lanes, survey: inBatches }, 0, coverage);
     return { survey, sources: survey.sources };
   }
 }
