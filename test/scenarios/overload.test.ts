@@ -24,9 +24,10 @@ interface Setup extends Behaviour {
   ids?: string;
   eager?: boolean;
   maxQueueMs?: number;
+  syncMs?: number;
 }
 
-async function start({ kind, lanes = ['busy'], ids = 'a', eager = true, maxQueueMs, ...behaviour }: Setup) {
+async function start({ kind, lanes = ['busy'], ids = 'a', eager = true, maxQueueMs, syncMs, ...behaviour }: Setup) {
   const fleet = new VirtualFleet(lanes);
   const { clock } = fleet;
   const children = new Map([...ids].map((id) => [id, new TimedChild(clock, { ...behaviour })]));
@@ -34,7 +35,7 @@ async function start({ kind, lanes = ['busy'], ids = 'a', eager = true, maxQueue
     const host = new ChildHost({ spawn, clock, id, manyLanes: true, maxBlockBytes });
     const producer = (lane: string, chain: ChainStore) =>
       PRODUCERS[kind]({ host, clock, chain, maxBlockBytes, identity: { ...IDENTITY, lane } });
-    fleet.start(id, { producer, eager, maxQueueMs });
+    fleet.start(id, { producer, eager, maxQueueMs, syncMs });
   }
   await clock.advance(15_000);
   const startedAt = clock.now();
@@ -259,6 +260,21 @@ test.each([
   const failures = termEnds().filter((code) => code !== 'REQUESTED');
   expect([request.outcomes.map(nameOf), failures.length]).toEqual([['set-aside'], terms]);
   expect(sequencerOf('busy', 'a').machine!.replica!.report().failure?.why).toContain('it was making block');
+});
+
+test.each([
+  { itemMs: 0, readEveryMs: 64, syncMs: 100 },
+  { itemMs: 25, syncMs: 150 },
+])('slow sequencers %j → lanes do not queue for an idle child', async (setup) => {
+  const lanes = Array.from({ length: 20 }, (_, at) => `lane-${at}`);
+  const { clock, submit } = await start({ kind: 'apply', ids: 'ab', lanes, ...setup });
+  const requests = [];
+  for (let tick = 0; tick < 300; tick++) {
+    requests.push(submit(itemsOf(1), lanes[tick % lanes.length]));
+    await clock.advance(35);
+  }
+  await clock.advance(5000);
+  expect(Math.max(...requests.map(({ appliedMs }) => appliedMs))).toBeLessThan(300);
 });
 
 test('a block hangs both children at every attempt → another lane waits only for its stepdown', async () => {

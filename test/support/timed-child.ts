@@ -11,6 +11,8 @@ export interface Behaviour {
   fixedMs?: number;
   /** In addition, for a message that has the item with the key `slow`. */
   slowMs?: number;
+  /** A busy sequencer reads the replies only at multiples of this time. */
+  readEveryMs?: number;
   /** Each lane has its own thread. */
   isParallel?: boolean;
   /** As a producer, it takes at most this many items. */
@@ -41,7 +43,10 @@ export class TimedChild {
       const thread = behaviour.isParallel ? lane : '';
       const at = Math.max(freeAt.get(thread) ?? 0, clock.now()) + ms + 0.01;
       freeAt.set(thread, at);
-      if (at < Infinity) clock.after(at - clock.now(), () => this.events === events && this.say({ lane, ...message }));
+      const { readEveryMs } = behaviour;
+      const readAt = readEveryMs ? Math.ceil(at / readEveryMs) * readEveryMs : at;
+      if (at < Infinity)
+        clock.after(readAt - clock.now(), () => this.events === events && this.say({ lane, ...message }));
     };
     const send = (line: string): boolean => {
       const { type, lane, height, items = [] } = JSON.parse(line);

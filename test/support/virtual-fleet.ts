@@ -42,6 +42,7 @@ interface ProcessOptions {
   producer?: Partial<Producer> | ((lane: string, store: ChainStore) => Producer);
   maxQueueMs?: number | undefined;
   eager?: boolean;
+  syncMs?: number | undefined;
 }
 
 export class VirtualFleet {
@@ -124,7 +125,7 @@ export class VirtualFleet {
   }
 
   private startLane(one: VirtualProcess, instance: string, lane: string, options: ProcessOptions): void {
-    const { producer = {}, eager = true, maxQueueMs } = options;
+    const { producer = {}, eager = true, maxQueueMs, syncMs } = options;
     const { id } = one;
     const clock = this.clockOf(one);
     const hosted = new HostedLane({
@@ -146,7 +147,7 @@ export class VirtualFleet {
         schedule: one.fleet.share(lane),
         path: `/lanes/${lane}`,
       },
-      store: new MemoryStore({ cluster: CLUSTER, lane, clock }),
+      store: new MemoryStore({ cluster: CLUSTER, lane, clock, ...(syncMs !== undefined && { syncMs }) }),
       emit: (event) => void this.events.push({ id, lane, at: clock.now(), event }),
     });
     one.lanes.set(lane, hosted.sequencer);

@@ -358,6 +358,7 @@ export class ChildHost {
       return this.fail(run, `it wrote ${message.type === 'garbage' ? message.why : `${message.type} ${when}`}`);
     }
     if (this.settle(run, lane, message)) run.sessions.get(lane)?.hear(message, run.pending.lastWorkMs);
+    if (message.type === 'ack' && run.pending.head === undefined) this.turns.refill();
     run.scheduler.dispatch();
   }
 

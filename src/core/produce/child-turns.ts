@@ -81,8 +81,16 @@ export class ChildTurns {
     this.waiting.delete(lane);
   }
 
-  dispatch(): void {
-    while (this.isParallel || this.total.grantedMs < this.windowMs) {
+  /**
+   * The child has run out of work, so the turns that are still being committed were too few. That happens when commits
+   * are slow, or when this process reads replies late and overestimates the child's time.
+   */
+  refill(): void {
+    this.dispatch(this.total.grantedMs);
+  }
+
+  dispatch(extraMs: number = 0): void {
+    while (this.isParallel || this.total.grantedMs < this.windowMs + extraMs) {
       let next: { lane: TurnTaker; startsAt: number } | undefined;
       for (const [lane, startsAt] of this.waiting)
         if (startsAt < (next?.startsAt ?? Infinity) && lane.hasRoom()) next = { lane, startsAt };
