@@ -1,4 +1,6 @@
 // Grows a fleet from one group to three and back, as docs/SCALE-OUT.md does. Each lane has a caller that never retries.
+// All servers share this machine, so waits grow when a step uses all of its CPU. BENCH_PAUSE_MS sets the load.
+import { cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TALLY } from '../../src/lab/plan.js';
 import { using } from '../client/product.js';
@@ -6,9 +8,11 @@ import { atMost, type Measuring } from '../harness/words.js';
 import { LANES, startBalancedFleet, submit, type BalancedFleet } from './balanced-fleet.js';
 
 const MAX_SHOWN_FAILURES = 10;
-const CALL_PAUSE_MS = 500;
+const CALL_PAUSE_MS = Number(process.env['BENCH_PAUSE_MS'] ?? 500);
 /** Longer than the old group keeps running a lane that has moved. */
 const SETTLE_MS = 4000;
+
+const idleMsPerCore = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0) / cpus().length;
 
 async function measure(on: Measuring, { url, running, growTo, retire, command }: BalancedFleet): Promise<void> {
   const over = new AbortController();
@@ -35,9 +39,13 @@ async function measure(on: Measuring, { url, running, growTo, retire, command }:
   try {
     for (const [step, run] of Object.entries(steps)) {
       const startedAt = performance.now();
+      const idleBeforeMs = idleMsPerCore();
       longestMs = 0;
       await run();
-      on.figure({ what: `${step}: duration`, value: performance.now() - startedAt, unit: 'ms' });
+      const durationMs = performance.now() - startedAt;
+      const idleShare = (idleMsPerCore() - idleBeforeMs) / durationMs;
+      on.figure({ what: `${step}: duration`, value: durationMs, unit: 'ms' });
+      on.figure({ what: `${step}: CPU use of the machine`, value: 100 * (1 - idleShare), unit: '%' });
       await sleep(SETTLE_MS);
       on.figure({ what: `${step}: longest wait for a result`, value: longestMs, unit: 'ms', goal: atMost(1000) });
     }
