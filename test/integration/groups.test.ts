@@ -2,6 +2,7 @@
 // test/sim/lanes interrupts the moves.
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { TALLY } from '../../src/lab/plan.js';
 import { ALL, cluster, done, LONG_MS, run, seq, typed, type Nodes } from '../support/fleet-operator.js';
 import { eventually } from '../support/patience.js';
 import { newHome } from '../support/spawn-seq.js';
@@ -61,6 +62,29 @@ test('a group is lost → status names it, and its lanes move with their keys', 
     await done(nodes, ...add);
     expect((await done(nodes, ...add)).data).toMatchObject({ lanes: [{ how: 'listed', group: 'one' }] });
   });
+});
+
+test('--keep → a move copies the history, and an old copy gets a newer snapshot', { timeout: LONG_MS }, async () => {
+  const nodes = await cluster(['a'], ['--dedup-items', '1']);
+  const flags = ['--keep', '30d', '--retain-blocks', '4', '--apply', '--', process.execPath, TALLY];
+  const submitAndSnapshot = async ({ id, address, submit }: Process): Promise<void> => {
+    for (let item = 0; item < 12; item++) await submit('a', `${id}-${item}`);
+    await eventually(async () =>
+      expect((await fetch(`${address}/v1/lanes/a/snapshots`, { method: 'POST' })).ok).toBe(true),
+    );
+  };
+  const one = await run(nodes, ALL, undefined, ['--group', 'one', ...flags]);
+  await submitAndSnapshot(one);
+  await steer(nodes, 'balance');
+  const two = await run(nodes, ALL, undefined, ['--group', 'two', ...flags]);
+  await steer(nodes, 'move', 'a', '--to', 'two');
+  await expectRunning(one, []);
+  expect(await two.status('a')).toMatchObject({ firstHeight: 1 });
+
+  await submitAndSnapshot(two);
+  await steer(nodes, 'move', 'a', '--to', 'one');
+  const { height } = await two.line(/snapshot at height \d+ taken/);
+  expect((await one.line(/snapshot at height \d+ offered/))['height']).toBeGreaterThanOrEqual(height as number);
 });
 
 test('an old copy → neither a backup nor a recovery takes it for the lane', { timeout: LONG_MS }, async () => {

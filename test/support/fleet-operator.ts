@@ -63,9 +63,9 @@ export async function run(
   env = {},
   id = `s${++started}`,
 ) {
-  const flags = ['--id', id, ...lanes, '--store', store, '--http', '127.0.0.1:0', '--eager', ...more];
+  const flags = ['--id', id, ...lanes, '--store', store, '--http', '127.0.0.1:0', '--eager'];
   const timing = ['--ttl', '3s', '--block-time', '200ms', '--node-timeout', '500ms'];
-  const running = startSequencer(newHome(), [...flags, ...timing, ...flagsOf(nodes)], { env });
+  const running = startSequencer(newHome(), [...flags, ...timing, ...flagsOf(nodes), ...more], { env });
   afterTest(() => running.child.kill('SIGKILL'));
   const url = await running.url();
   const at = (lane: string): string => (lanes[0] === '--lanes' ? `${url}/v1/lanes/${lane}` : `${url}/v1`);

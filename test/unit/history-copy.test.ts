@@ -35,6 +35,7 @@ interface Scenario {
   backup?: Source;
   needed?: number;
   bounded?: boolean;
+  isMovingIn?: boolean;
   /** The store has the blocks up to here. */
   stored?: number;
   diskBudget?: DiskBudget;
@@ -69,7 +70,7 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
     url: '',
     clock,
     peers: [],
-    schedule: { fleetUrls: () => Object.keys(peers) },
+    schedule: { fleetUrls: () => Object.keys(peers), isMovingIn: () => scenario.isMovingIn === true },
     store: { head: () => blocks.at(-1) ?? { height: 0, hash: CHAIN[0]!.parent } } as BringUpOptions['store'],
     producer: { neededFrom: () => needed } as Producer,
     emit: (event) => void events.push(event),
@@ -119,6 +120,7 @@ test.each<[string, Scenario, first: number, cause?: string]>([
   ['no child', { needed: Infinity }, 1],
   ['a child without snapshots', { needed: 1 }, 1],
   ['--keep and a snapshot', { bounded: true }, WINDOW_FROM],
+  ['--keep, a snapshot and a move between groups', { bounded: true, isMovingIn: true, peers: [{ first: 4 }] }, 4],
   ['--keep and no child', { bounded: true, needed: Infinity, peers: [{ first: 4 }] }, 4],
   ['a restart during the copy', { stored: 5 }, 1],
   ['only the second peer has block 1', { peers: [{ first: 9 }, {}] }, 1],

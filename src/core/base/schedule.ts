@@ -61,6 +61,8 @@ export interface Schedule {
   urlOf?(id: string): string | undefined;
   /** The lane's address at every process of the fleet. One that does not run the lane may still store it. */
   fleetUrls?(): string[];
+  /** True while the lane is moving into this process's group. */
+  isMovingIn?(): boolean;
 
   /** The id under which the presence record of sequencer `id` is written to these nodes. */
   recordId(id: string, nodes: readonly NodePort[]): string;

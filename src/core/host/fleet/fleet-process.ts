@@ -141,6 +141,7 @@ export class FleetProcess {
         return url && laneAt(url);
       },
       fleetUrls: () => (lane === DEFAULT_LANE ? [] : this.known.urlsOfCopies(lane).map(laneAt)),
+      isMovingIn: () => this.known.isMovingInto(lane, this.options.group),
       ...this.shared,
     };
   }

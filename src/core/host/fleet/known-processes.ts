@@ -52,6 +52,11 @@ export class KnownProcesses {
     return this.members.filter((one) => !movingFrom || one.group !== group).flatMap(({ record }) => record.url || []);
   }
 
+  isMovingInto(lane: string, group: string | undefined): boolean {
+    const assignment = this.assignmentOf(lane);
+    return assignment.movingFrom !== undefined && assignment.group === group;
+  }
+
   isGone(id: string): boolean {
     return this.gone.has(id);
   }

@@ -25,7 +25,7 @@ const NO_SPACE = 'the blocks that this store needs may not fit on its disk; free
 export interface BringUpOptions {
   id: string;
   clock: Clock;
-  schedule?: Pick<Schedule, 'fleetUrls'>;
+  schedule?: Pick<Schedule, 'fleetUrls' | 'isMovingIn'>;
   diskBudget?: DiskBudget | undefined;
   store: ChainStore;
   producer: Producer;
@@ -199,12 +199,13 @@ export class BringUp {
   }
 
   private anew(): BeginAnew {
-    const { store, producer, bounded } = this.options;
+    const { store, producer, bounded, schedule } = this.options;
     const needed = neededBy(producer);
     if (!bounded) return { needed, takes: 'all', history: this.history };
     // A store that has begun continues from its head while it can.
     if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
-    return { needed, takes: startsFromSnapshot(needed) ? 'needed' : 'stored' };
+    // After a move, consumers can no longer read the old group's history.
+    return { needed, takes: startsFromSnapshot(needed) && !schedule?.isMovingIn?.() ? 'needed' : 'stored' };
   }
 
   private async begin(block: CommittedBlock, keysWholeAt: Height, cause: HistorySkipCause | undefined): Promise<void> {

@@ -44,7 +44,8 @@ export class SnapshotFetch {
     private readonly isUnusable: (id: string) => boolean,
     private readonly wrong: Pick<WrongSnapshots, 'first' | 'mayFetch'>,
   ) {
-    if (options.store.head().height > 0) this.decided.abort();
+    // From an old copy's snapshot, the child would have to repeat all the work of the other group.
+    if (options.store.head().height > 0 && !options.schedule.isMovingIn?.()) this.decided.abort();
   }
 
   /** The height of the snapshot whose blocks the store has yet to get. 0: there is none. */
@@ -52,7 +53,7 @@ export class SnapshotFetch {
     return this.height > this.options.store.head().height ? this.height : 0;
   }
 
-  /** The store was empty at the start or cannot go on, and nobody has looked for a snapshot yet. */
+  /** The store is new, is an old copy or cannot go on, and nobody has looked for a snapshot yet. */
   get isWanted(): boolean {
     return !this.decided.signal.aborted;
   }
