@@ -65,6 +65,7 @@ export function historyResult(history: History, { byLane = false } = {}): Result
     },
     // The verdict of `seq status`, so that nobody takes an old row for the present state.
     verdict: { verdict: view.verdict, reason: view.reason, reasonCode: view.reasonCode },
+    terminalVerdict: history.overallVerdict,
     next: view.next,
     warnings: lacksOlder
       ? ['some older terms are not shown; they are only in the stores, and no sequencer responded over HTTP']

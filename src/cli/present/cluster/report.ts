@@ -1,8 +1,7 @@
 // The findings and notices of the cluster report, as `seq status` and `seq check all` list them. Pure.
 import { duration } from '../../../core/base/duration.js';
 import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
-import type { Verdict } from '../../../core/base/verdicts.js';
-import type { ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
+import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import type { ClusterFinding, ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
 import { findingText } from '../../../core/inspect/view/report-text.js';
 import { count } from '../../../core/inspect/view/words.js';
@@ -55,11 +54,6 @@ export function findingFacts({ findings }: ScopedReport): [string, string][] {
     ];
     return ['finding', parts.join(', ')];
   });
-}
-
-/** Also covers the findings that released verdicts and exit codes leave out, such as another lane's lost margin. */
-export function overallVerdict({ headline, findings }: ScopedReport): Verdict {
-  return headline.verdict === 'OK' ? (findings[0]?.verdict ?? 'OK') : headline.verdict;
 }
 
 /** The field `report` of a JSON document. */

@@ -2,6 +2,7 @@
 // names in `data` are a contract (schemas/status.json, and schemas/lane.ls.json with `--lanes`).
 import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import type { Status } from '../../../core/inspect/report/status.js';
+import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
 import { countsText } from '../../../core/inspect/survey/whole.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
 import { findDelays } from '../../../core/inspect/view/delays.js';
@@ -14,7 +15,7 @@ import { callerFacts } from './callers.js';
 import { briefDetails, isShownInDetails, laneDetails, type ClusterFacts } from './cluster-view.js';
 import { withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { findingData, findingFacts, listFindings, overallVerdict, reportData, withAge } from './report.js';
+import { findingData, findingFacts, listFindings, reportData, withAge } from './report.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */

@@ -4,9 +4,9 @@ import type { Entry, Epoch, Hash, Height } from '../../protocol/types.js';
 import { readLane, type LaneOptions, type LaneSet, type ReadLane } from '../survey/survey.js';
 import { judgeWhole, laneVerdict } from '../survey/whole.js';
 import type { ListedLane } from '../survey/reader.js';
-import { reportForLane, reportForPattern } from '../survey/scoped-report.js';
+import { overallVerdict, reportForLane, reportForPattern } from '../survey/scoped-report.js';
 import { laneFindings } from '../view/cluster-report.js';
-import { findingsOf } from '../../base/verdicts.js';
+import { findingsOf, type Verdict } from '../../base/verdicts.js';
 import { answeringNodes, readEvents, readLog } from './event-log.js';
 import { inferOutages } from './outages.js';
 import { askAll } from '../../nodes/ask-all.js';
@@ -34,6 +34,8 @@ export type Redact = <T>(value: T) => T;
 
 export interface History {
   view: Omit<ClusterView, 'reasonCode'> & { reasonCode: string };
+  /** Present when other lanes were read. */
+  overallVerdict?: Verdict;
   range: { from: Height; to: Height } | null;
   /** Newest first. */
   terms: Term[];
@@ -99,10 +101,10 @@ export async function readHistory(options: HistoryOptions): Promise<History> {
     { lane: null, findings: findingsOf(judgeWhole([], doubt)) },
     ...((await set.outside('OK'))?.sources ?? []),
   ];
-  const { headline } = pattern
-    ? reportForPattern(sources, judgeWhole(lanes, doubt).counts)
+  const report = pattern
+    ? reportForPattern(sources, judgeWhole(lanes, doubt).counts, own.view)
     : reportForLane(own.name, own.view, sources);
-  return { ...all, view: { ...own.view, ...headline } };
+  return { ...all, view: { ...own.view, ...report.headline }, overallVerdict: overallVerdict(report) };
 }
 
 function inLane<T>(lane: string, entries: readonly T[]): (T & { lane: string })[] {

@@ -1,7 +1,7 @@
 // The cluster report as a command presents it: which findings decide the verdict for the lanes that were asked about.
 // Pure.
 import { distinct, seq } from '../../base/steps.js';
-import { findingsOf, judgementOf, ok, type Judgement } from '../../base/verdicts.js';
+import { findingsOf, judgementOf, ok, type Judgement, type Verdict } from '../../base/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import type { StartFacts } from '../../format/start-report.js';
 import { buildReport, laneFindings } from '../view/cluster-report.js';
@@ -53,6 +53,11 @@ export function reportForPattern(
     counted,
     headline: first ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` } : passed,
   };
+}
+
+/** Also covers the findings that released verdicts and exit codes leave out, such as another lane's lost margin. */
+export function overallVerdict({ headline, findings }: ScopedReport): Verdict {
+  return headline.verdict === 'OK' ? (findings[0]?.verdict ?? 'OK') : headline.verdict;
 }
 
 /** The findings about a fleet's processes: those that drain, and those that cannot start. */
