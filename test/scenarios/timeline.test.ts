@@ -9,6 +9,7 @@ import { groupAcrossLanes, timelineOf } from '../../src/core/inspect/report/time
 import { ManualClock } from '../support/manual-clock.js';
 import { MemoryNode } from '../support/memory-node.js';
 import { IDENTITY, VirtualCluster, type VirtualSequencer } from '../support/virtual-cluster.js';
+import type { SeqEvent } from '../../src/core/base/events.js';
 
 const log = { line: (_level: string, message: string) => expect.unreachable(message) };
 
@@ -179,21 +180,28 @@ test('a window selects entries and overlapping terms, and a limit says what it h
   expect((await world.read({ limit: 1 })).completeSince).toBe(within.timeline[0]!.at);
 });
 
-test('a fleet samples no idle lane, and a bounded number of busy ones in turn', async () => {
+test('a fleet samples no idle lane, the busy ones in turn, and unhealthy ones without waiting for those', async () => {
   const clock = new ManualClock();
   const sampled: string[] = [];
+  const slow = Array.from({ length: 9 }, (_, at) => `slow-${at}`);
   const recorderOf = (lane: string) =>
-    ({ sample: async () => void sampled.push(lane), isSettled: true }) as EventRecorder;
+    ({
+      sample: async () => void sampled.push(lane),
+      isSettled: true,
+      looksUnhealthy: slow.includes(lane),
+    }) as EventRecorder;
   const sampler = new EventSampler({ clock, log, mainLane: '', recorderOf });
   void sampler.run(new AbortController().signal);
   const busy = Array.from({ length: 20 }, (_, at) => `busy-${at}`);
   const block = { type: 'proposed', height: 1, hash: '', epoch: 1 } as const;
+  for (const lane of ['idle', ...busy, ...slow]) sampler.observe(lane, { type: 'started' } as SeqEvent);
   sampler.observe('idle', { ...block, items: 0 });
   for (const lane of busy) sampler.observe(lane, { ...block, items: 1 });
   await clock.advance(1500);
-  expect(sampled).toHaveLength(8);
+  expect(sampled).toEqual(['', ...busy.slice(0, 2), ...slow.slice(0, 5)]);
   await clock.advance(10_000);
-  expect(sampled.filter(Boolean)).toEqual(busy);
+  expect(sampled.filter((lane) => lane !== '' && !slow.includes(lane))).toEqual(busy);
+  expect(sampled).toEqual(expect.arrayContaining(slow));
 });
 
 const RECORD: EventRecord = {

@@ -86,6 +86,8 @@ export const IDLE_LOAD: LoadSummary = {
 /** A lane's load, as the HTTP server reads it and adds what only the server can see. */
 export interface LoadApi {
   summary(): LoadSummary;
+  /** Items wait long or fail, or a symptom is sustained. Far cheaper than a summary. */
+  readonly hasProblem?: boolean;
   recordFailure(code: ErrorCode, items: number): void;
   /** Returns the function that ends the submission. `caller` is '' when it is unknown. */
   beginSubmission(items: number, caller: string): () => void;

@@ -206,7 +206,11 @@ function eventRecorderOf(parts: SequencerOptions, sequencer: Sequencer): EventRe
     store,
     clock,
     timeoutMs: schedule.times.termCallMs,
-    nodes: () => parts.nodes.filter((node) => sequencer.status().nodes.some((member) => member.id === node.id)),
+    nodes() {
+      const members = sequencer.status().nodes;
+      return parts.nodes.filter((node) => members.some((member) => member.id === node.id));
+    },
+    load: sequencer.load,
     status: () => sequencer.status(),
     hostFacts: parts.hostFacts,
     eventLoop: parts.eventLoop,

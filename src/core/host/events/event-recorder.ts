@@ -1,7 +1,7 @@
 // Evaluates one lane by the rules of `seq status`, and writes the changes to the lane's event log. The leader records
 // new findings. While there is no leader, every sequencer does, and readers drop the duplicates.
 import { quorumOf } from '../../base/config.js';
-import type { EventLoopDelays } from '../../base/load.js';
+import type { EventLoopDelays, LoadApi } from '../../base/load.js';
 import type { Clock, SequencerStatus } from '../../base/ports.js';
 import { concernsAllLanes, readEventRecords, subjectFields, writeEventRecord } from '../../format/event-record.js';
 import type { NodeLink } from '../../format/host-reports.js';
@@ -29,6 +29,7 @@ export interface EventRecorderOptions extends ReplicatedLogOptions {
   isFleetLane: boolean;
   /** Gets this process's view of the nodes, for its heartbeat. */
   hostFacts?: { links?: readonly NodeLink[] | undefined } | undefined;
+  load?: LoadApi | undefined;
   eventLoop?: EventLoopDelays | undefined;
 }
 
@@ -57,8 +58,10 @@ export class EventRecorder {
     return this.tracker.hasUnconfirmed;
   }
 
-  get isLeaderless(): boolean {
+  /** From what this process knows, without asking a node. */
+  get looksUnhealthy(): boolean {
     const { role, leader } = this.options.status();
+    if (role === 'leader') return this.options.load?.hasProblem === true;
     return role === 'follower' && leader === null;
   }
 

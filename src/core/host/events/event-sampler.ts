@@ -8,6 +8,8 @@ import type { EventRecorder } from './event-recorder.js';
 
 const ROUND_MS = 1000;
 const MAX_LANES_PER_ROUND = 8;
+/** For the findings of which the leader has no sign, such as those in a follower's heartbeat. */
+const BUSY_LANES_PER_ROUND = 2;
 const LANES_SCANNED_PER_ROUND = 50;
 
 export interface EventSamplerOptions {
@@ -20,8 +22,10 @@ export interface EventSamplerOptions {
 }
 
 export class EventSampler {
-  /** The lane that has waited longest comes first. */
+  /** The lanes with a sign of trouble. The one that has waited longest comes first. */
   private readonly due = new Set<string>();
+  /** The lanes that have only had items. They have a queue of their own, so that trouble never waits behind them. */
+  private readonly busy = new Set<string>();
   /** The lanes in which a node has come back, possibly without its data. */
   private readonly regained = new Set<string>();
   private round: string[] = [];
@@ -32,7 +36,8 @@ export class EventSampler {
 
   /** Runs on the commit path, so it only marks the lane. */
   observe(name: string, event: SeqEvent): void {
-    if (mayChangeFindings(event)) this.due.add(name);
+    if (event.type === 'proposed' && event.items > 0) this.busy.add(name);
+    else if (mayChangeFindings(event)) this.due.add(name);
     else if (event.type === 'started') this.running.add(name);
     else if (event.type === 'stopped') this.running.delete(name);
     else if (event.type === 'node' && (event.state === 'claimed' || event.state === 'admitted'))
@@ -57,23 +62,25 @@ export class EventSampler {
       this.regained.delete(name);
       if (recorderOf(name)?.planRefill()) this.due.add(name);
     }
-    this.markLeaderless();
+    this.markUnhealthy();
     const unconfirmed = this.round.filter((name) => recorderOf(name)?.hasUnconfirmed);
-    this.round = [...new Set([mainLane, ...unconfirmed, ...this.due])].slice(0, MAX_LANES_PER_ROUND);
+    const busy = [...this.busy].slice(0, BUSY_LANES_PER_ROUND);
+    this.round = [...new Set([mainLane, ...unconfirmed, ...busy, ...this.due])].slice(0, MAX_LANES_PER_ROUND);
     await Promise.all(this.round.map((name) => this.sample(name)));
   }
 
-  /** An idle lane that stays without a leader emits no event. The scan asks no node. */
-  private markLeaderless(): void {
+  /** A lane that is slow, or that stays without a leader, emits no event. */
+  private markUnhealthy(): void {
     const { recorderOf } = this.options;
     if (this.unscanned.length === 0) this.unscanned = [...this.running];
     for (const name of this.unscanned.splice(-LANES_SCANNED_PER_ROUND))
-      if (recorderOf(name)?.isLeaderless) this.due.add(name);
+      if (recorderOf(name)?.looksUnhealthy) this.due.add(name);
   }
 
   private async sample(name: string): Promise<void> {
     const recorder = this.options.recorderOf(name);
     this.due.delete(name);
+    this.busy.delete(name);
     await recorder?.sample();
     if (recorder?.isSettled === false) this.due.add(name);
   }
@@ -81,8 +88,6 @@ export class EventSampler {
 
 function mayChangeFindings(event: SeqEvent): boolean {
   switch (event.type) {
-    case 'proposed':
-      return event.items > 0;
     case 'leader-changed':
       return event.unplanned;
     case 'producer':

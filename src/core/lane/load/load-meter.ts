@@ -227,17 +227,21 @@ export class LoadMeter implements LoadApi {
 
   /** Changes whenever the heartbeat must be written again although no block was stored. */
   get news(): number {
+    return this.hasProblem ? Math.ceil(this.options.clock.now() / REFRESH_MS) : 0;
+  }
+
+  get hasProblem(): boolean {
     const { clock, inbox } = this.options;
     const now = clock.now();
     const { items, oldestAt } = inbox.waiting();
     const forwardedAt = this.forwarding.oldestAt;
     const measured = this.measure(now, items > 0 || forwardedAt !== undefined);
-    if (measured === undefined) return 0;
-    const hasProblem =
+    if (measured === undefined) return false;
+    return (
       now - Math.min(oldestAt, forwardedAt ?? now) > measured.thresholdsMs.queue ||
       now - this.failedAt < this.periodMs ||
-      Object.keys(measured.symptoms.sustained(now)).length > 0;
-    return hasProblem ? Math.ceil(now / REFRESH_MS) : 0;
+      Object.keys(measured.symptoms.sustained(now)).length > 0
+    );
   }
 
   /** Undefined while a lane of a fleet is idle. `hasWork` ends that. */
