@@ -85,6 +85,7 @@ test('--keep → a move copies the history, and an old copy gets a newer snapsho
   await steer(nodes, 'move', 'a', '--to', 'one');
   const { height } = await two.line(/snapshot at height \d+ taken/);
   expect((await one.line(/snapshot at height \d+ offered/))['height']).toBeGreaterThanOrEqual(height as number);
+  expect(one.lines().filter(({ lane, code }) => lane === 'a' && code === 'RETENTION_LOST')).toEqual([]);
 });
 
 test('an old copy → neither a backup nor a recovery takes it for the lane', { timeout: LONG_MS }, async () => {

@@ -241,6 +241,7 @@ function makeEligibility(options: SequencerOptions, bringUp: BringUp, parts: Par
     producer,
     emit,
     quorum: () => parts.membership.quorum,
+    isMovingIn: () => options.schedule.isMovingIn?.() ?? false,
     knowsMembers: () => parts.membership.configuration !== null,
     backoff: (seen) => parts.election.backoff(seen),
     trouble: () =>

@@ -16,6 +16,8 @@ export interface EligibilityOptions {
   quorum(): number;
   /** False while it knows no configuration: then no node's vote counts. */
   knowsMembers(): boolean;
+  /** See Schedule. */
+  isMovingIn?(): boolean;
   producer: Producer;
   /** Why the election holds attempts back; '' when it does not. */
   backoff(seen: ProbeResult): string;
@@ -185,8 +187,8 @@ export class Eligibility {
     const before = this.retained;
     this.retained = retentionMargin(before, mine, heads);
     if (before !== 'inside' || this.margin === 'inside') return;
-    // An empty store has not fallen behind. Its catch-up logs its own progress and failures.
-    if (mine === 0) return;
+    // An empty store or a group's old copy has not fallen behind. The catch-up logs its own progress and failures.
+    if (mine === 0 || this.options.isMovingIn?.()) return;
     const reason =
       this.margin === 'outside'
         ? `this store ends at height ${mine}, but the nodes have trimmed blocks up to ${heads.floor}; the missing ` +
