@@ -4,7 +4,7 @@ import { balanceGroups, moveToGroup } from '../../src/core/change/steer/group-pl
 import { entryText, isNewer, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { emptiedGroups, emptyGroupOrder } from '../../src/core/fleet/group-choice.js';
 import { beginMove, finishMove, whyMoveWaits } from '../../src/core/fleet/group-move.js';
-import { rankProcesses, runsLane, summarizeGroups } from '../../src/core/fleet/groups.js';
+import { areGroupsComplete, rankProcesses, runsLane, summarizeGroups } from '../../src/core/fleet/groups.js';
 import { memberOf, orderCall, type FleetMember } from '../../src/core/fleet/processes.js';
 import { presenceRecord, type ProcessFacts, type SequencerFacts } from '../../src/core/format/presence.js';
 import { ArrivalQueue } from '../../src/core/host/fleet/arrival-queue.js';
@@ -40,6 +40,16 @@ test.each([
 ])('%j → runs on %s', (fields, ids) => {
   const running = fleet('a1 b1 c1 x1').filter((one) => runsLane(one, lane(fields)));
   expect(running.map(({ id }) => id).join(' ')).toBe(ids);
+});
+
+test.each([
+  [[{ group: 'a' }], true],
+  [[{ group: 'a' }, { group: 'b' }], false],
+  [[{ group: 'a', movingFrom: ['c'] }], false],
+  [[{}], false],
+  [[], false],
+])('%j → the groups need no absent process: %s', (lanes, isComplete) => {
+  expect(areGroupsComplete(lanes.map(lane), fleet('a1 a2 b1 x1 x2'))).toBe(isComplete);
 });
 
 test("a lane's own group ranks first, even before a placement elsewhere", () => {

@@ -135,6 +135,13 @@ test.each([
   },
 );
 
+test.each([true, false])('a store is offline → the first step forgets it if no group needs it: %s', (isSpare) => {
+  const facts = { quorum: 1, nodes: [{ id: 'r1', state: 'OK', admitted: true }] } as unknown as Facts;
+  const options = { roster: seenWith({ a: {}, b: { isLive: false, ageMs: 60_000 } }), areGroupsComplete: isSpare };
+  const [finding] = ROSTER.rule!({ facts, options } as never);
+  expect(finding!.next.map((step) => JSON.stringify(step).includes('store forget'))).toEqual([isSpare, !isSpare]);
+});
+
 test('power cut: the nodes are empty, and no store runs → unknown', () => {
   const facts = { lane: '', isAgreed: undefined, isAnswered: true, isKnown: false, seen: undefined, nowMs: 0 };
   expect(powerCutOf(facts).recovers).toBeNull();

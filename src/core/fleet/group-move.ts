@@ -3,10 +3,8 @@
 import { factOf } from '../format/presence.js';
 import type { Presence } from '../protocol/types.js';
 import type { LaneEntry } from './entries.js';
-import { ALL_GROUPS, isMovingOut, type Assignment, type GroupMember } from './groups.js';
+import { ALL_GROUPS, FULL_COPIES, isMovingOut, type Assignment, type GroupMember } from './groups.js';
 
-/** A leader and a standby. */
-const FULL_COPIES = 2;
 /** Keeps the entry within its size limit. */
 const MAX_SOURCE_GROUPS = 2;
 const WITHOUT_OLD_GROUP =

@@ -7,6 +7,8 @@ import { placementOrder, type Candidate } from './placement.js';
 export const GROUP_LEVEL = 5;
 /** In `movingFrom`, for a lane that was unassigned. */
 export const ALL_GROUPS = '*';
+/** A leader and a standby. */
+export const FULL_COPIES = 2;
 
 export type Assignment = Pick<LaneEntry, 'name' | 'group' | 'movingFrom' | 'needsStandby' | 'place'>;
 
@@ -45,6 +47,16 @@ export function rankProcesses<P extends GroupMember>(lane: Assignment, processes
   return placementOrder(lane.name, running, lane.place?.on).sort(
     (a, b) => isCordoned(a) - isCordoned(b) || isOutside(a) - isOutside(b),
   );
+}
+
+/** Whether there are open lanes, and each has arrived in a group that runs a leader and a standby for it. */
+export function areGroupsComplete(entries: Iterable<LaneEntry>, processes: readonly GroupMember[]): boolean {
+  const open = [...entries].filter(({ state }) => state === 'open');
+  const isComplete = ({ name, group, movingFrom }: LaneEntry): boolean =>
+    group !== undefined &&
+    movingFrom === undefined &&
+    processes.filter((one) => one.group === group && !one.draining && one.runs(name)).length >= FULL_COPIES;
+  return open.length > 0 && open.every(isComplete);
 }
 
 /** Sorted by name. A group exists while it has a live process or an open lane. */

@@ -215,6 +215,8 @@ export interface SummarizeOptions {
   fitting?: readonly string[];
   /** The lane's group, the processes that run the lane, and whether another group could. Read only on a fault. */
   group?: { name: string; runners: readonly string[]; hasOthers: boolean; pattern?: string | undefined };
+  /** No group needs the absent processes. Read only while automatic recovery may wait for one. */
+  areGroupsComplete?: boolean;
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */
   unmatching?: readonly { id: string; pattern: string }[];
   /** The sequencers of the default lane, when this is one of many lanes. */

@@ -2,7 +2,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { entriesOf, hasEnded, judgeLanes, type LaneEntry, type Lanes } from '../../fleet/entries.js';
-import { GROUP_LEVEL, runsLane } from '../../fleet/groups.js';
+import { areGroupsComplete, GROUP_LEVEL, runsLane } from '../../fleet/groups.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -28,14 +28,23 @@ interface Asking extends SurveyedLane {
 
 type FleetFacts = Pick<
   SummarizeOptions,
-  'fitting' | 'unmatching' | 'isListed' | 'wasRemoved' | 'isHomeLost' | 'waiting' | 'start' | 'group'
+  | 'fitting'
+  | 'unmatching'
+  | 'isListed'
+  | 'wasRemoved'
+  | 'isHomeLost'
+  | 'waiting'
+  | 'start'
+  | 'group'
+  | 'areGroupsComplete'
 >;
 
 /** Undefined: there is nothing to add. */
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
   const group = await groupOf(view, asking);
   const ofProcesses = await processFacts(view, asking, group?.runners);
-  const facts = group ? { ...ofProcesses, group } : ofProcesses;
+  const ofGroups = group ? { group } : await completeGroups(view, asking);
+  const facts = ofGroups ? { ...ofProcesses, ...ofGroups } : ofProcesses;
   // A fleet reports only in the default lane. A reader of many lanes reads those reports once for all of them.
   const isOneLaneOfFleet =
     !asking.brief && asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
@@ -71,6 +80,19 @@ async function groupOf(view: ClusterView, asking: Asking): Promise<FleetFacts['g
     pattern: runners.find(({ group }) => group === entry.group)?.pattern,
     hasOthers: processes.some((one) => one.runs(lane) && !runners.includes(one)),
   };
+}
+
+/** After a dead group has been emptied, only automatic recovery still waits for its processes. */
+async function completeGroups(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+  const isAnyAbsent = view.absent.length > 0 || view.findings.some(({ code }) => code === 'STORE_ABSENT');
+  const mayWait = asking.lane === DEFAULT_LANE && view.autoRecover && isAnyAbsent;
+  if (!mayWait || view.leader === null || (view.format?.level ?? 0) < GROUP_LEVEL) return undefined;
+  if (!view.absent.every(({ lanes }) => lanes === 'many')) return undefined;
+  const admitted = admittedNodes(view, asking);
+  const processes = (await asking.readProcesses?.()) ?? liveProcesses(await viewsIn(PROCESS_LANE, admitted, asking));
+  if (processes.every(({ group }) => group === undefined)) return undefined;
+  const { lanes } = judgeLanes(await readLists(admitted, asking), asking.nodes.length);
+  return { areGroupsComplete: areGroupsComplete(lanes.values(), processes) };
 }
 
 async function processFacts(

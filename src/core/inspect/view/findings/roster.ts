@@ -243,9 +243,11 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
         lane: DEFAULT_LANE,
       };
       const effect = 'automatic recovery is unavailable until that store is';
+      const restart = bringBack(seat, seen, options);
+      const retire = advice(`every lane has two sequencers without ${seat.name}; if it will not return`, forget);
       const [state, next] = isReplaced(seat, seen)
         ? [`was replaced; ${effect} forgotten`, [forget]]
-        : [`is offline; ${effect} back`, [...bringBack(seat, seen, options), forget]];
+        : [`is offline; ${effect} back`, options.areGroupsComplete ? [retire, ...restart] : [...restart, forget]];
       return {
         subject: { kind: 'store', id: seat.id },
         ...observed('STORE_ABSENT', `${seatText(seat)} ${state}`, [], next),
