@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { withLab, type Lab, type LabOptions } from '../support/lab.js';
 import { eventually } from '../support/patience.js';
 import { panelQueries, startPrometheus, type Prometheus } from '../support/prometheus.js';
+import { startRedis } from '../support/redis-server.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
 
 /** Longer than any rule waits. */
@@ -83,6 +84,12 @@ test.each(SHAPES)('planned work in $name', { timeout: TIMEOUT_MS }, ({ options, 
     }
     for (const { name } of lab.nodes) {
       await lab.restart(name, 'SIGTERM');
+      await healthy(lab, scope);
+    }
+    const spare = await startRedis();
+    onTestFinished(() => spare.stop());
+    for (const change of [`--add r4=${spare.url}`, '--remove r4']) {
+      await seq(lab, `cluster resize ${change} --yes`);
       await healthy(lab, scope);
     }
     await seq(lab, 'cordon seq-a --yes');

@@ -547,6 +547,16 @@ describe('resize', () => {
     expect(cluster.members).toBe('r1 r2 r3');
   });
 
+  it('a node is added and another removed → each status, from which the alerts come, lists the members', async () => {
+    const cluster = await running();
+    cluster.empty('r4');
+    await cluster.add('r4', 'r1 r2 r3 r4');
+    await cluster.remove('r1', 'r2 r3 r4');
+    await cluster.clock.advance(3000);
+    for (const { sequencer } of cluster.sequencers)
+      expect(sequencer.status().nodes.map(({ id }) => id)).toEqual(['r2', 'r3', 'r4']);
+  });
+
   it('a follower that knows three members sees two copies of a block that needs three → not committed', async () => {
     const cluster = await running();
     const [a, b] = cluster.sequencers as [VirtualSequencer, VirtualSequencer];

@@ -30,8 +30,11 @@ export class ClusterState {
     return this.seenLeader;
   }
 
+  /** Only the members. A term also reports on a node that is still joining, and never retracts a removed one. */
   get nodes(): SequencerStatus['nodes'] {
-    return this.seenNodes;
+    const { ports, membership, seenNodes } = this;
+    if (ports.every((_, at) => membership.asks(at))) return seenNodes;
+    return seenNodes.filter(({ id }) => ports.some((port, at) => port.id === id && membership.asks(at)));
   }
 
   /** True when a term of this sequencer has claimed every node, and none of them has trouble. */
@@ -77,8 +80,8 @@ export class ClusterState {
   /** Where a node stands with a term of this sequencer. */
   stands(node: string, state: SeenNodeState, why: string, routine?: boolean): void {
     const seen = { id: node, state, why };
-    const known = this.nodes.some(({ id }) => id === node);
-    this.seenNodes = known ? this.nodes.map((one) => (one.id === node ? seen : one)) : [...this.nodes, seen];
+    const known = this.seenNodes.some(({ id }) => id === node);
+    this.seenNodes = known ? this.seenNodes.map((one) => (one.id === node ? seen : one)) : [...this.seenNodes, seen];
     this.say(node, state, why, routine);
   }
 
