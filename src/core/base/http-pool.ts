@@ -1,7 +1,7 @@
 // Keeps connections open between calls. An idle connection does not keep the process alive.
-import { isDeepStrictEqual } from 'node:util';
 import { Connection, type ClientTls, type ConnectionOwner } from './http-connection.js';
 import type { Endpoint } from './http-request.js';
+import { isSameTls } from './tls-connect.js';
 
 export interface Borrower {
   /** A borrower that has ended while it waited gets no connection. */
@@ -89,7 +89,7 @@ class OriginPool implements ConnectionOwner {
   /** Closes the idle connections that were opened with other certificates. */
   #takeIdle(tls: ClientTls | undefined): Connection | undefined {
     for (let connection = this.idle.pop(); connection; connection = this.idle.pop()) {
-      if (connection.tls === tls || isDeepStrictEqual(connection.tls, tls)) return connection;
+      if (isSameTls(connection.tls, tls)) return connection;
       this.open.delete(connection);
       connection.close();
     }

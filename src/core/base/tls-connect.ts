@@ -2,6 +2,7 @@
 // connection after a rotation starts with a full handshake.
 import { createHash } from 'node:crypto';
 import { connect, createSecureContext, type ConnectionOptions, type SecureContext, type TLSSocket } from 'node:tls';
+import { isDeepStrictEqual } from 'node:util';
 
 /** How a server over TLS is trusted, and what is shown to one that asks for a certificate. All of it is PEM. */
 export interface ClientTls {
@@ -35,6 +36,14 @@ export function connectTls(options: ConnectionOptions, tls: ClientTls = {}): TLS
   });
   socket.once('error', () => sessions.delete(address));
   return socket;
+}
+
+export function isSameTls(a: ClientTls = {}, b: ClientTls = {}): boolean {
+  return isSamePem(a.ca, b.ca) && isSamePem(a.cert, b.cert) && isSamePem(a.key, b.key);
+}
+
+function isSamePem(a: ClientTls['ca'], b: ClientTls['ca']): boolean {
+  return a === b || isDeepStrictEqual(a, b);
 }
 
 function contextOf({ ca, cert, key }: ClientTls): CachedContext {

@@ -1,4 +1,5 @@
 // The port through which a follower calls the leader of its lane. adapters/serve/http-leaders.ts implements it.
+import type { Cancellation } from '../base/cancellation.js';
 import type { HttpAnswer } from '../base/http-answer.js';
 
 /** Marks a request of a sequencer. It ends a loop of two sequencers that each take the other for the leader. */
@@ -13,8 +14,6 @@ interface LeaderRequest {
   /** `CLUSTER/LANE`. A sequencer of another lane may have taken the leader's address, and must refuse the request. */
   chain: string;
   timeoutMs: number;
-  /** The reason of an abort becomes the `why` of the answer. */
-  signal: AbortSignal;
 }
 
 export interface ForwardRequest extends LeaderRequest {
@@ -22,6 +21,8 @@ export interface ForwardRequest extends LeaderRequest {
   headers: Record<string, string>;
   /** The request is safe to repeat, so it may use a keep-alive connection, on which "not sent" cannot be proved. */
   isPooled: boolean;
+  /** Its reason becomes the `why` of the answer. */
+  cancellation: Cancellation;
   /** Called once the leader may have received a part of the request. */
   onConnected(): void;
 }
@@ -29,6 +30,8 @@ export interface ForwardRequest extends LeaderRequest {
 export interface HeadRequest extends LeaderRequest {
   /** How long the previous request of this lane took. A slow link gets more time before it counts as dead. */
   previousMs: number;
+  /** The reason of an abort becomes the `why` of the answer. */
+  signal: AbortSignal;
 }
 
 export interface LeaderPort {

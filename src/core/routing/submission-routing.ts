@@ -2,6 +2,7 @@
 // submission waits for the next leader, as long as a lease and a takeover last. A submission that certainly was not
 // accepted is offered again. A submission that may have been accepted is offered again only when all its items have
 // keys, because the next leader recognises keys. Otherwise its outcome is unknown (I10).
+import { Cancellation } from '../base/cancellation.js';
 import type { Answered, HttpAnswer } from '../base/http-answer.js';
 import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
@@ -32,8 +33,13 @@ export interface Submission {
    * sequencer gets a refusal at once, and keeps the submission itself.
    */
   hopped: boolean;
-  /** Aborted when the caller went away. Created on first use: most submissions are accepted here and never use it. */
-  caller: Pick<AbortController, 'signal'>;
+  caller: Caller;
+}
+
+export interface Caller {
+  readonly isDisconnected: boolean;
+  /** Returns the function that removes the listener. */
+  onDisconnect(listener: () => void): () => void;
 }
 
 export type RoutedSubmission =
@@ -155,7 +161,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
         const read = readForwarded(answer, taker.leader, items.length);
         const why = read.outcome === 'unknown' ? read.why : keyed ? untold(answer, taker.leader.id) : '';
         if (why !== '') {
-          if (!keyed || submission.caller.signal.aborted) throw new HttpError(outcomeUnknown(why, keyed));
+          if (!keyed || submission.caller.isDisconnected) throw new HttpError(outcomeUnknown(why, keyed));
           mayBeIn = why;
         } else if (read.outcome === 'final')
           return { by: 'leader', id: taker.leader.id, answer, repeated: mayBeIn !== '' };
@@ -164,7 +170,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
           refusal = read.refusal;
         }
       } else if (answer.outcome === 'unknown') {
-        if (!keyed || submission.caller.signal.aborted) throw new HttpError(outcomeUnknown(answer.why, keyed));
+        if (!keyed || submission.caller.isDisconnected) throw new HttpError(outcomeUnknown(answer.why, keyed));
         mayBeIn = answer.why;
         // A keep-alive connection may have died while the leader is well, so a new one is tried at once.
         if (isPooled && clock.now() < endAt) continue;
@@ -182,7 +188,7 @@ export async function routeSubmission(submission: Submission, options: RoutingOp
     );
     // It led a moment ago. Its successor may not be visible yet.
     const worth = worthKeeping(status) || passed.name.startsWith(`${status.id}/`);
-    if (now >= keepUntil || !worth || submission.caller.signal.aborted)
+    if (now >= keepUntil || !worth || submission.caller.isDisconnected)
       throw mayBeIn !== '' ? new HttpError(outcomeUnknown(mayBeIn, keyed)) : (refusal ?? nobody(status));
     ({ submitted } = await nextTaker(
       options,
@@ -216,15 +222,12 @@ function nextTaker(
   passed: { name: string },
   ms: number,
 ): Promise<{ submitted?: Promise<SubmitOutcome[]> }> {
-  const {
-    hopped,
-    caller: { signal: gone },
-  } = submission;
+  const { hopped, caller } = submission;
   return new Promise((resolve) => {
     const finish = (found: { submitted?: Promise<SubmitOutcome[]> }): void => {
       stop();
       cancelTimer();
-      gone.removeEventListener('abort', none);
+      unwatchCaller();
       resolve(found);
     };
     const none = (): void => finish({});
@@ -235,7 +238,7 @@ function nextTaker(
       else if (!worthKeeping(status) || (hopped && status.role !== 'promoting')) finish({});
     });
     const cancelTimer = clock.after(Math.max(0, ms), none);
-    gone.addEventListener('abort', none, { once: true });
+    const unwatchCaller = caller.onDisconnect(none);
   });
 }
 
@@ -274,9 +277,8 @@ async function passOn(
   { timeoutMs, isPooled }: Pick<ForwardRequest, 'timeoutMs' | 'isPooled'>,
 ): Promise<HttpAnswer> {
   const { api, clock, leaders } = options;
-  const { body, headers, items } = submission;
-  const gone = submission.caller.signal;
-  const broken = new AbortController();
+  const { body, headers, items, caller } = submission;
+  const cancellation = new Cancellation();
   let cancelAbort: (() => void) | undefined;
   let isConnected = false;
   const stop = api.onLeadership((status) => {
@@ -287,12 +289,12 @@ async function passOn(
     const lastMs = (): number => (!isConnected ? 0 : items.every(hasKey) ? LAST_ANSWER_MS : LAST_KEYLESS_ANSWER_MS);
     cancelAbort = leads
       ? undefined
-      : (cancelAbort ?? clock.after(lastMs(), () => broken.abort(`${leader.id} no longer leads`)));
+      : (cancelAbort ?? clock.after(lastMs(), () => cancellation.abort(`${leader.id} no longer leads`)));
   });
-  const left = (): void => broken.abort('the client disconnected');
-  gone.addEventListener('abort', left, { once: true });
+  const left = (): void => cancellation.abort('the client disconnected');
+  const unwatchCaller = caller.onDisconnect(left);
   try {
-    if (gone.aborted) left();
+    if (caller.isDisconnected) left();
     const { cluster, lane } = api.status();
     return await leaders.forward({
       url: leader.url,
@@ -301,13 +303,13 @@ async function passOn(
       headers,
       timeoutMs,
       isPooled,
-      signal: broken.signal,
+      cancellation,
       onConnected: () => void (isConnected = true),
     });
   } finally {
     stop();
     cancelAbort?.();
-    gone.removeEventListener('abort', left);
+    unwatchCaller();
   }
 }
 

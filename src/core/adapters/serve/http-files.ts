@@ -70,8 +70,7 @@ export class HttpFiles {
 
   /** For calls to other sequencers. One that asks for a certificate is shown the one of this server. */
   get outgoing(): ClientTls {
-    const pair = this.certified && { cert: this.certified.cert, key: this.certified.key };
-    return { ...pair, ...(this.trusted === undefined ? {} : { ca: this.trusted }) };
+    return { cert: this.certified?.cert, key: this.certified?.key, ca: this.trusted };
   }
 
   /** The token for calls to other sequencers. */

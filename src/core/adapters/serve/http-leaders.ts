@@ -3,7 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limitsByOrigin } from '../../base/growing-limit.js';
 import type { HttpAnswer } from '../../base/http-answer.js';
-import { httpCall, transferMs, type HttpCall } from '../../base/http-call.js';
+import { HttpExchange, transferMs, type HttpCall } from '../../base/http-call.js';
 import { Agents } from '../../base/http-pool.js';
 import { sendToRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
@@ -46,7 +46,8 @@ export class HttpLeaders implements LeaderPort {
   async send(request: Sending, message: Message): Promise<HttpAnswer> {
     // The requests of one turn of the event loop leave together, so that an eager leader puts them into one block.
     await (this.endOfTurn ??= nextTurn().then(() => (this.endOfTurn = undefined)));
-    const { url, body, timeoutMs, signal, isPooled } = request;
+    const { url, body, timeoutMs, cancellation, isPooled } = request;
+    if (cancellation.reason !== undefined) return { outcome: 'not-sent', why: cancellation.reason };
     const { method, path, headers, maxReplyBytes } = message;
     const { token, tls } = this.access();
     const keepAliveTimeout = this.keepAliveTimeoutOf(url);
@@ -55,7 +56,7 @@ export class HttpLeaders implements LeaderPort {
     const connectMs = connectTimeout.ms;
     const beganAt = performance.now();
     let isConnected = false;
-    const answer = await httpCall({
+    const exchange = new HttpExchange({
       token,
       tls,
       url,
@@ -70,13 +71,14 @@ export class HttpLeaders implements LeaderPort {
       limitMs: timeoutMs + transferMs(body?.length ?? 0),
       connectMs,
       sliding: true,
-      signal,
       onStep(step) {
         if (step === 'connecting' || isConnected) return;
         isConnected = true;
         request.onConnected();
       },
     });
+    cancellation.onAbort = (reason) => exchange.cancel(reason);
+    const answer = await exchange.answer;
     if (answer.outcome !== 'answered') {
       if (answer.timedOut && isConnected) keepAliveTimeout.missed(reusedMs);
       else if (answer.timedOut) connectTimeout.missed(connectMs);

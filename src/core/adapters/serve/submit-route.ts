@@ -37,6 +37,7 @@ import type { Shares } from './shares.js';
 import {
   routeSubmission,
   refuseInVain,
+  type Caller,
   type RoutedSubmission,
   type RoutingOptions,
 } from '../../routing/submission-routing.js';
@@ -123,7 +124,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           'too many submissions are waiting',
           'pending submissions use all HTTP connections that this process allows for the lane',
         );
-      const caller = new Caller(reply.raw);
+      const caller = new HttpCaller(reply.raw);
       const record = recent.begin(routing.lane, items, hopped);
       submissions.shares.add(routing.lane, 1);
       submissions.items.add(routing.lane, count);
@@ -171,21 +172,16 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
   }
 }
 
-/** Only a submission that is held or forwarded watches its caller, so the signal is made on first use. */
-class Caller {
-  #controller: AbortController | undefined;
-
+class HttpCaller implements Caller {
   constructor(private readonly response: ServerResponse) {}
 
-  get signal(): AbortSignal {
-    if (this.#controller !== undefined) return this.#controller.signal;
-    const { response } = this;
-    const controller = (this.#controller = new AbortController());
-    if (response.req.socket.destroyed) controller.abort();
-    response.on('close', () => {
-      if (!response.writableFinished) controller.abort();
-    });
-    return controller.signal;
+  get isDisconnected(): boolean {
+    return this.response.req.socket.destroyed;
+  }
+
+  onDisconnect(listener: () => void): () => void {
+    this.response.on('close', listener);
+    return () => void this.response.off('close', listener);
   }
 }
 

@@ -2,6 +2,7 @@
 // submissions, reads and feeds as local ones.
 import { setMaxListeners } from 'node:events';
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { Cancellation } from '../../../base/cancellation.js';
 import { MAX_BLOCK_BYTES } from '../../../base/config.js';
 import { HttpStream } from '../../../base/http-stream.js';
 import { clusterIdOf } from '../../../format/generation.js';
@@ -118,13 +119,13 @@ export class Relay {
     const { method, maxReplyBytes } = CLIENT_ROUTES[route.id as RouteName];
     const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
     const relayed = await this.#route(call, submission, async (target, isPooled) => {
-      const attempt = new AbortController();
+      const attempt = new Cancellation();
       const onClose = (): void => attempt.abort('the client disconnected');
       let isRepeatable = true;
       const onConnected = (): void => void (isRepeatable = submission?.isKeyed ?? true);
       const unwatch = this.#targets.watch(target, attempt, () => (isRepeatable ? this.#targetsOf(call) : []));
       reply.raw.once('close', onClose);
-      const sending = { url: target.url, body, timeoutMs, isPooled, signal: attempt.signal, onConnected };
+      const sending = { url: target.url, body, timeoutMs, isPooled, cancellation: attempt, onConnected };
       const answer = await leaders.send(sending, { method, path, headers, maxReplyBytes });
       reply.raw.off('close', onClose);
       unwatch(answer.outcome === 'answered');

@@ -50,7 +50,7 @@ export class RelayTargets {
    */
   watch(
     { id, url }: RelayTarget,
-    call: AbortController,
+    call: { abort(reason: string): void },
     alternatives: () => readonly RelayTarget[],
   ): (hasResponded: boolean) => void {
     return this.liveness.watch(url, (misses) => {
