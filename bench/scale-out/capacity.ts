@@ -45,7 +45,12 @@ async function measure(on: Measuring, fleet: BalancedFleet): Promise<Measured> {
   // A clean stop checkpoints the write-ahead log.
   await Promise.all(running().map((name) => cluster.kill(name, 'SIGTERM', 60_000)));
   const applied = stores.map((store) => Number(readFileSync(join(store, '../applied'), 'utf8')));
-  return { ...small, largeRate: large.rate, applied: Math.max(...applied), storedMb: Math.max(...stores.map(diskUsageMb)) };
+  return {
+    ...small,
+    largeRate: large.rate,
+    applied: Math.max(...applied),
+    storedMb: Math.max(...stores.map(diskUsageMb)),
+  };
 }
 
 function diskUsageMb(directory: string): number {

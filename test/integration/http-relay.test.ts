@@ -111,7 +111,9 @@ test('relay: a submission passes a follower once, and later ones go to its leade
     ]);
   }
   expect((await call(`${relay.lane}/trace?key=k`)).lines).toMatchObject([{ item: { height: 1 } }]);
-  expect((await call(`${second.url}/v1/lanes/m-1/trace?key=k`)).lines[0].submissions).toHaveLength(1);
+  expect((await call(`${second.url}/v1/lanes/m-1/trace?key=k`)).lines[0].submissions).toMatchObject([
+    { from: 'sequencer' },
+  ]);
 });
 
 test('relay: it is neither a leader nor a copy, and other lanes stay 404', async () => {

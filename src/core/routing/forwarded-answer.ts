@@ -60,14 +60,14 @@ function isReceiptOrError(line: Record<string, unknown> | undefined): boolean {
   return Number.isSafeInteger(line?.['height']) || sequencerErrorOf(line) !== undefined;
 }
 
-/** For a 401 or 403 from `leader` to the sequencer `self`. */
-export function forwardDenied(status: number, leader: string, self: string): HttpError {
+/** For a 401 or 403 from `target` to the sequencer `self`. */
+export function forwardDenied(status: number, target: string, self: string): HttpError {
   const { failure } = unavailable(
     'FORWARD_DENIED',
-    `the leader ${leader} refused the ${status === 401 ? 'token' : 'certificate'} of ${self}`,
+    `${target} refused the ${status === 401 ? 'token' : 'certificate'} of ${self}`,
     'all sequencers of a cluster need the same --http-token-file, and certificates signed by the same --http-client-ca',
   );
-  const next = [`send the same request to ${leader}`, `give ${self} and ${leader} the same token and CA files`];
+  const next = [`send the same request to ${target}`, `give ${self} and ${target} the same token and CA files`];
   return new HttpError({ ...failure, next });
 }
 

@@ -46,7 +46,8 @@ export interface RelayedAnswer {
 type Verdict =
   /** `declined`: this process cannot serve the request, but another one may. */
   | { outcome: 'final' | 'declined'; answer: Answered }
-  | { outcome: 'unavailable'; error: HttpError }
+  /** `denied`: only an operator can fix the credentials, so waiting would just multiply the rejected requests. */
+  | { outcome: 'unavailable' | 'denied'; error: HttpError }
   | { outcome: 'unknown'; why: string };
 
 const ROUND_PAUSE = { firstMs: 20, maxMs: 320 };
@@ -85,11 +86,13 @@ export async function relayRequest(request: RelayRequest, clock: Clock): Promise
   for (let pauseMs = ROUND_PAUSE.firstMs; ; pauseMs = Math.min(2 * pauseMs, ROUND_PAUSE.maxMs)) {
     let declined: RelayedAnswer | undefined;
     let refusal: HttpError | undefined;
+    let isTransient = false;
     for (const target of request.targets()) {
       if (request.isAbandoned()) break;
       const verdict = await attempt(target, isRepeatable);
       if (doubt !== undefined && !isRepeatable) throw new HttpError(outcomeUnknown(doubt, false));
-      if (verdict.outcome === 'unavailable') refusal = verdict.error;
+      if ('error' in verdict) refusal = verdict.error;
+      isTransient ||= verdict.outcome === 'unavailable';
       if (!('answer' in verdict)) continue;
       const relayed = { target, answer: verdict.answer, isRepeated: doubt !== undefined };
       // A process that has the lane says more than one that lacks it.
@@ -97,7 +100,7 @@ export async function relayRequest(request: RelayRequest, clock: Clock): Promise
       else if (doubt === undefined || concernsItems(verdict.answer)) return relayed;
       else throw new HttpError(outcomeUnknown(doubt, true));
     }
-    const isWorthWaiting = refusal !== undefined || doubt !== undefined;
+    const isWorthWaiting = isTransient || doubt !== undefined;
     if (!isWorthWaiting || clock.now() >= holdUntil || request.isAbandoned()) {
       if (doubt !== undefined) throw new HttpError(outcomeUnknown(doubt, true));
       // A process that did not respond may have the removed lane.
@@ -124,7 +127,7 @@ function classify(answer: HttpAnswer, target: RelayTarget, request: RelayRequest
   const error = answer.status < 300 ? undefined : sequencerErrorOf(parseObject(answer.body));
   if (error) {
     if (answer.status === 401 || answer.status === 403)
-      return { outcome: 'unavailable', error: forwardDenied(answer.status, target.id, selfId) };
+      return { outcome: 'denied', error: forwardDenied(answer.status, target.id, selfId) };
     if (TRANSIENT_CODES.has(error.code)) return missed(`${error.message} (${error.why})`);
     if (submission && error.code === 'OUTCOME_UNKNOWN') return { outcome: 'unknown', why: error.why };
     const isDeclined = PROCESS_CODES.has(error.code) || (isRemoved && error.code === 'LANE_REMOVED');

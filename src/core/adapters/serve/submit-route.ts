@@ -125,7 +125,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
           'pending submissions use all HTTP connections that this process allows for the lane',
         );
       const caller = new HttpCaller(reply.raw);
-      const record = recent.begin(routing.lane, items, hopped);
+      const record = recent.begin(routing.lane, items, hopped || RELAY_HEADER in request.headers);
       submissions.shares.add(routing.lane, 1);
       submissions.items.add(routing.lane, count);
       const name = callerName(request);
