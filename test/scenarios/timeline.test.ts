@@ -1,9 +1,11 @@
 // The incident timeline of `seq history --since`, recorded by real sequencers in virtual time.
 import { expect, test } from 'vitest';
 import { parseTimeWindow } from '../../src/cli/support/time-window.js';
+import type { NodePort } from '../../src/core/base/ports.js';
 import { readEventRecords, writeEventRecord, type EventRecord } from '../../src/core/format/event-record.js';
 import { EventRecorder } from '../../src/core/host/events/event-recorder.js';
 import { EventSampler } from '../../src/core/host/events/event-sampler.js';
+import { readChanges } from '../../src/core/inspect/report/audit-log.js';
 import { readHistory, type History, type HistoryOptions } from '../../src/core/inspect/report/history.js';
 import { groupAcrossLanes, timelineOf } from '../../src/core/inspect/report/timeline.js';
 import { ManualClock } from '../support/manual-clock.js';
@@ -252,4 +254,17 @@ test.each([
   [{ what: 'lane drain', before: 'b leads 2 lanes', after: 'b ends', outcome: 'asked' }, 'requested that b ends'],
 ])('the entry of %j names its subject', (change, text) => {
   expect(timelineOf([], [], [{ at: '1', ...change }])[0]!.text).toContain(text);
+});
+
+test.each([
+  ['a recent window', 4990, Infinity, 200, 4801],
+  ['an old window', 10, Infinity, 5000, undefined],
+  ['an old window, when the long read times out', 10, 2000, 2000, 3001],
+])('of 5,000 audit records, %s', async (_, since, maxCount, length, completeSince) => {
+  const all = Array.from({ length: 5000 }, (_, at) => ({ at: String(5000 - at) }));
+  const readAudit = (count: number) =>
+    Promise.resolve(count > maxCount ? { outcome: 'unknown' } : { outcome: 'accepted', value: all.slice(0, count) });
+  const options = { window: { since, until: since + 5 }, limit: 20, limitMs: 100, clock: new ManualClock() };
+  const changes = await readChanges([{ readAudit } as unknown as NodePort], options);
+  expect([changes.records.length, changes.completeSince]).toEqual([length, completeSince]);
 });

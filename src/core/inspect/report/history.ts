@@ -9,7 +9,7 @@ import { laneFindings } from '../view/cluster-report.js';
 import { findingsOf, type Verdict } from '../../base/verdicts.js';
 import { answeringNodes, readEvents, readLog } from './event-log.js';
 import { inferOutages } from './outages.js';
-import { askAll } from '../../nodes/ask-all.js';
+import { newestFirst, readChanges, type AuditRecord } from './audit-log.js';
 import { refuseNoAnswer } from '../view/no-answer.js';
 import { withServiceFindings } from '../view/service.js';
 import type { ClusterView } from '../view/cluster-view.js';
@@ -26,8 +26,6 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { isWithin, ongoingAt, timelineOf, type TimelineEntry, type TimeWindow } from './timeline.js';
 import { rowsOf } from '../stream/matrix.js';
 import { readAnswer } from '../../format/leader-answer.js';
-
-type AuditRecord = Record<string, string>;
 
 /** Removes secrets from the text of records. */
 export type Redact = <T>(value: T) => T;
@@ -73,8 +71,6 @@ export const RECENT_TIMELINE = { ageMs: 24 * 60 * 60 * 1000, entries: 100 };
 /** Whole streams are read. */
 const LANES_AT_ONCE = 8;
 const ALL_TIME: TimeWindow = { since: -Infinity, until: Infinity };
-/** The audit records that are read. A window that ends in the past needs all of them. */
-const AUDIT_RECORDS = { recent: 200, all: 1000 };
 
 /** Of many lanes, the newest terms and changes are kept. A change without `lane` is one of the default lane or list. */
 export async function readHistory(options: HistoryOptions): Promise<History> {
@@ -163,7 +159,8 @@ async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHist
     }
     options.signal?.throwIfAborted();
   }
-  const changes = await readChanges(lane, options);
+  const audit = await readChanges(answeringNodes(lane), { ...options, window });
+  const changes = options.clean(audit.records);
   const spans = timeline.spans((epoch) => owners.leader(epoch));
   const lacksOlder = !recordsOnly && !(await fillFromStores(spans, view, options));
   const terms = spans.map((span, at) => termOf(span, spans[at + 1], view, changes));
@@ -178,6 +175,7 @@ async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHist
   const entries = allEntries.filter(({ at }) => isWithin(window, at));
   const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);
   const keptSince = latestOf(
+    audit.completeSince,
     isFull(events) ? events[0]!.at : undefined,
     isFull(records) ? records[0]!.timestamp : undefined,
   );
@@ -276,28 +274,4 @@ function auditedEnd(epoch: Epoch, changes: readonly AuditRecord[]): string {
 
 function inferredEnd({ leader }: Span, next: Span | undefined): string {
   return next?.leader === leader && leader !== UNKNOWN_LEADER ? `${leader} also led the next term` : '';
-}
-
-/** The records of all nodes, newest first. Each record appears once. */
-async function readChanges(lane: ReadLane, options: LaneHistoryOptions): Promise<AuditRecord[]> {
-  const { limitMs, clock } = options;
-  const count = Math.max(
-    Number.isFinite(options.window?.until) ? AUDIT_RECORDS.all : AUDIT_RECORDS.recent,
-    options.limit,
-  );
-  const reads = await askAll(
-    answeringNodes(lane).filter((node) => node.readAudit !== undefined),
-    (node) => node.readAudit!(count, limitMs),
-    { limitMs, clock },
-  );
-  const byText = new Map<string, AuditRecord>();
-  for (const read of reads) {
-    if (read.outcome !== 'accepted') continue;
-    for (const record of read.value) byText.set(JSON.stringify(Object.entries(record).sort()), record);
-  }
-  return options.clean([...byText.values()].sort(newestFirst));
-}
-
-function newestFirst(a: AuditRecord, b: AuditRecord): number {
-  return Number(b['at'] ?? 0) - Number(a['at'] ?? 0);
 }
