@@ -110,7 +110,7 @@ test('watch → the worst lane first; Enter opens a lane, Esc comes back, q rest
   const shows = (pattern: RegExp) => terminal.until(String(pattern), (screen) => pattern.test(screen.join('\n')));
   try {
     terminal.type(`${process.execPath} ${bin} watch -c lab --lanes '*'; echo exit $?`);
-    await shows(/1 CRIT, 3 OK.*\.\.\.X.*> unled/s);
+    await shows(/\.\.\.X.*1 CRIT, 3 OK.*> unled/s);
     terminal.keys('/', '0003');
     await shows(/filter: 0003_/);
     terminal.keys('Enter');

@@ -41,6 +41,23 @@ test('a new watch shows a node that was lost earlier and the load, and is read-o
     await press(['6', '/', 'r', '3', 'Enter'], /NODE_DOWN began: .*r3/);
   }));
 
+test('another lane is paused → plain watch reports it, and asks before seq resume', () =>
+  withLab(LAB, async (lab) => {
+    await lab.waitForHeight('seq-a', 3);
+    for (const line of ['cluster init --lane other', 'hold --lane other --for 30m --reason test']) {
+      const { code, stderr } = await runSeq(home, [...line.split(' '), ...flagsOf(lab)]);
+      expect(code, stderr).toBe(0);
+    }
+    await watch(lab, '--allow-actions');
+    await shows(/CRIT +other: /);
+    await press(['f', '/', ...'other:', 'Enter'], /next \(a runs it\): seq resume/);
+    await press(['a'], /\[y\/N\]\s*$/);
+    await press(['C-c'], /was not run\. Press Enter.*\s*$/);
+    await press(['Enter'], /next \(a runs it\): seq resume/);
+    await press(['a'], /\[y\/N\]\s*$/);
+    await press(['y', 'Enter'], /exited with 0\. Press Enter/);
+  }));
+
 test('the key a runs the suggested command, which asks first, and the screen comes back', () =>
   withLab(LAB, async (lab) => {
     await lab.waitForHeight('seq-a', 3);
@@ -52,7 +69,7 @@ test('the key a runs the suggested command, which asks first, and the screen com
       await watch(lab, '--allow-actions');
       for (const [answer, outcome, left] of [
         [['n', 'Enter'], 'exited with 81', 1],
-        [['C-c'], 'exited with 130', 1],
+        [['C-c'], 'while waiting for confirmation[^]*exited with 130', 1],
         [['y', 'Enter'], 'exited with 0', 0],
       ] as const) {
         await shows(/next \(a runs it\): seq stepdown --revoke/);

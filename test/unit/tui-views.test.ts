@@ -246,7 +246,8 @@ describe('a fleet', () => {
     const frame = await open(FLEET)
       .survey(fleet(count, { [count - 2]: as('WARN'), [count - 1]: as('CRIT') }))
       .press();
-    expect(frame).toContain(`CRIT   ${laneNames(count).at(-1)}: ${as('CRIT').reason!.slice(0, 15)}`);
+    expect(frame).toContain(`CRIT   ${laneNames(count).at(-1)}: why`);
+    expect(frame).toContain(`${count} lanes: 1 CRIT, 1 WARN, ${count - 2} OK`);
     expect(frame).toMatch(/X +2 not OK/);
     expect(frame).toMatch(new RegExp(`> ${laneNames(count).at(-1)} +CRIT`));
     expect(frame).toMatch(/seq-g gone.*r5 +OUT in 1/);

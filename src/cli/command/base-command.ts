@@ -125,6 +125,14 @@ export abstract class SeqCommand extends Command {
     if (this.given['verbose'] || this.given['trace']) writeErr(`${printable(doing)}\n`);
   }
 
+  /** A step that suspends the current one, which goes on once `work` has succeeded. */
+  protected async nestedStep(doing: string, work: () => Promise<void>): Promise<void> {
+    const { step } = this.progress;
+    this.progress.step = doing;
+    await work();
+    this.progress.step = step;
+  }
+
   /** Call it before the first write is sent. From then on a failure can no longer say "nothing was changed". */
   protected changing(state: 'unknown' | 'some' = 'unknown', nodes: string[] = []): void {
     this.progress.changed = state;

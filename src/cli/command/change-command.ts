@@ -36,7 +36,7 @@ export abstract class ChangeCommand extends SeqCommand {
 
   /** Resolves when the operator has agreed, by flag or by answer. Throws otherwise. */
   protected confirmed(change: Change, flags: ChangeFlags): Promise<void> {
-    return confirmChange(change, this.asking(flags));
+    return this.nestedStep('waiting for confirmation', () => confirmChange(change, this.asking(flags)));
   }
 
   protected asking(flags: ChangeFlags): Asking {

@@ -1,7 +1,9 @@
 // The lanes of a fleet, worst first. Opened from a sequencer, it lists the lanes which that one leads.
-import type { ReactNode } from 'react';
+import { useMemo, type ReactNode } from 'react';
 import { VERDICT_RANK } from '../../core/base/verdicts.js';
 import { LANE_ORDERS, type LaneRow } from '../../core/inspect/survey/overview.js';
+import { countsText } from '../../core/inspect/survey/whole.js';
+import type { ClusterReport } from '../../core/inspect/view/cluster-report.js';
 import { latencyText, worstWaitMs } from '../../core/inspect/view/lane-load.js';
 import type { Column } from '../components/columns.js';
 import { Table } from '../components/table.js';
@@ -35,20 +37,31 @@ const COLUMNS: Column<LaneRow>[] = [
   },
 ];
 
-export function Lanes(): ReactNode {
-  const { id: leader } = useWatch().page;
-  const { fleet, report, samples } = useReading();
+function byUrgency(report: ClusterReport): (a: LaneRow, b: LaneRow) => number {
   // The top row decides the footer's step, so it must be a lane with the most urgent finding.
   const isNamed = ({ name }: LaneRow): number => Number(name === report.findings[0]?.lane);
   const urgency = (row: LaneRow): number => report.findings.findIndex(({ code }) => code === row.reasonCode);
-  const worstFirst = (a: LaneRow, b: LaneRow): number =>
+  return (a, b) =>
     VERDICT_RANK[b.verdict] - VERDICT_RANK[a.verdict] || urgency(a) - urgency(b) || isNamed(b) - isNamed(a);
+}
+
+export function Lanes(): ReactNode {
+  const { id: leader } = useWatch().page;
+  const { fleet, report, samples } = useReading();
+  const rows = useMemo(
+    () => fleet!.lanes.filter((row) => !leader || row.leader === leader).sort(byUrgency(report)),
+    [fleet, report, leader],
+  );
   const rate = samples.at(-1)!.blocksPerSecond;
   return (
     <Table
       title="LANES"
-      note={leader ? `led by ${leader}` : rate !== null && `${rate.toFixed(1)} blocks/s`}
-      rows={fleet!.lanes.filter((row) => !leader || row.leader === leader).sort(worstFirst)}
+      note={
+        leader
+          ? `led by ${leader}`
+          : countsText(fleet!.whole.counts) + (rate === null ? '' : `; ${rate.toFixed(1)} blocks/s`)
+      }
+      rows={rows}
       columns={COLUMNS}
       idOf={({ name }) => name}
       keywords={({ reasonCode }) => reasonCode}

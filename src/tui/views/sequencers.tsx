@@ -1,5 +1,5 @@
 // The `seq run` processes, by group.
-import type { ReactNode } from 'react';
+import { useMemo, type ReactNode } from 'react';
 import { describeCordon } from '../../core/format/cordon.js';
 import { latencyText } from '../../core/inspect/view/lane-load.js';
 import type { SequencerRow } from '../../core/inspect/view/presence.js';
@@ -47,7 +47,7 @@ const FLEET_COLUMNS: Column<SequencerLine>[] = [
 export function Sequencers(): ReactNode {
   const reading = useReading();
   const { fleet, cluster, leaderChanges } = reading;
-  const rows = listSequencers(reading);
+  const rows = useMemo(() => listSequencers(reading), [reading]);
   const columns: Column<SequencerLine>[] = [
     ...(rows.some(({ group }) => group) ? [{ head: 'GROUP', text: (row: SequencerLine) => row.group || '-' }] : []),
     { head: 'ID', text: ({ id }) => id, tone: () => 'bold' },
