@@ -1,10 +1,17 @@
 // The rules of groups: who runs a lane, where new and moved lanes go, and when the old group may stop.
 import { expect, test } from 'vitest';
 import { balanceGroups, moveToGroup } from '../../src/core/change/steer/group-plan.js';
+import { lastOfGroupWarnings } from '../../src/core/change/steer/successors.js';
 import { entryText, isNewer, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
 import { emptiedGroups, emptyGroupOrder } from '../../src/core/fleet/group-choice.js';
 import { beginMove, finishMove, whyMoveWaits } from '../../src/core/fleet/group-move.js';
-import { areGroupsComplete, rankProcesses, runsLane, summarizeGroups } from '../../src/core/fleet/groups.js';
+import {
+  areGroupsComplete,
+  groupOfAbsent,
+  rankProcesses,
+  runsLane,
+  summarizeGroups,
+} from '../../src/core/fleet/groups.js';
 import { memberOf, orderCall, type FleetMember } from '../../src/core/fleet/processes.js';
 import { presenceRecord, type ProcessFacts, type SequencerFacts } from '../../src/core/format/presence.js';
 import { ArrivalQueue } from '../../src/core/host/fleet/arrival-queue.js';
@@ -50,6 +57,24 @@ test.each([
   [[], false],
 ])('%j → the groups need no absent process: %s', (lanes, isComplete) => {
   expect(areGroupsComplete(lanes.map(lane), fleet('a1 a2 b1 x1 x2'))).toBe(isComplete);
+});
+
+test.each([
+  [lane({ group: 'b' }), 'b1 b2', 'b'],
+  [MOVING, 'b1 b2', 'a'],
+  [MOVING, 'a1 a2 b1', 'b'],
+  [MOVING, 'a1 b1', undefined],
+  [lane({ group: 'b', movingFrom: ['*'] }), 'b1 b2', undefined],
+])('%j runs on %s → an absent sequencer is restarted in group %s', (entry, running, group) => {
+  expect(groupOfAbsent(entry, fleet(running))).toBe(group);
+});
+
+test.each([
+  ['a1', 'a2 b1', 0],
+  ['a1', 'b1 b2', 1],
+  ['x1', 'b1', 0],
+])('%s is drained and %s stay → %i warnings about removed lanes', (leaving, staying, count) => {
+  expect(lastOfGroupWarnings(fleet(leaving)[0]!, fleet(staying))).toHaveLength(count);
 });
 
 test("a lane's own group ranks first, even before a placement elsewhere", () => {

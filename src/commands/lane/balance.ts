@@ -6,8 +6,8 @@ import { advice } from '../../core/base/steps.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 
 const RETIRE_GROUP = advice(
-  'to retire the group, run seq lane drain on each process; automatic recovery waits for a dead one until you run ' +
-    'seq store forget',
+  'removed lanes do not move, so first let their consumers finish; then retire each process with seq lane drain, or ' +
+    'a dead one with seq store forget if automatic recovery is on',
 );
 
 export default class LaneBalance extends SteerCommand {

@@ -59,6 +59,15 @@ export function areGroupsComplete(entries: Iterable<LaneEntry>, processes: reado
   return open.length > 0 && open.every(isComplete);
 }
 
+/** The group of a lane's absent sequencers. During a move, it is known only if just one side lacks a process. */
+export function groupOfAbsent({ group, movingFrom }: Assignment, runners: readonly GroupMember[]): string | undefined {
+  if (movingFrom === undefined) return group;
+  const short = [group, ...movingFrom].filter(
+    (name) => runners.filter((one) => one.group === name).length < FULL_COPIES,
+  );
+  return short.length === 1 && short[0] !== ALL_GROUPS ? short[0] : undefined;
+}
+
 /** Sorted by name. A group exists while it has a live process or an open lane. */
 export function summarizeGroups(entries: Iterable<LaneEntry>, processes: readonly GroupMember[]): GroupSummary[] {
   const open = [...entries].filter(({ state }) => state === 'open');

@@ -69,7 +69,7 @@ export function removeEffect({ lanes, purge }: RemovePlan): string[] {
 function purgeFacts(pendingStores: readonly string[]): [string, string][] {
   const pending = `not deleted yet by ${pendingStores.join(', ')}; repeat this command to check again`;
   return [
-    ['stores', pendingStores.length === 0 ? 'deleted by every known store' : pending],
+    ['stores', pendingStores.length === 0 ? 'deleted by every known store (retired ones keep their copies)' : pending],
     ['backups', 'the next prune drops the lanes'],
   ];
 }

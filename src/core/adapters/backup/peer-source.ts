@@ -85,8 +85,8 @@ function unanswered(url: string, why: string): SeqError {
     retryable: true,
     next: [
       advice(
-        'run the same command again, or against another sequencer; the command adds only the blocks that ' +
-          'the backup lacks',
+        'run the same command again, or against another sequencer (not through a load balancer); the command adds ' +
+          'only the blocks that the backup lacks',
       ),
     ],
   });

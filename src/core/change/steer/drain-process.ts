@@ -24,6 +24,7 @@ import {
   cordonWarnings,
   isOrdered,
   lanesOf,
+  lastOfGroupWarnings,
   requireSuccessors,
   stuckLanes,
   successorsAmong,
@@ -70,7 +71,7 @@ export async function drainProcess(options: DrainOptions): Promise<Drained> {
         lanes.map(({ name }) => name),
       ),
     );
-  plan.warnings.push(...cordonWarnings(staying, lanes));
+  plan.warnings.push(...cordonWarnings(staying, lanes), ...lastOfGroupWarnings(process, staying));
   if (options.dryRun || plan.state === 'ended') return plan;
   if (!isAsked) {
     await options.confirm(plan);

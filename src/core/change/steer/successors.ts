@@ -66,6 +66,12 @@ export function cordonWarnings(staying: readonly FleetMember[], lanes: readonly 
   return names.length === 0 ? [] : [`only cordoned processes remain to lead ${namesText(names)}`];
 }
 
+/** Only open lanes move, and the registry does not record which group ran a removed one. */
+export function lastOfGroupWarnings({ id, group }: FleetMember, staying: readonly FleetMember[]): string[] {
+  if (group === undefined || staying.some((one) => one.group === group)) return [];
+  return [`${id} is the last process of group ${group}; without it, consumers cannot read that group's removed lanes`];
+}
+
 /** Resolves with the ids of the processes that stay, once no other drain can have counted on this one. */
 export async function claimDeparture(
   process: FleetMember,

@@ -214,7 +214,14 @@ export interface SummarizeOptions {
   /** The running processes of the fleet whose pattern fits the lane. Read only where nobody is seen to lead it. */
   fitting?: readonly string[];
   /** The lane's group, the processes that run the lane, and whether another group could. Read only on a fault. */
-  group?: { name: string; runners: readonly string[]; hasOthers: boolean; pattern?: string | undefined };
+  group?: {
+    name: string;
+    /** The group of the absent sequencers, which during a move may differ from `name`. Null if unknown. */
+    ofAbsent?: string | null;
+    runners: readonly string[];
+    hasOthers: boolean;
+    pattern?: string | undefined;
+  };
   /** No group needs the absent processes. Read only while automatic recovery may wait for one. */
   areGroupsComplete?: boolean;
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */

@@ -33,10 +33,11 @@ export const GROUPS: Topic<typeof FINDINGS> = {
 /** Names the lane's group in a finding about its missing sequencers. */
 export function withGroup(finding: Observation, { group }: SummarizeOptions): Observation {
   if (group === undefined) return finding;
-  const { name, runners, hasOthers, pattern = blank('PATTERN') } = group;
+  const { name, ofAbsent = name, runners, hasOthers, pattern = blank('PATTERN') } = group;
+  const groupOf = (id: unknown) => (typeof id === 'string' ? (ofAbsent ?? blank('GROUP')) : name);
   // Without --group, the process would copy the lanes of all groups.
   const next = finding.next.map((step): NextStep =>
-    isSeq(step, 'run') ? { ...step, flags: { lanes: pattern, ...step.flags, group: name } } : step,
+    isSeq(step, 'run') ? { ...step, flags: { lanes: pattern, ...step.flags, group: groupOf(step.flags['id']) } } : step,
   );
   const { code, reason } = finding;
   const subject = { kind: 'group', id: name } as const;
