@@ -245,3 +245,13 @@ test.each<[Row, string, string]>([
   ]);
   expect(JSON.stringify(findings[0]!.next)).toContain(remedy);
 });
+
+test('past failovers are listed after the notices about the present', () => {
+  const notices = (['LEADER_FLAPPING', 'REQUESTS_REJECTED'] as const).map((code) => ({
+    code,
+    reason: '',
+    nodes: [],
+    next: [],
+  }));
+  expect(buildReport([{ lane: '', findings: [], notices }]).notices).toMatchObject(notices.toReversed());
+});

@@ -69,6 +69,8 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
       harmedLanes: namesOf(group.filter(({ found }) => impactOf(found) === 'callers')),
     }));
   const notices = groupByCause(sorted, (lane) => lane.notices ?? []).map((group) => merge(group, group[0]!));
+  // Past failovers matter less than anything that is happening now.
+  notices.sort((a, b) => Number(a.code === 'LEADER_FLAPPING') - Number(b.code === 'LEADER_FLAPPING'));
   return { verdict: findings[0]?.verdict ?? 'OK', findings, notices };
 }
 

@@ -259,9 +259,9 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
   }
   // A backup that fails keeps the store from being trimmed, so the cause comes first.
   if (s.backupBehind !== undefined) {
-    // A run that has not failed may be waiting for a snapshot.
-    const child = s.child && s.backupFailure === undefined ? 'the child process and ' : '';
-    const fix = advice(`check ${child}the --backup target of ${s.id}; the sequencer retries by itself`);
+    // Without an error, the process that writes the backup may be the one that hangs.
+    const writer = s.backupFailure === undefined ? 'the backup process and ' : '';
+    const fix = advice(`check ${writer}the --backup target of ${s.id}; the sequencer retries by itself`);
     const reason = `${s.id} has written no backup ${s.backupBehind}`;
     found.push({
       ...observed('BACKUP_BEHIND', reason, [], [fix, seq('explain', 'BACKUP_BEHIND')]),
