@@ -39,6 +39,7 @@ class Lane {
       inbox: { waiting: () => this.waiting },
       eventLoop: new EventLoopMonitor(clock),
       isLeader: () => this.isLeader,
+      chainTime: (now) => now,
       childWorkMs: () => this.childWorkMs,
       pendingSyncMs: () => Math.max(0, this.now - this.syncingSince),
       changed: () => {},
@@ -55,7 +56,7 @@ class Lane {
   }
 
   block({ queue = 0, child = 0, nodes = 1, disk = 1, pause = 0 }: Stages, items = 10, isFull = false): void {
-    const block = { height: ++this.height, hash: 'h' };
+    const block = { height: ++this.height, hash: 'h', timestamp: this.now };
     const arrivals = [this.now];
     this.pass(queue + child);
     this.meter.proposed({ ...block, items, arrivals, offeredAt: this.now - child, isFull });
@@ -79,6 +80,18 @@ class Lane {
 }
 
 describe('load summary', () => {
+  test.each([
+    [2000, 100, 50],
+    [2000, 3000, 0],
+    [60_000, 3000, 20],
+    [60_000, 30_000, 0],
+  ])('after %i ms, a follower copies a block that is %i ms old → %i items/s', (upMs, ageMs, rate) => {
+    const lane = new Lane();
+    lane.pass(upMs);
+    lane.meter.committed({ height: 1, hash: 'h', timestamp: lane.now - ageMs }, 100, 'follower');
+    expect(lane.meter.summary().itemsPerSecond).toBe(rate);
+  });
+
   test("counts a follower's unanswered submissions, and the child's share of the window", () => {
     const lane = new Lane({ isInFleet: true });
     lane.meter.beginSubmission(1, 'shop');

@@ -106,7 +106,7 @@ export class Parts {
     this.window = new AgreedWindow(store, chosen);
     this.commits = new Commits(options, this);
     this.disk = makeDiskWatch(options, this);
-    this.load = makeLoadMeter(options, this.disk, this.presences, this.role);
+    this.load = makeLoadMeter(options, this);
     this.storeRepairs = makeStoreRepairs(options, this.membership, this.role);
     this.child = new LaneChild(options, this);
 
@@ -205,7 +205,7 @@ function makeDiskWatch(options: SequencerOptions, parts: Parts): DiskWatch {
   });
 }
 
-function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Presences, role: Role): LoadMeter {
+function makeLoadMeter(options: SequencerOptions, { chainTime, disk, presences, role }: Parts): LoadMeter {
   const { clock, timing, eager, inbox, eventLoop, producer, schedule } = options;
   const meter = new LoadMeter({
     clock,
@@ -216,6 +216,7 @@ function makeLoadMeter(options: SequencerOptions, disk: DiskWatch, presences: Pr
     hasChild: producer.machine !== undefined,
     isInFleet: schedule.times.rewriteMs > 0,
     isLeader: () => role.current === 'leader',
+    chainTime: (now) => chainTime.steadyTime(now),
     childWorkMs: () => producer.machine?.pace?.workedMs ?? 0,
     pendingSyncMs: () => disk.stillMs(),
     changed: () => presences.checkSoon(),

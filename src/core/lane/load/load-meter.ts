@@ -28,6 +28,8 @@ export interface LoadMeterOptions {
   inbox: Pick<Inbox, 'waiting'>;
   eventLoop?: EventLoopDelays | undefined;
   isLeader(): boolean;
+  /** By the clocks that give blocks their timestamps. Undefined while it is unknown. */
+  chainTime(now: number): number | undefined;
   /** The total time that the child has spent on this lane's blocks. */
   childWorkMs(): number;
   /** How long the sync in progress has taken; 0 without one. */
@@ -87,11 +89,18 @@ export class LoadMeter implements LoadApi {
     if (this.options.hasChild) this.recordWork(measured, 'child', now, now - proposal.offeredAt);
   }
 
-  committed({ height, hash }: { height: Height; hash: Hash }, items: number, by: 'leader' | 'follower'): void {
+  committed(
+    { height, hash, timestamp }: { height: Height; hash: Hash; timestamp: number },
+    items: number,
+    by: 'leader' | 'follower',
+  ): void {
     const now = this.options.clock.now();
     const measured = this.measure(now, items > 0);
     if (measured === undefined) return;
-    measured.window.add(COUNTER.items, items);
+    const ageMs = by === 'leader' ? 0 : (this.options.chainTime(now) ?? timestamp) - timestamp;
+    // A sequencer that catches up copies blocks from before the window, which are not the present load.
+    if (ageMs <= Math.min(measured.window.lengthMs(now), now - this.startedAt))
+      measured.window.add(COUNTER.items, items);
     const block = measured.blocks.get(height);
     if (block?.proposal.hash !== hash) return void measured.blocks.delete(height);
     block.committedAt = block.syncedAt = now;
