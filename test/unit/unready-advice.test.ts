@@ -14,3 +14,8 @@ test.each([
   const rows = Object.entries(children).map(([id, child]) => ({ id, child, ready: false, why: '' }) as SequencerRow);
   expect(stepLine(waitOrHelp(rows, 't-1')).text).toContain(text);
 });
+
+test('a child is loading, and no running sequencer has a trimmed block → waiting is not advised', () => {
+  const rows = [{ id: 'a', child: loading, ready: false, why: '' } as SequencerRow];
+  expect(stepLine(waitOrHelp(rows, 't-1', 111)).text).toContain('fix the reason why a is not ready');
+});

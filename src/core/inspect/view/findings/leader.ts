@@ -271,10 +271,18 @@ function whyNoSequencer({ sequencers, absent }: Facts, details: string): string 
   return `no heartbeat from ${ids.join(' or ')} for ${inWords(Math.min(...absent.map(({ seenMs }) => seenMs)))}`;
 }
 
+/** The last block that the nodes have trimmed, if no running sequencer has it. */
+function findMissingBlock(facts: Facts): number | undefined {
+  const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
+  return floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)
+    ? undefined
+    : floor;
+}
+
 /** The nodes may not know the sequencer that has the blocks, as after a recovery from its store. */
 function fetchTrimmed(facts: Facts): NextStep[] {
-  const floor = Math.min(...members(facts).flatMap((node) => (node.admitted ? (node.floor ?? 0) : [])));
-  if (floor === Infinity || facts.sequencers.some(({ alive, height }) => alive && height >= floor)) return [];
+  const floor = findMissingBlock(facts);
+  if (floor === undefined) return [];
   return [
     manual(
       { type: 'start-sequencers' },
@@ -341,12 +349,13 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
   return [
     ...beforeStart(absent),
     ...known(own, ...restartSteps(facts, ...gone.map(({ id }) => id)), ...(unexplained ? [IF_IT_RUNS] : [])),
-    ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane)] : []),
+    ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane, findMissingBlock(facts))] : []),
   ];
 }
 
-/** A sequencer whose child is still loading needs no help. */
-export function waitOrHelp(unready: readonly SequencerRow[], lane: string): NextStep {
+/** A sequencer whose child is still loading needs no help, unless the child waits for a block that nobody has. */
+export function waitOrHelp(unready: readonly SequencerRow[], lane: string, missingBlock?: number): NextStep {
+  if (missingBlock !== undefined) return helpUnready(unready, lane);
   const stuck = unready.filter((one) => {
     const { loading, snapshots, rewrite } = one.child ?? {};
     return loading !== true || (snapshots ?? rewrite) !== undefined || isLockedOut(one);
