@@ -290,7 +290,7 @@ describe('exec: failures end the term with a reason; the child is started again'
       'cooling',
       () =>
         !producer.ready().ready &&
-        /5 failures in a row; the next restart is in 4000 ms/.test((producer.ready() as { why: string }).why),
+        /5 failures in a row; the restart delay is 4000 ms/.test((producer.ready() as { why: string }).why),
     );
     const at = Date.now();
     await until('sixth', () => failures.length === 6);

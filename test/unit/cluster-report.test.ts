@@ -255,3 +255,13 @@ test('past failovers are listed after the notices about the present', () => {
   }));
   expect(buildReport([{ lane: '', findings: [], notices }]).notices).toMatchObject(notices.toReversed());
 });
+
+test.each([
+  ['only the leader', false, 'seq stepdown --to seq-b'],
+  ['both sequencers', true, 'check the load'],
+])('probes of a slow node time out for %s', (_, isShared, step) => {
+  const counts = { probes: 6, failures: 5, rttMs: 0, resets: 0, restarts: 0, cpuPercent: 0, commandPercent: 0 };
+  const links = [{ node: 'r1', error: 'no response', command: '', ...counts }];
+  const view = viewOf({ links, load: { ...IDLE_LOAD, slowNodes: ['r1'] } }, isShared ? { links } : {});
+  expect(stepTexts(reportForLane('', view).headline.next)[0]).toContain(step);
+});

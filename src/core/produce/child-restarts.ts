@@ -29,7 +29,7 @@ export class ChildRestarts {
   /** What to add to the reason of the failure, when the next start waits for the cool-down. */
   get coolDown(): string | undefined {
     if (this.failures < MAX_FAILURES || this.maxPauseMs !== undefined) return undefined;
-    return `${this.failures} failures in a row; the next restart is in ${this.coolDownMs} ms`;
+    return `${this.failures} failures in a row; the restart delay is ${this.coolDownMs} ms`;
   }
 
   started(): void {

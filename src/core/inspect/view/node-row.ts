@@ -167,7 +167,7 @@ function whyNotAdmitted({ admission, admissionWhy, strayConfig, info, runId, adm
     return `${admissionWhy}; that field was written by hand and must be deleted`;
   if (admission !== 'restarted') return admissionText(admission, admission === 'wiped' ? '' : admissionWhy);
   // A replica, a former replica and a replaced server have this state too, without any restart.
-  if (info['role'] === 'slave') return 'it holds the data of another server';
+  if (info['role'] === 'slave') return 'replication may have replaced its data';
   const isSameProcess = serverOf(runId) === serverOf(admittedRunId);
   return isSameProcess && admissionWhy !== '' ? admissionWhy : 'its server restarted and may have lost recent writes';
 }

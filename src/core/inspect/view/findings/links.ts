@@ -132,7 +132,14 @@ export function locateSlowness(
   const others = sequencers.filter((one) => one.alive && one !== leader && one.load !== undefined);
   const isFastFor = (one: SequencerRow, node: NodeRow): boolean => (linkOf(one, node)?.rttMs ?? 0) < rttMs / 4;
   const isFastHere = (node: NodeRow): boolean => (node.rttMs ?? Infinity) < rttMs / 2;
-  if (others.length === 0 || rttMs === 0) return undefined;
+  if (others.length === 0) return undefined;
+  // Probes that time out measure no round trip.
+  if (rttMs === 0) {
+    const isLeaderFailing = links.every(({ failures }) => failures > 0) && !leader.load?.sustained.cpu;
+    const areOthersFine = slow.every((node) => !isSilent(node) && others.every((one) => !linkOf(one, node)));
+    const evidence = `only requests from ${leader.id} fail`;
+    return isLeaderFailing && areOthersFine ? { isNetwork: true, evidence } : undefined;
+  }
   if (slow.every((node) => isFastHere(node) && others.every((one) => isFastFor(one, node))))
     return {
       isNetwork: true,
