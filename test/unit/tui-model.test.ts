@@ -338,6 +338,17 @@ describe('tui: findings as events', () => {
     ]);
   });
 
+  test.each([
+    ['-x9@3 -x9@3 -x9@3', 1],
+    ['-x9@3 ? -x9@3', 0],
+    ['-x9@3 -x9@3 -y9@2e3', 0],
+  ])('a divergence without a leader, then %s → %i ends', (words, count) => {
+    const events = listEvents(readingAfter('-x9@3 -x9@3 -y9@2e3', words));
+    expect(events.filter(({ subject, transition }) => subject === 'r3' && transition?.endsWith('ended'))).toHaveLength(
+      count,
+    );
+  });
+
   test('the cluster has recorded the same start → listed once', () => {
     const reading = readingAfter('x9@3 x9@3 x5@3');
     const entry = {

@@ -329,6 +329,16 @@ describe('a fleet', () => {
     expect(screen.calls).toEqual(['seq stepdown --expect-leader seq-a -c lab --lane tile-0002']);
   });
 
+  test('only a cordon is left → the overview suggests its undo', async () => {
+    const notice = { code: 'CORDONED' as const, reason: 'a', nodes: [], next: [seq('cordon', 'a', { undo: true })] };
+    const report = buildReport([{ lane: null, findings: [], notices: [notice] }]);
+    expect(
+      await open(FLEET)
+        .survey({ ...fleet(2), report })
+        .press(),
+    ).toContain('next: seq cordon a --undo');
+  });
+
   test('three readings → rates from the heights, a takeover counted once, old data said to be old', async () => {
     const screen = open(FLEET)
       .survey(fleet(2))

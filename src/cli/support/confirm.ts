@@ -123,6 +123,7 @@ async function askTerminal(text: string, signal: AbortSignal): Promise<string | 
     reader.once('close', () => resolve(null));
     // readline catches Ctrl-C itself: pass it on to the process.
     reader.once('SIGINT', () => {
+      process.stderr.write('\n');
       noteCtrlCKey();
       process.kill(process.pid, 'SIGINT');
     });

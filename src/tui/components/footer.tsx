@@ -17,7 +17,8 @@ export function Footer({ selection }: { selection: Selection }): ReactNode {
   const { state, page, reading, dispatch, effects } = useWatch();
   const { allowsActions, typing, message } = state;
   const { commands = [] } = selection;
-  const steps = selection.steps?.length ? selection.steps : (reading?.next ?? []);
+  const cordon = reading?.report.notices.find(({ code }) => code === 'CORDONED');
+  const steps = [selection.steps, reading?.next, cordon?.next].find((list) => list?.length) ?? [];
   const context = { allowsActions, isFrozen: state.frozen !== null, aim: reading?.aim };
   const [copyable] = stepFields(steps, reading?.aim).next;
   const height = reading?.lane && page.height === undefined ? divergentHeight(reading.cluster) : undefined;

@@ -7,7 +7,7 @@ import type { ClusterFinding } from '../../core/inspect/view/cluster-report.js';
 export interface Action {
   step: SeqStep;
   aim: Aim;
-  /** For an undo, the findings that its sequencer still has. */
+  /** What the plan of an undo omits, such as the findings that its sequencer still has. */
   warnings: string[];
 }
 
@@ -38,6 +38,7 @@ export function suggestedAction({
   if (step.command === 'run') return { refusal: 'a sequencer must outlive this watch; press y to copy the command' };
   const remaining = findings.filter(({ subject }) => subject.kind === 'sequencer' && subject.id === step.args[0]);
   const warnings = step.flags['undo'] ? remaining.map(({ reason }) => reason) : [];
+  if (step.flags['undo'] && step.command === 'cordon') warnings.push('a fleet moves lanes back to this sequencer');
   // The command must ask for its confirmation itself.
   return { step: { ...step, flags: { ...step.flags, yes: undefined, confirm: undefined } }, aim, warnings };
 }

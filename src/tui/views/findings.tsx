@@ -1,6 +1,7 @@
 // The findings of the cluster report, worst first.
 import type { ReactNode } from 'react';
 import { stepLine } from '../../core/base/step-lines.js';
+import { distinct, seq } from '../../core/base/steps.js';
 import { declarationOf } from '../../core/inspect/view/findings/registry.js';
 import type { Column } from '../components/columns.js';
 import { Details, divergenceFact, type Fact } from '../components/details.js';
@@ -76,12 +77,15 @@ export function FindingDetails(): ReactNode {
   const finding = listFindings(reading).find(({ key }) => key === page.id);
   if (!finding) return <Details title="FINDING" facts={[]} empty="this finding is no longer reported" />;
   const { code, verdict, reason, next, nodes, lanes, harmedLanes = [], ageMs } = finding;
+  const harmed = new Set(harmedLanes);
   const sequencer = sequencerOf(finding);
   const explanation = declarationOf(code)?.explanation;
-  const steps = next.map((step): Fact => {
-    const { label, text } = stepLine(step, reading.aim);
-    return [label, text, { steps: [step], tone: 'bold' }];
-  });
+  const steps = distinct([...next, ...(typeof explanation === 'object' ? [] : [seq('explain', code)])]).map(
+    (step): Fact => {
+      const { label, text } = stepLine(step, reading.aim);
+      return [label, text, { steps: [step], tone: 'bold' }];
+    },
+  );
   return (
     <Details
       title={code}
@@ -101,7 +105,7 @@ export function FindingDetails(): ReactNode {
         ...nodes.map((id): Fact => ['node', id, { route: { view: 'node', id } }]),
         ...((reading.fleet ?? reading.others) ? lanes : []).map((scope): Fact => [
           'lane',
-          laneName(scope),
+          laneName(scope) + (harmed.has(scope) ? ' (callers wait or fail)' : ''),
           { route: { view: 'overview', scope } },
         ]),
       ]}

@@ -9,7 +9,7 @@ const KEYS: Fact[] = [
   ['f, d', 'all findings; diff the blocks at a divergent height'],
   ['0 to 8', 'overview, lease, chain, nodes, sequencers, blocks, events, lanes, callers'],
   ['l, h', 'chart the load; chart commit latency, block rate and lag'],
-  ['y, a', 'copy the next step of the selected row; run it'],
+  ['y, a', 'copy the next step (+2: its finding lists two more); run it'],
   ['S, C, R', 'stepdown or cordon on a sequencer; repair on a node'],
   ['[ ]', 'previous or next lane of --lane a,b'],
   ['m', 'set a mark; press again to see what has changed since'],

@@ -22,7 +22,8 @@ const roleTone = ({ role, isAlive }: SequencerLine): Tone => (!isAlive ? 'WARN' 
 /** A sequencer that leads no lane still writes to its disk. */
 function syncText({ load, running }: SequencerLine): string {
   const sync = load?.latency.sync ?? running?.load?.latency.sync;
-  return sync ? latencyText(sync.p99Ms) : '-';
+  const syncMs = sync?.p99Ms ?? running?.load?.sustained.disk?.delayMs;
+  return syncMs === undefined ? '-' : latencyText(syncMs);
 }
 
 const SORTS: Record<string, (a: SequencerLine, b: SequencerLine) => number> = {
@@ -48,6 +49,7 @@ export function Sequencers(): ReactNode {
   const reading = useReading();
   const { fleet, cluster, leaderChanges } = reading;
   const rows = useMemo(() => listSequencers(reading), [reading]);
+  const noteWidth = useWatch().page.view === 'overview' ? 16 : 20;
   const columns: Column<SequencerLine>[] = [
     ...(rows.some(({ group }) => group) ? [{ head: 'GROUP', text: (row: SequencerLine) => row.group || '-' }] : []),
     { head: 'ID', text: ({ id }) => id, tone: () => 'bold' },
@@ -62,7 +64,12 @@ export function Sequencers(): ReactNode {
     },
     { head: 'FREE', optional: 6, isNumber: true, text: ({ running }) => bytes(running?.storeFreeBytes) },
     { head: 'VERSION', optional: 7, text: ({ running }) => running?.version ?? '', tone: () => 'dim' },
-    { head: 'NOTE', minWidth: rows.some(({ note }) => note) ? 16 : 4, text: ({ note }) => note, tone: () => 'WARN' },
+    {
+      head: 'NOTE',
+      minWidth: rows.some(({ note }) => note) ? noteWidth : 4,
+      text: ({ note }) => note,
+      tone: () => 'WARN',
+    },
   ];
   return (
     <Table

@@ -39,7 +39,10 @@ function showsNode(code: string, node: NodeRow, view: ClusterView): boolean {
   if (isSilent(node)) return false;
   if (code === 'NODE_REFUSED') return whyNoWrites(node) === '';
   if (code === 'NODE_NOT_ADMITTED' || code === 'NODE_FOREIGN' || code === 'EVICTION') return node.admitted;
-  return node.state === 'OK' && hasWorkingLeader(view);
+  // A repair needs no leader.
+  const holdsCommittedHead = node.lag === 0 && view.conflicts.length === 0 && view.answered === view.configured;
+  const isRepaired = (code === 'DIVERGED' || code === 'NODE_ORPHAN') && holdsCommittedHead;
+  return node.state === 'OK' && (isRepaired || hasWorkingLeader(view));
 }
 
 function showsSequencer(code: string, { kind, id }: Subject, { sequencers, absent }: ClusterView): boolean {
