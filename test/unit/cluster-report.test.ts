@@ -7,6 +7,8 @@ import { stepLines, stepTexts } from '../../src/core/base/step-lines.js';
 import { seq } from '../../src/core/base/steps.js';
 import type { Subject } from '../../src/core/base/verdicts.js';
 import { EndEvidence } from '../../src/core/host/events/end-evidence.js';
+import { inferOutages } from '../../src/core/inspect/report/outages.js';
+import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import { reportForLane } from '../../src/core/inspect/survey/scoped-report.js';
 import type { CallerSummary } from '../../src/core/inspect/view/callers.js';
 import { buildReport, laneFindings } from '../../src/core/inspect/view/cluster-report.js';
@@ -237,6 +239,11 @@ test.each<[Row, string, string]>([
   [{ lostLeaders: ['seq-a'], tokenDeniedBy: ['seq-a'] }, 'FORWARDING_DEGRADED', '--http-token-file'],
   [{ lostLeaders: ['seq-a'], certificateDeniedBy: ['seq-a'] }, 'FORWARDING_DEGRADED', '--http-client-ca'],
   [{ unreached: ['seq-a'], tokenDeniedBy: ['seq-a'] }, 'LEADER_UNREACHED', '--http-token-file'],
+  [
+    { ...FLEET, httpErrors: [{ route: 'submit', code: 'FORWARD_DENIED', requests: 9 }] },
+    'FORWARDING_DEGRADED',
+    '--http-token-file',
+  ],
   [{ tokenFileProblem: 'see line 2' }, 'TOKEN_FILE_INVALID', 'token file'],
 ])('a standby with %j has the finding %s, and one step about its credentials', (standby, code, remedy) => {
   const { findings } = buildReport([laneFindings('', viewOf({ url: 'http://a' }, standby))]);
@@ -264,4 +271,16 @@ test.each([
   const links = [{ node: 'r1', error: 'no response', command: '', ...counts }];
   const view = viewOf({ links, load: { ...IDLE_LOAD, slowNodes: ['r1'] } }, isShared ? { links } : {});
   expect(stepTexts(reportForLane('', view).headline.next)[0]).toContain(step);
+});
+
+test.each([
+  ['a move to another group', 99_000, [86_000, 100_000]],
+  ['no move', 0, []],
+])('the outage between a crash and a term that follows %s', (_, atMs, times) => {
+  const terms = [
+    { leader: 'c', recorded: true, endCode: '', heightTo: 5, lastAt: 86_000 },
+    { leader: 'a', heightFrom: 6, firstAt: 100_000, gapBeforeMs: 14_000 },
+  ] as unknown as Term[];
+  const entries = inferOutages(viewOf(FLEET, FLEET), terms, [], { version: 2, group: 'one', atMs });
+  expect(entries.map(({ at }) => at)).toEqual(times);
 });

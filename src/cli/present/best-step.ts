@@ -5,7 +5,7 @@ import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
 import type { Result } from './result.js';
 
 /** IF_IT_RUNS on one line, in front of the restart. */
-const UNLESS_RUNNING = advice('if it still runs, it is frozen or cut off from the nodes; otherwise:');
+const UNLESS_RUNNING = advice('if it still runs, it is frozen or cut off and fails callers; otherwise:');
 
 /** A fork has no best step, because only the operator can choose a chain. */
 export function asSummary(result: Result): Result {

@@ -63,6 +63,7 @@ export class RunningBackup {
   /** The backup has everything that the store had at this time. Before the first success: the start. */
   private asOfMs = systemClock.wall();
   private failure = '';
+  private failedAt = 0;
   /** The last round found a lane foreign. No later one will mend that, so it is reported at once. */
   private isForeign = false;
   /** What the backup has lost, and this store cannot put back. */
@@ -185,6 +186,7 @@ export class RunningBackup {
         : cause;
     if (why !== this.failure) this.host.log.line('warn', `backup: ${why}`, { event: 'backup', code });
     this.failure = why;
+    this.failedAt = systemClock.now();
     // The target may have been lost, so it no longer justifies trimming any block.
     this.saved.clear();
   }
@@ -194,10 +196,14 @@ export class RunningBackup {
     const lagMs = Math.max(0, Math.round(systemClock.wall() - this.asOfMs));
     facts.backupLagMs = lagMs;
     facts.backupFailure = this.failure.slice(0, MOST_REASON_CHARACTERS) || undefined;
-    if (this.isForeign || lagMs > Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs)) {
-      const mark = this.failure.length > MOST_REASON_CHARACTERS ? '…' : '';
-      const why =
-        `${this.failure.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'the current backup run has not finished yet';
+    const maxLagMs = Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs);
+    if (this.isForeign || lagMs > maxLagMs) {
+      // An error that no later run has repeated may have been fixed meanwhile.
+      const isOld = !this.isForeign && systemClock.now() - this.failedAt > maxLagMs;
+      const cause =
+        this.failure && isOld ? `no backup run has finished since this earlier error: ${this.failure}` : this.failure;
+      const mark = cause.length > MOST_REASON_CHARACTERS ? '…' : '';
+      const why = `${cause.slice(0, MOST_REASON_CHARACTERS)}${mark}` || 'the current backup run has not finished yet';
       const lost = this.lacks === undefined ? '' : `; and ${this.lacks}`;
       facts.backupBehind = `since ${new Date(this.asOfMs).toISOString()}: ${why}${lost}`;
     } else if (this.lacks === undefined) delete facts.backupBehind;

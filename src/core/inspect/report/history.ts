@@ -168,9 +168,7 @@ async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHist
   // A fleet records the events of the servers in the default lane, for all its lanes.
   const shared = isOneOfMany || lane.name === DEFAULT_LANE ? [] : await readEvents(lane, DEFAULT_LANE, options);
   const recorded = [...events, ...options.clean(shared.filter(concernsAllLanes))];
-  // A later version of the entry has the time of its latest change.
-  const addedAt = lane.entry?.version === 1 ? lane.entry.atMs : undefined;
-  const outages = options.window ? inferOutages(view, terms, recorded, addedAt) : [];
+  const outages = options.window ? inferOutages(view, terms, recorded, lane.entry) : [];
   const allEntries = [...outages, ...timelineOf(terms, recorded, changes)].sort((a, b) => b.at - a.at);
   const entries = allEntries.filter(({ at }) => isWithin(window, at));
   const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);

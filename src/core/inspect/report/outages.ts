@@ -1,5 +1,6 @@
 // Infers from a lane's terms when it had no leader. No sequencer may have been running to record that. Pure.
 import { duration } from '../../base/duration.js';
+import type { LaneEntry } from '../../fleet/entries.js';
 import type { EventRecord } from '../../format/event-record.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Term } from './term-timeline.js';
@@ -7,6 +8,8 @@ import type { TimelineEntry } from './timeline.js';
 
 /** A shorter gap is a failover, which the entries of its terms describe. */
 const MIN_OUTAGE_MS = 5000;
+/** A term that begins this close to a move between groups is taken as its result. */
+const MOVE_MS = 10_000;
 const NO_LEADER = { kind: 'finding', code: 'NO_LEADER', subject: '', by: '' } as const;
 
 interface Gap {
@@ -18,16 +21,19 @@ interface Gap {
   reason: string;
 }
 
-/** `terms` are oldest first. `addedAt` is when the lane was added, if that is known. */
+/** `terms` are oldest first. `entry` is that of the lane registry, if it was read. */
 export function inferOutages(
   view: ClusterView,
   terms: readonly Term[],
   events: readonly EventRecord[],
-  addedAt: number | undefined,
+  entry: Pick<LaneEntry, 'version' | 'atMs' | 'group'> | undefined,
 ): TimelineEntry[] {
+  // An entry has only the time of its latest change.
+  const addedAt = entry?.version === 1 ? entry.atMs : undefined;
+  const movedAt = addedAt === undefined && entry?.group !== undefined ? entry.atMs : Infinity;
   const isLeaderless = view.findings.some(({ code }) => code === 'NO_LEADER');
   const gaps = terms.flatMap((term, at) =>
-    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view) : [],
+    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view, movedAt) : [],
   );
   const [first] = terms;
   if (addedAt !== undefined && (first ? first.recorded && first.heightFrom === 1 : isLeaderless))
@@ -44,14 +50,15 @@ export function inferOutages(
   return gaps.filter((gap) => gap.to - gap.from >= MIN_OUTAGE_MS && !isRecorded(gap)).flatMap(entriesOf);
 }
 
-function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterView): Gap[] {
+function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterView, movedAt: number): Gap[] {
   const { leader, endCause, endCode, endedAt, lastAt } = term;
   if (!term.recorded || endCause === 'renewal' || (next && next.heightFrom !== term.heightTo + 1)) return [];
   const to = next?.firstAt ?? Infinity;
   if (endCode !== '' && endedAt !== null)
     return [{ from: endedAt, to, isExact: true, reason: `no sequencer took over from ${leader}` }];
-  // An idle lane of a fleet makes no blocks, so a standby may have taken over at once.
-  if (next && next.leader !== leader && sequencers.some(({ lanes }) => lanes === 'many')) return [];
+  // An idle lane of a fleet makes no blocks, so a standby may have taken over at once, unless that needed a move.
+  const wasMoved = movedAt - lastAt >= MIN_OUTAGE_MS && Math.abs(to - movedAt) < MOVE_MS;
+  if (!wasMoved && next && next.leader !== leader && sequencers.some(({ lanes }) => lanes === 'many')) return [];
   const from = next ? to - (next.gapBeforeMs ?? 0) : lastAt;
   return [{ from, to, isExact: false, reason: `${leader} stopped without notice, at this time or later` }];
 }

@@ -18,8 +18,23 @@ const FINDINGS = {
 
 export const CREDENTIALS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts }) => facts.sequencers.filter((one) => one.alive && one.tokenFileProblem).map(invalidTokenFile),
+  rule: ({ facts }) => [
+    ...facts.sequencers.filter((one) => one.alive && one.tokenFileProblem).map(invalidTokenFile),
+    ...facts.sequencers.flatMap((one) => deniedRelay(one, facts.leader?.id ?? '') ?? []),
+  ],
 };
+
+/** A process has no heartbeat in the lanes of other groups, so only its HTTP errors show that they reject it. */
+function deniedRelay(process: SequencerRow, leader: string): Observation | undefined {
+  const { id, alive, lanes, httpErrors } = process;
+  if (!alive || lanes === undefined || !httpErrors?.some(({ code }) => code === 'FORWARD_DENIED')) return undefined;
+  if (deniedForwarding('FORWARDING_DEGRADED', process, leader)) return undefined;
+  const reason =
+    `other sequencers have rejected the credentials of ${id}; requests through ${id} to any of their lanes ` +
+    'get FORWARD_DENIED';
+  const fix = 'give all processes the same first token in --http-token-file, and check any client certificates';
+  return aboutSequencer(id, observed('FORWARDING_DEGRADED', reason, [], [advice(fix)]));
+}
 
 function invalidTokenFile({ id, tokenFileProblem }: SequencerRow): Observation {
   const reason = `${id} cannot load its token file, and keeps the previous tokens; ${tokenFileProblem}`;
