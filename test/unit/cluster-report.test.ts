@@ -19,6 +19,7 @@ import { isObservable } from '../../src/core/inspect/view/observable.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
 import { startFactsIn } from '../../src/core/inspect/view/start-facts.js';
 import { judge } from '../../src/core/inspect/view/verdict.js';
+import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
 import { portOf, stillClock, type Made } from '../support/made-states.js';
 import { statusResultOf } from '../support/status-result.js';
 
@@ -274,13 +275,20 @@ test.each([
 });
 
 test.each([
-  ['a move to another group', 99_000, [86_000, 100_000]],
-  ['no move', 0, []],
-])('the outage between a crash and a term that follows %s', (_, atMs, times) => {
+  ['a move to another group', 99_000, 0, [86_000, 100_000]],
+  ['a restart of the standby', 0, 99_000, [86_000, 100_000]],
+  ['neither', 0, 0, []],
+])('the outage between a crash and a term that follows %s', (_, atMs, startedAtMs, times) => {
   const terms = [
     { leader: 'c', recorded: true, endCode: '', heightTo: 5, lastAt: 86_000 },
     { leader: 'a', heightFrom: 6, firstAt: 100_000, gapBeforeMs: 14_000 },
   ] as unknown as Term[];
-  const entries = inferOutages(viewOf(FLEET, FLEET), terms, [], { version: 2, group: 'one', atMs });
+  const sequencers = [{ id: 'a', extra: { startedAtMs: String(startedAtMs) } }];
+  const probes = [{ reply: { outcome: 'accepted', value: { sequencers } } }] as unknown as NodeProbe[];
+  const entries = inferOutages(
+    { view: viewOf(FLEET, FLEET), probes, entry: { version: 2, group: 'one', atMs } },
+    terms,
+    [],
+  );
   expect(entries.map(({ at }) => at)).toEqual(times);
 });

@@ -168,7 +168,7 @@ async function historyOf(lane: ReadLane & Partial<ListedLane>, options: LaneHist
   // A fleet records the events of the servers in the default lane, for all its lanes.
   const shared = isOneOfMany || lane.name === DEFAULT_LANE ? [] : await readEvents(lane, DEFAULT_LANE, options);
   const recorded = [...events, ...options.clean(shared.filter(concernsAllLanes))];
-  const outages = options.window ? inferOutages(view, terms, recorded, lane.entry) : [];
+  const outages = options.window ? inferOutages(lane, terms, recorded) : [];
   const allEntries = [...outages, ...timelineOf(terms, recorded, changes)].sort((a, b) => b.at - a.at);
   const entries = allEntries.filter(({ at }) => isWithin(window, at));
   const isFull = (log: readonly unknown[]): boolean => log.length >= maxLogRecords(lane.name);

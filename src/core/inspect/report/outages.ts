@@ -2,14 +2,16 @@
 import { duration } from '../../base/duration.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import type { EventRecord } from '../../format/event-record.js';
+import { factOf } from '../../format/presence.js';
+import type { ReadLane } from '../survey/survey.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { Term } from './term-timeline.js';
 import type { TimelineEntry } from './timeline.js';
 
 /** A shorter gap is a failover, which the entries of its terms describe. */
 const MIN_OUTAGE_MS = 5000;
-/** A term that begins this close to a move between groups is taken as its result. */
-const MOVE_MS = 10_000;
+/** A term that begins this close to its leader's arrival is taken as its result. */
+const ARRIVAL_MS = 10_000;
 const NO_LEADER = { kind: 'finding', code: 'NO_LEADER', subject: '', by: '' } as const;
 
 interface Gap {
@@ -23,17 +25,25 @@ interface Gap {
 
 /** `terms` are oldest first. `entry` is that of the lane registry, if it was read. */
 export function inferOutages(
-  view: ClusterView,
+  {
+    view,
+    probes,
+    entry,
+  }: Pick<ReadLane, 'view' | 'probes'> & { entry?: Pick<LaneEntry, 'version' | 'atMs' | 'group'> },
   terms: readonly Term[],
   events: readonly EventRecord[],
-  entry: Pick<LaneEntry, 'version' | 'atMs' | 'group'> | undefined,
 ): TimelineEntry[] {
   // An entry has only the time of its latest change.
   const addedAt = entry?.version === 1 ? entry.atMs : undefined;
   const movedAt = addedAt === undefined && entry?.group !== undefined ? entry.atMs : Infinity;
+  const heartbeats = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
+  const arrivalsOf = (term: Term | undefined): number[] => [
+    movedAt,
+    ...heartbeats.flatMap((one) => (one.id === term?.leader ? (factOf(one, 'startedAtMs') ?? []) : [])),
+  ];
   const isLeaderless = view.findings.some(({ code }) => code === 'NO_LEADER');
   const gaps = terms.flatMap((term, at) =>
-    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view, movedAt) : [],
+    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view, arrivalsOf(terms[at + 1])) : [],
   );
   const [first] = terms;
   if (addedAt !== undefined && (first ? first.recorded && first.heightFrom === 1 : isLeaderless))
@@ -50,15 +60,16 @@ export function inferOutages(
   return gaps.filter((gap) => gap.to - gap.from >= MIN_OUTAGE_MS && !isRecorded(gap)).flatMap(entriesOf);
 }
 
-function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterView, movedAt: number): Gap[] {
+/** `arrivals`: when the next leader was started, or its group was given the lane. */
+function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterView, arrivals: number[]): Gap[] {
   const { leader, endCause, endCode, endedAt, lastAt } = term;
   if (!term.recorded || endCause === 'renewal' || (next && next.heightFrom !== term.heightTo + 1)) return [];
   const to = next?.firstAt ?? Infinity;
   if (endCode !== '' && endedAt !== null)
     return [{ from: endedAt, to, isExact: true, reason: `no sequencer took over from ${leader}` }];
-  // An idle lane of a fleet makes no blocks, so a standby may have taken over at once, unless that needed a move.
-  const wasMoved = movedAt - lastAt >= MIN_OUTAGE_MS && Math.abs(to - movedAt) < MOVE_MS;
-  if (!wasMoved && next && next.leader !== leader && sequencers.some(({ lanes }) => lanes === 'many')) return [];
+  // An idle lane of a fleet makes no blocks, so a standby may have taken over at once, unless it came only then.
+  const isNewcomer = arrivals.some((at) => at - lastAt >= MIN_OUTAGE_MS && Math.abs(to - at) < ARRIVAL_MS);
+  if (!isNewcomer && next && next.leader !== leader && sequencers.some(({ lanes }) => lanes === 'many')) return [];
   const from = next ? to - (next.gapBeforeMs ?? 0) : lastAt;
   return [{ from, to, isExact: false, reason: `${leader} stopped without notice, at this time or later` }];
 }
