@@ -197,7 +197,8 @@ function findingsOf(view: ClusterView, id: string): SampledFinding[] {
       }),
     );
   }
-  const message = `${id} can use only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;
+  // On a slow link, these checks can time out while the writes, which wait longer, still commit.
+  const message = `the health checks of ${id} succeed on only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;
   const isOutage = answered > 0 && view.reasonCode === 'NO_QUORUM';
   return [
     { code: isOutage ? 'NO_QUORUM' : 'NODES_UNREACHED', node: '', severity: isOutage ? 'CRIT' : 'UNKNOWN', message },
