@@ -1,11 +1,12 @@
 // `npm run bench` runs every bench, one after the other, each in a process of its own with a limit. Then it prints the
 // table, the verdict against the last release (--check), the JSON (--json), and writes the files (--write). Exit: 0
 // all well, 1 something is worse, 64 usage, 70 a bench failed.
-import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { renderPages } from '../pages/pages.js';
 import { exitOf, judge, renew, type Baseline } from './budget.js';
 import { machineOf } from './machine.js';
 import { buildPreviousRelease, startReleasedBench } from './previous-release.js';
@@ -65,7 +66,7 @@ const USAGE = `usage: npm run bench -- [NAME …] [--check] [--short] [--only TE
   --short   the short form without the verdict
   --only    only cases with TEXT in their name (repeatable), e.g. 'npm run bench -- commit --only "n3 none"'
   --json    one JSON document on stdout (npm writes there, too: npm run -s bench -- --json)
-  --write   puts the results into ${LATEST}, and new ratios into ${BASELINE};
+  --write   puts the results into ${LATEST} and the manual, and new ratios into ${BASELINE};
             other benches keep their results, unless those are of another release or machine
   npm run bench -- watch live|beside     what the live screen costs
 `;
@@ -255,6 +256,6 @@ function write(): void {
     const renewed = renew(baseline, completed, measuredOn, new Date().toISOString());
     writeFileSync(BASELINE, `${JSON.stringify(renewed, null, 2)}\n`);
   }
-  if (completed.some(({ name }) => name === 'client')) execFileSync(process.execPath, ['scripts/peers-chart.mjs']);
+  for (const [path, content] of renderPages(recording)) writeFileSync(path, content);
   say(`${LATEST} now has: ${recording.outcomes.map(({ name }) => name).join(', ')}\n`);
 }

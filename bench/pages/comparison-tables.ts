@@ -1,0 +1,145 @@
+// The tables that compare seq with other products, with a bare leader and with the previous release.
+import { boldIfLoss, Cells, fromBench, type TableBuilder } from './cells.js';
+
+const PEER_IDS = { JetStream: 'jetstream', etcd: 'etcd', 'Redis Streams': 'streams' };
+const PEER_HEADING = [
+  'workload',
+  '`seq`, items/s',
+  'p50, p99 in ms',
+  'peer',
+  'items/s',
+  'p50, p99 in ms',
+  '`seq` ÷ peer',
+];
+const SEPARATE = '64 separate callers';
+
+function peerCells(client: Cells, title: string, id: string, peer: keyof typeof PEER_IDS, ours = 'seq'): string[] {
+  const sideCells = (side: string): string[] => [client.rate(`${title}:`, side), client.latencies(`${title}:`, side)];
+  return [...sideCells(ours), peer, ...sideCells(peer), boldIfLoss(client.ratio(`${id}.${PEER_IDS[peer]}`))];
+}
+
+export const COMPARISON_TABLES: Record<string, TableBuilder> = {
+  'headline rates': (recording) => {
+    const client = new Cells(recording, 'client');
+    const balanced = new Cells(recording, 'scale-out').figure(`${SEPARATE}, one lane: spread over JetStream`);
+    const ratios = (id: string, etcdId = id): string[] => [
+      client.ratio(`${id}.jetstream`),
+      client.ratio(`${etcdId}.etcd`),
+    ];
+    return [
+      [
+        'items a second; losses are bold',
+        '`seq` ÷ JetStream, which syncs nothing',
+        '`seq` with `appendfsync always` ÷ etcd',
+      ],
+      ['1 caller', ...ratios('one-caller', 'synced-one').map(boldIfLoss)],
+      ['64 callers with a client each, one lane', ...ratios('separate-one').map(boldIfLoss)],
+      ['the same, with 2 ms syncs and 1 ms links', ...ratios('separate-cloud').map(boldIfLoss)],
+      ['64 callers spread over all servers, as behind a load balancer', boldIfLoss(balanced), ''],
+      ['64 callers with a client and a lane each', ...ratios('separate-lanes').map(boldIfLoss)],
+      ['64 callers that share a client', ...ratios('64-callers', 'synced-64').map(boldIfLoss)],
+      ['1,024 callers that share a client', boldIfLoss(client.ratio('1024-callers.jetstream')), ''],
+    ];
+  },
+
+  'separate callers': fromBench('client', (client) => [
+    PEER_HEADING,
+    ...(['JetStream', 'etcd'] as const).flatMap((peer) => {
+      const synced = peer === 'etcd' ? ', all synced' : '';
+      const row = (workload: string, id: string, variant = ''): string[] => [
+        workload + variant + synced,
+        ...peerCells(client, `${SEPARATE}, ${workload}${synced}`, id, peer, `seq${variant}`),
+      ];
+      return [
+        row('one lane', 'separate-one'),
+        row('one lane', 'separate-one-raw', ', raw HTTP'),
+        row('a lane each', 'separate-lanes'),
+        row('2 ms syncs, 1 ms links', 'separate-cloud'),
+      ];
+    }),
+  ]),
+
+  delays: fromBench('client', (client) => {
+    const sides = ['jetstream, seq', 'jetstream, JetStream', 'etcd, seq', 'etcd, etcd'];
+    return [
+      ['with the relay', '`seq`', 'JetStream', '`seq`, all synced', 'etcd'],
+      ...[
+        'mean delay of a packet',
+        'CPU time of the relay per item',
+        'delayed syncs per lone call',
+        'p50 of a lone call',
+      ].map((what) => [what, ...sides.map((side) => client.figure(`separate-cloud.${side}: ${what}`))]),
+    ];
+  }),
+
+  'spread callers': fromBench('scale-out', (bench) => [
+    [
+      'workload',
+      '`seq`, items/s',
+      'p50, p99 in ms',
+      '÷ the same callers at their leaders',
+      '÷ JetStream, spread alike',
+    ],
+    ...['one lane', 'a lane each'].map((workload) => {
+      const title = `${SEPARATE}, ${workload}:`;
+      return [
+        workload,
+        bench.rate(title, 'seq, spread'),
+        bench.latencies(title, 'seq, spread'),
+        ...['seq', 'JetStream'].map((side) => boldIfLoss(bench.figure(`${title} spread over ${side}`))),
+      ];
+    }),
+  ]),
+
+  'shared client': fromBench('client', (client) => {
+    const row = (title: string, id: string, peer: keyof typeof PEER_IDS): string[] => [
+      title.replace(', shared client', ''),
+      ...peerCells(client, title, id, peer),
+    ];
+    return [
+      PEER_HEADING,
+      row('1 caller', 'one-caller', 'JetStream'),
+      row('64 callers, shared client', '64-callers', 'JetStream'),
+      row('1,024 callers, shared client', '1024-callers', 'JetStream'),
+      row('8 callers, batches of 128', 'batches', 'JetStream'),
+      row('8 callers, batches of 128', 'batches', 'Redis Streams'),
+      row('1 caller, all synced', 'synced-one', 'etcd'),
+      row('64 callers, shared client, all synced', 'synced-64', 'etcd'),
+      row('8 callers, batches of 128, all synced', 'synced-batch', 'etcd'),
+    ];
+  }),
+
+  consumers: fromBench('client', (client) => {
+    const sides = ['seq', 'JetStream'];
+    return [
+      ['one consumer', '`seq`', 'JetStream'],
+      ['Reading from the start, items/s', ...sides.map((side) => client.rate('reading', side))],
+      [
+        'From submission to a live consumer at 2,000 items/s, p50 and p99 in ms',
+        ...sides.map((side) => client.latencies('from submit to a live consumer at 2,000', side)),
+      ],
+    ];
+  }),
+
+  'per block': fromBench('client', (client) => {
+    const sides = ['seq leader', 'bare leader', 'seq client', 'bare client'];
+    const calls = ['seq', 'a bare leader'].map((side) => client.latency('the steps of a lone call', side));
+    return [
+      ['per block', 'leader', 'bare leader', 'client library', 'plain POST'],
+      ['p50 of the whole call', ...calls, '', ''],
+      ...['CPU time', 'promises', 'allocated heap', 'system calls'].map((what) => [
+        what,
+        ...sides.map((side) => client.figure(`${what} per block, ${side}`)),
+      ]),
+    ];
+  }),
+
+  release: fromBench('release', (bench) => [
+    ['workload', 'rate ÷ that of the previous release', '10th to 90th percentile of the rounds'],
+    ...['1 caller', SEPARATE, '64 callers, shared client', '1,024 callers, shared client'].map((workload) => [
+      workload,
+      boldIfLoss(bench.figure(`${workload}: items/s`)),
+      bench.figureSpread(`${workload}: items/s`),
+    ]),
+  ]),
+};

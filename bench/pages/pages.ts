@@ -1,0 +1,45 @@
+// Renders the files that show the recorded results. In a page, a generated block lies between the lines
+// `<!-- bench: NAME -->` and `<!-- end -->`.
+import { readFileSync } from 'node:fs';
+import type { Recording } from '../harness/recording.js';
+import { AVAILABILITY_TABLES } from './availability-tables.js';
+import { NOT_MEASURED, type TableBuilder } from './cells.js';
+import { COMPARISON_TABLES } from './comparison-tables.js';
+import { COST_TABLES } from './cost-tables.js';
+import { drawPeersChart } from './peers-chart.js';
+
+const PAGES = ['README.md', 'docs/BENCHMARKS.md'];
+const BLOCK = /^(<!-- bench: (.+) -->)\n[^]*?^(<!-- end -->)/gm;
+
+const TABLES: Record<string, TableBuilder> = { ...COMPARISON_TABLES, ...AVAILABILITY_TABLES, ...COST_TABLES };
+
+const TEXTS: Record<string, (recording: Recording) => string> = {
+  machine: ({ machine: { seq, processors, memory } }) =>
+    `All figures are of release ${seq}. Servers, sequencers and clients shared one machine (${processors} cores, ${memory}).`,
+  software: ({ machine: { system, node, redis, 'nats-server': nats = NOT_MEASURED, etcd = NOT_MEASURED } }) =>
+    `The software was ${system?.split(',')[0]}, Node.js ${node}, Redis ${redis}, NATS ${nats} and etcd ${etcd}.`,
+  commands: ({ outcomes }) => ['```sh', ...outcomes.map(({ command }) => command), '```'].join('\n'),
+};
+
+function formatTable([heading = [], ...rows]: string[][]): string {
+  const formatRow = (cells: string[]): string => `| ${cells.join(' | ')} |`;
+  const isNumeric = (column: number): boolean => column > 0 && /^\**\d/.test(rows[0]?.[column] ?? '');
+  const rule = `|${heading.map((_, column) => (isNumeric(column) ? '--:' : '---')).join('|')}|`;
+  return [formatRow(heading), rule, ...rows.map(formatRow)].join('\n');
+}
+
+function renderBlock(name: string, recording: Recording): string {
+  const content = TABLES[name] ? formatTable(TABLES[name](recording)) : TEXTS[name]?.(recording);
+  if (content === undefined) throw new Error(`a page has the block '${name}', which bench/pages does not define`);
+  return content;
+}
+
+/** The new content of each file, by its path from the root of the repository, which must be the working directory. */
+export function renderPages(recording: Recording): [path: string, content: string][] {
+  const fill = (_: string, begin: string, name: string, end: string): string =>
+    [begin, renderBlock(name, recording), end].join('\n\n');
+  return [
+    ...PAGES.map((path): [string, string] => [path, readFileSync(path, 'utf8').replace(BLOCK, fill)]),
+    ['docs/pictures/peers.svg', drawPeersChart(recording)],
+  ];
+}
