@@ -198,7 +198,8 @@ function findingsOf(view: ClusterView, id: string): SampledFinding[] {
     );
   }
   // On a slow link, these checks can time out while the writes, which wait longer, still commit.
-  const message = `the health checks of ${id} succeed on only ${answered} of ${configured} nodes, and a quorum is ${quorum}`;
+  const reached = `${answered} of ${configured} nodes`;
+  const message = `the health checks of ${id} succeed on only ${reached}, and a quorum is ${quorum}`;
   const isOutage = answered > 0 && view.reasonCode === 'NO_QUORUM';
   return [
     { code: isOutage ? 'NO_QUORUM' : 'NODES_UNREACHED', node: '', severity: isOutage ? 'CRIT' : 'UNKNOWN', message },
