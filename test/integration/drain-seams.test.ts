@@ -59,6 +59,8 @@ test('the other process runs and is not ready → the ready one cannot be draine
     const last = { code: 'NO_SUCCESSOR', message: 'seq-a is the last process that is ready for t-1' };
     await until('lane drain seq-a --dry-run', last);
     expect(await ask('lane drain seq-a --yes')).toMatchObject(last);
+    // The advice names the lane's producer, which the first leader records only after its first block.
+    await until('status --lane t-1', { settings: { producerType: expect.stringMatching(/^exec:/) } });
     for (const { child } of running) child.kill('SIGKILL');
     // Heartbeats expire in each lane at a time of its own.
     for (const line of ['status', 'status --lane t-1']) await until(line, { reasonCode: 'NO_LEADER', sequencers: [] });
