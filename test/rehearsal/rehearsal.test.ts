@@ -120,6 +120,7 @@ const MENDED = [
   ["a drill without a roster is refused on production's empty nodes", 786],
   ['a store is copied before it has joined the roster', 4934],
   ['a moved store is lost, and the recovery continues the abandoned chain of its original', 752],
+  ['all stores are moved while automatic recovery is off in the stores, but on in the lanes', 3237],
 ] as const;
 
 /** One process runs a batch, which must end before the test runner takes the suite for hung. */

@@ -302,7 +302,8 @@ export function rosterForRecovery(
     isEveryMemberAway,
     isCurrent,
     copies,
-    originals: isOn(roster) ? originalsOf(stores, { ...seen, roster }) : [],
+    // Also while the roster is off: after an interrupted `cluster set --auto-recover`, lanes still require membership.
+    originals: originalsOf(stores, { ...seen, roster }),
   };
 }
 
@@ -323,15 +324,16 @@ function startsAsCopy(store: FolderAtHand): boolean {
 /**
  * An operator has recovered the cluster, and has done without some stores (`storesToForget`). After the
  * loss of everything, the first store that starts forms a new roster. `confirms` is false if no loss was accepted. A
- * member that the plan did not know then stays a member, so that it can report a fork.
+ * member that the plan did not know then stays a member, so that it can report a fork. `isRosterUsed`: a recovered lane
+ * requires membership, whether or not the default lane does.
  */
 export async function rosterAfterRecovery(
   access: LaneAccess,
   known: KnownRoster | undefined,
-  { confirms }: { confirms: boolean },
+  { confirms, isRosterUsed }: { confirms: boolean; isRosterUsed: boolean },
 ): Promise<void> {
   const home = await findLane(access, DEFAULT_LANE);
-  if (!home.configuration?.settings.autoRecover) return;
+  if (home.configuration === null || !(isRosterUsed || home.configuration.settings.autoRecover)) return;
   // Stores of release 0.3.0 drop bounds and forks, so the command would wait in vain until they have synced those.
   const { members = [], bounds: _bounds, forks: _forks, ...roster } = known ?? { switched: 1 };
   // A store learns who is forgotten only together with the generation that has forgotten them. If this is a drill,

@@ -114,9 +114,7 @@ export async function planRecovery(request: RecoveryRequest): Promise<Recovery> 
     requireRecovered(request.isFleet ? lanes : withoutDefaultLane(lanes, request), request);
   const recovers = planned.filter(({ digest }) => digest !== undefined);
   const plans = plansOf(recovers);
-  const forgets =
-    updatesRoster(lanes, request) &&
-    plans.some(({ lane, configuration }) => configuration.settings.autoRecover && (request.roster || lane === home));
+  const forgets = updatesRoster(lanes, request) && usesRoster(recovers, request);
   const dataLoss = dataLossOf(plans);
   const mayBeDurable = dataLoss.risk === 'possible' && plans.every(({ doubts }) => doubts.length === 0);
   const durableUrls = (mayBeDurable && (await request.durableUrls?.())) || [];
@@ -162,9 +160,19 @@ export async function applyRecovery(plan: Recovery, request: RecoveryRequest): P
   // The operator repeats a recovery in which a planned lane has failed, and that plan must still name every store.
   const hasFailed = lanes.some(({ state }, at) => state === 'refused' && plan.lanes[at]!.state !== 'refused');
   if (plan.recovers.length > 0 && updatesRoster(lanes, request) && !(hasFailed && request.roster))
-    await rosterAfterRecovery(options.access, request.roster, { confirms: plan.dataLoss.risk !== 'none' });
+    await rosterAfterRecovery(options.access, request.roster, {
+      confirms: plan.dataLoss.risk !== 'none',
+      isRosterUsed: usesRoster(plan.recovers, request),
+    });
   requireRecovered(lanes, request);
   return { ...plan, lanes, warnings: [...plan.warnings, ...warnings] };
+}
+
+/** Whether one of these lanes runs only on stores that are on the roster. */
+function usesRoster(recovers: Recovery['recovers'], { home, roster }: RecoveryRequest): boolean {
+  return plansOf(recovers).some(
+    ({ lane, configuration }) => configuration.settings.autoRecover && (roster !== undefined || lane === home),
+  );
 }
 
 /**
