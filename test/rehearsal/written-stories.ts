@@ -67,9 +67,17 @@ const INIT: MistakenInit = {
   manner: THOROUGH,
 };
 const BACK: Event = { is: 'back', at: 0 };
+const SWITCH: Event = { is: 'change', what: 'switch recovery', at: 0 };
 
 function story(deployment: Partial<Deployment>, ...events: Event[]): Story {
   return { seed: 1, deployment: { ...ONE_LANE, ...deployment }, events };
+}
+
+/** Automatic recovery is turned off while the lane of this sequencer has no leader, so that lane keeps the setting. */
+function moveAfterPartialSwitch(at: number): Story {
+  const deployment = { lanes: ['x'], sequencers: [DEFAULT, { lane: 'x' }], hasLoneLanes: true };
+  const wait: Event = { is: 'wait', ms: 6000 };
+  return story(deployment, { is: 'away', at, count: 0 }, wait, SWITCH, BACK, wait, MOVE);
 }
 
 export const WRITTEN_STORIES: Record<string, Story> = {
@@ -120,6 +128,9 @@ export const WRITTEN_STORIES: Record<string, Story> = {
   'move-originals-return': story({}, MOVE, BACK, BACK, { is: 'wait', ms: 6000 }, CUT),
   'move-newer-original-returns': story({}, { ...MOVE, isCopiedEarly: true }, BACK),
   'move-originals-first': story({}, MOVE, { ...CUT, apartMs: 8000 }),
+  'move-recovery-off': story({}, SWITCH, MOVE, SWITCH, CUT),
+  'move-recovery-on-in-default-lane': moveAfterPartialSwitch(0),
+  'move-recovery-on-in-other-lane': moveAfterPartialSwitch(1),
   'drill-from-copies': story({}, DRILL, CUT),
   'interrupted-drill': story({}, { ...DRILL, isInterrupted: true, isUnchecked: true }, CUT),
   init: story({}, INIT),
