@@ -121,18 +121,20 @@ export const LANES = {
   },
   LANES_LEFT: {
     meaning:
-      'The change would remove a server from the default lane while other lanes still use that server. ' +
+      'The change must reach every other lane before the default lane. This applies to `--auto-recover`, and to ' +
+      'the removal of a server. ' +
       "Lanes are discovered through the default lane's nodes. A lane that shares no server with the " +
       'default lane could not be found, and its name could be reused by mistake.',
     causes: [
+      'a lane has no leader to apply the change',
       'the command was run without --lanes',
       'a lane was added while the command was running',
       'a lane refers to the same Redis servers by other node ids than the default lane does',
     ],
     todo: [
-      "run the same command with --lanes '*', which changes the other lanes first and the default lane last",
       'if a lane has no leader, start a sequencer for it or remove the lane',
-      'to change only the default lane, add --leave-lanes; keep the old server running, and move the ' +
+      "run the same command again; to remove a server, add --lanes '*', which changes the default lane last",
+      'to remove a server from only the default lane, add --leave-lanes; keep the old server running, and move the ' +
         'other lanes off it before the next membership change',
     ],
   },

@@ -20,7 +20,7 @@ import {
   type LaneScope,
 } from './every-lane.js';
 import { inEachLane, type LaneUseCase, type SharedOptions } from './lane-changes.js';
-import { lanesLeft, refuseLanesLeft, requireWithinReach } from './within-reach.js';
+import { refuseLanesLeft, requireWithinReach } from './within-reach.js';
 
 /** Which lanes the operator means. */
 export interface LaneFlags {
@@ -199,11 +199,17 @@ function leaveRefused(plan: LaneOutcome[], again: NextStep): string[] {
   const [first] = refused;
   if (first === undefined) return [];
   if (refused.includes(plan.at(-1)!)) requireFinished(plan, again);
-  const why = `${laneNamesText(refused)} cannot be changed: ${first.text}`;
+  const message = `${laneNamesText(refused)} cannot be changed: ${first.text}`;
   if (plan.at(-1)!.state === 'left')
-    throw lanesLeft(why, [...inLane(first.lane, first.error!.steps), seq('explain', 'LANES_LEFT')]);
+    throw new SeqError({
+      code: 'LANES_LEFT',
+      message,
+      why: 'this change applies to the whole cluster, so no lane is changed until every lane can be',
+      changed: 'nothing',
+      next: [...inLane(first.lane, first.error!.steps), seq('explain', 'LANES_LEFT')],
+    });
   for (const lane of refused) lane.state = 'left';
-  return [why];
+  return [message];
 }
 
 /** `context`: the one that named the cluster. */

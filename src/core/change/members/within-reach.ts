@@ -56,12 +56,13 @@ export async function refuseLanesLeft(at: LaneAccess & RegistryNodes, id: string
   const left = counting.flat();
   if (left.length === 0) return;
   const lanes = left.length === 1 ? 'lane' : `${left.length} lanes:`;
-  throw lanesLeft(`${server.url} is still a node of ${lanes} ${namesText(left)}`, next);
-}
-
-export function lanesLeft(message: string, next: NextStep[]): SeqError {
-  const why =
-    "commands discover lanes by querying the default lane's nodes, so the default lane must be the " +
-    'last lane to stop using a server';
-  return new SeqError({ code: 'LANES_LEFT', message, why, changed: 'nothing', next });
+  throw new SeqError({
+    code: 'LANES_LEFT',
+    message: `${server.url} is still a node of ${lanes} ${namesText(left)}`,
+    why:
+      "commands discover lanes by querying the default lane's nodes, so the default lane must be the " +
+      'last lane to stop using a server',
+    changed: 'nothing',
+    next,
+  });
 }
