@@ -251,7 +251,7 @@ export function presentRestored(target: string, store: string, restored: Planned
     tables: [{ columns: [LANE, { key: 'cluster' }, FIRST, number('height'), SNAPSHOT], rows: lanes.map(named) }],
     next: [
       advice('if the cluster is still running, start a sequencer with this --store; it fetches the newer blocks'),
-      advice('if all nodes and stores are lost, pass this --store to seq cluster recover (docs/RUNBOOKS.md)'),
+      advice('if all nodes and stores are lost, pass this --store to seq cluster recover (docs/RECOVERY.md)'),
     ],
   };
 }
