@@ -257,6 +257,12 @@ describe('config file', () => {
     ).toEqual(['-rw------- config.yaml']);
   });
 
+  test('config show: a TLS setting or rediss:// → that node uses TLS', async () => {
+    const env = { SEQ_NODE: 'redis://127.0.0.1:1 redis://127.0.0.1:2 rediss://127.0.0.1:3', SEQ_TLS_CA_2: '/ca.pem' };
+    const { stdout } = await runSeq(home, ['config', 'show', '-o', 'json'], { env });
+    expect(JSON.parse(stdout).data.nodes).toMatchObject([{ tls: false }, { tls: true }, { tls: true }]);
+  });
+
   test('config show: settings of seq run, in a context or the environment → shown with their origin', async () => {
     const own = newHome();
     const settings = ['keep=7d', 'eager=true', 'store=/data', 'peer=http://me:secret@a:1'].map(

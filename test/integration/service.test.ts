@@ -19,12 +19,12 @@ const files = Object.fromEntries(['password', 'token', 'ca.pem'].map((name) => [
 for (const path of Object.values(files)) writeFileSync(path, `${SECRET}\n`);
 const NODES = ['r1', 'r2', 'r3'].map((id, at) => `      - { id: ${id}, url: rediss://10.0.0.${at + 1}:6379 }`);
 
-function context(lines: string[]): void {
+function context(lines: string[], nodes = NODES): void {
   const folder = join(home, '.config', 'seq');
   mkdirSync(folder, { recursive: true });
   writeFileSync(
     join(folder, 'config.yaml'),
-    ['current: prod', 'contexts:', '  prod:', '    nodes:', ...NODES, ...lines.map((line) => `    ${line}`), ''].join(
+    ['current: prod', 'contexts:', '  prod:', '    nodes:', ...nodes, ...lines.map((line) => `    ${line}`), ''].join(
       '\n',
     ),
   );
@@ -207,6 +207,11 @@ describe('service print', () => {
     context([`passwordFile: ${files['password']}`, `settings: { retainBytes: ${size} }`]);
     const { stderr } = await printWithWarnings('kubernetes', '--redis-image', 'redis:7');
     expect(stderr.includes(`retainBytes is ${size}`)).toBe(warns);
+  });
+
+  test('kubernetes with its own Redis: TLS settings for a redis:// node → the servers use TLS', async () => {
+    context(PLAIN, ['      - { id: r1, url: redis://10.0.0.1:6379 }']);
+    expect(await print('kubernetes', ...TOKEN, '--redis-image', 'redis:7')).toContain('tls-port 6379');
   });
 
   test('kubernetes: only unpinned manifests with their own Redis initialise, and a pin rolls the pods', async () => {

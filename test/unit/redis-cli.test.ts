@@ -9,7 +9,11 @@ const TLS: NodeAccess = { url: 'rediss://10.0.0.1:6380', tls: { ca: '/etc/seq/ca
 test.each<[NodeAccess, command: string, line: string]>([
   [PLAIN, 'ping', 'redis-cli -u redis://10.0.0.1:6379 ping'],
   [TLS, 'ping', 'redis-cli -u rediss://10.0.0.1:6380 --cacert /etc/seq/ca.pem --sni r1 ping'],
-  [{ url: 'rediss://r1.example:6380' }, 'ping', 'redis-cli -u rediss://r1.example:6380 --sni r1.example ping'],
+  [
+    { url: 'redis://r1.example:6379', tls: { ca: '/ca.pem' } },
+    'ping',
+    'redis-cli -u redis://r1.example:6379 --tls --cacert /ca.pem --sni r1.example ping',
+  ],
   [
     { ...TLS, tls: { cert: '/c d', key: '/k', verify: false } },
     'ping',

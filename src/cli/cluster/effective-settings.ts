@@ -3,7 +3,7 @@
 import { SeqError } from '../../core/base/errors.js';
 import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 import { setting, settingText, type Sources } from '../config/settings.js';
-import { withoutSecrets } from '../support/node-url.js';
+import { usesTls, withoutSecrets } from '../support/node-url.js';
 import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/settings-table.js';
 import type { NodeSettings, Surroundings } from './settings.js';
 
@@ -65,7 +65,7 @@ function nodesOf(around: Surroundings): EffectiveNode[] {
       url: node.url,
       username: node.username ?? null,
       password: placeOf(node),
-      tls: node.url.startsWith('rediss:'),
+      tls: usesTls(node),
     }));
   } catch (error) {
     // Showing the configuration must work while no cluster is named. Any other error ends the command.

@@ -58,7 +58,7 @@ export function ownNodes(service: Service, options: { namespace: string; redisIm
   const { namespace } = options;
   const metadata = metadataOf(service, namespace, 'redis', '-nodes');
   const { name } = metadata;
-  const tls = service.nodes.some(({ url }) => url.startsWith('rediss:'));
+  const tls = service.hasTlsNodes;
   const domain = `${name}.${namespace}.svc`;
   const urlOf = (at: number) => `${tls ? 'rediss' : 'redis'}://${name}-${at}.${domain}:${PORT}`;
   const volumes = [

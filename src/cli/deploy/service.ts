@@ -5,6 +5,7 @@ import { advice, seq } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 import { credentialsOf, given, type SecretFile } from './credentials.js';
+import { usesTls } from '../support/node-url.js';
 
 const MIN_STOP_SECONDS = 30;
 const AFTER_DRAIN_SECONDS = 20;
@@ -23,6 +24,7 @@ export interface Service {
   credentialsDiffer: boolean;
   /** `id` is null where the context gives none. */
   nodes: { id: string | null; url: string }[];
+  hasTlsNodes: boolean;
   http: { host: string; port: number; tls: boolean };
   /** The port of health and metrics, where the main one asks its callers for certificates. null: the main one. */
   adminPort: number | null;
@@ -84,6 +86,7 @@ export function serviceOf({ settings, run, child, applies, drainTimeoutMs, http,
     ],
     credentialsDiffer: differ,
     nodes: settings.nodes.map(({ id, url }) => ({ id, url })),
+    hasTlsNodes: settings.nodes.some(usesTls),
     http: { ...http, tls: files.cert !== '' },
     adminPort: files.clientCa === '' ? null : http.port + 1,
     stopSeconds: Math.max(MIN_STOP_SECONDS, Math.ceil(drainTimeoutMs / 1000) + AFTER_DRAIN_SECONDS),

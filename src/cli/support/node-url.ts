@@ -12,6 +12,11 @@ export interface NodeUrl {
   username?: string;
 }
 
+/** Any TLS setting turns TLS on, whatever the scheme. */
+export function usesTls({ url, tls }: { url: string; tls?: object }): boolean {
+  return tls !== undefined || url.startsWith('rediss:');
+}
+
 const ID = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
 function badUrl(shown: string, why: string, next?: readonly NextStep[]): SeqError {

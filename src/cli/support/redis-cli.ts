@@ -2,6 +2,7 @@
 // socket, Sentinel. Pure. No password ever stands on a command line: redis-cli reads REDISCLI_AUTH, or asks.
 import { commandLine, shellWord, type StepLine } from '../../core/base/step-lines.js';
 import type { RedisStep } from '../../core/base/steps.js';
+import { usesTls } from './node-url.js';
 
 /** How seq reaches a node. Passwords are references, never values. */
 export interface NodeAccess {
@@ -17,7 +18,7 @@ export interface NodeAccess {
 export function redisCliLine(step: RedisStep, nodes: readonly NodeAccess[], others: Omit<NodeAccess, 'url'>): StepLine {
   const url = withoutUser(step.url);
   const access = nodes.find((node) => withoutUser(node.url) === url) ?? { url, ...others };
-  const words = ['redis-cli', ...addressWords(url), ...tlsWords(url, access.tls)];
+  const words = ['redis-cli', ...addressWords(url), ...tlsWords(url, access)];
   const { label, text } = commandLine(step.words);
   const { username } = access;
   if (step.admin && username !== undefined && username !== 'default')
@@ -42,15 +43,15 @@ function addressWords(url: string): string[] {
   return [`-u redis://"$(${ask} | paste -sd:)"${db ? `/${db}` : ''}`];
 }
 
-function tlsWords(url: string, given: NodeAccess['tls']): string[] {
-  if (!/^(rediss|sentinel):/.test(url) || (given === undefined && url.startsWith('sentinel:'))) return [];
-  const tls = given ?? {};
+function tlsWords(url: string, access: NodeAccess): string[] {
+  if (!usesTls(access)) return [];
+  const { tls = {} } = access;
   // seq sends the host name by itself, and redis-cli does not.
-  const name = /^rediss:\/\/([\w.-]*[a-z][\w.-]*)/i.exec(url)?.[1];
+  const name = /^rediss?:\/\/([\w.-]*[a-z][\w.-]*)/i.exec(url)?.[1];
   const file = (flag: string, path: string | undefined): string[] =>
     path === undefined ? [] : [`${flag} ${shellWord(path)}`];
   return [
-    ...(url.startsWith('sentinel:') ? ['--tls'] : []),
+    ...(url.startsWith('rediss:') ? [] : ['--tls']),
     ...file('--cacert', tls.ca),
     ...file('--cert', tls.cert),
     ...file('--key', tls.key),
