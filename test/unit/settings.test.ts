@@ -91,8 +91,15 @@ describe.each(SETTINGS)('setting $name', (declared) => {
   });
 });
 
-test('an agreed setting that is not set → config show refers to the cluster instead of the default', () => {
-  expect(shown(sourcesOf({}), 'max-block-bytes')?.value).toContain('seq status -o wide');
+test.each(SETTINGS.filter(({ common }) => common))('config show: the default of $name → a valid value', (declared) => {
+  const value = declared.type.parse(String(shown(sourcesOf({}), declared.name)?.value), declared.name);
+  expect(value).toEqual(declared.name === 'output' ? 'plain' : declared.default);
+});
+
+test('config show: an agreed setting → its value, with a hint at the cluster only while it is not set', () => {
+  const hint = expect.stringContaining('seq status -o wide') as string;
+  expect(shown(sourcesOf({}), 'max-block-bytes')).toMatchObject({ value: '1MiB', origin: 'default', hint });
+  expect(shown(sourcesOf({ env: { SEQ_MAX_BLOCK_BYTES: '2MiB' } }), 'max-block-bytes')).not.toHaveProperty('hint');
 });
 
 test('noColor and noInput of the config file → they apply on a terminal', () => {

@@ -12,6 +12,8 @@ export interface EffectiveSetting {
   value: string | boolean | null;
   origin: string;
   from: string;
+  /** For people: when a default is not the value in effect. Programs read `value`, so it never holds a sentence. */
+  hint?: string;
 }
 
 export interface EffectiveNode {
@@ -25,6 +27,7 @@ export interface EffectiveNode {
 }
 
 const SHOWN_APART: SettingName[] = ['context', 'node'];
+const AGREED_HINT = 'the default for a new cluster; seq status -o wide shows the value of an existing one';
 
 export function effectiveSettings(around: Surroundings): { settings: EffectiveSetting[]; nodes: EffectiveNode[] } {
   const { sources } = around;
@@ -44,12 +47,12 @@ function commonSetting(sources: Sources, declared: DeclaredSetting): EffectiveSe
   const { context } = sources;
   if (origin === 'default' && name === 'lane' && context?.entry.lane !== undefined)
     return { name, origin: 'context', from: `context ${context.name}`, value: context.entry.lane };
-  // This command reads no node, and the built-in default says nothing about what a cluster has agreed on.
-  if (origin === 'default' && NUMERIC_SETTINGS.some(({ flag }) => flag === name))
-    return { name, origin, from, value: `${defaultText(declared)} (see seq status -o wide)` };
-  if (origin === 'default' && declared.default === undefined)
-    return { name, origin, from, value: defaultText(declared) };
-  return { name, origin, from, value: typeof value === 'boolean' ? value : (type.format?.(value) ?? String(value)) };
+  if (origin === 'default' && name === 'output')
+    return { name, origin, from, value: process.stdout.isTTY ? 'table' : 'plain', hint: defaultText(declared) };
+  const shown = typeof value === 'boolean' ? value : (type.format?.(value) ?? String(value));
+  // This command reads no node, so it cannot know what a cluster has agreed on.
+  const isAgreed = origin === 'default' && NUMERIC_SETTINGS.some(({ flag }) => flag === name);
+  return { name, origin, from, value: shown, ...(isAgreed && { hint: AGREED_HINT }) };
 }
 
 /** A setting whose default depends on the command is shown only when it is set, and as it was written. */

@@ -34,6 +34,7 @@ export default class ConfigShow extends SeqCommand {
             origin,
             from,
           })),
+          legend: settings.flatMap(({ name, hint }) => (hint === undefined ? [] : `${name}: ${hint}`)),
         },
         {
           title: 'nodes',
