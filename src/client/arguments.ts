@@ -2,6 +2,7 @@
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { AsyncResource } from 'node:async_hooks';
 import { isAnyArrayBuffer, isDate, isUint8Array } from 'node:util/types';
+import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
 import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
@@ -138,8 +139,8 @@ export function wishesOf(options: unknown): Wishes {
 }
 
 export function laneNameOf(name: unknown): string {
-  if (typeof name === 'string' && /^[a-z0-9-]{1,32}$/.test(name)) return name;
-  throw usage('the lane name is not valid', 'pass 1 to 32 characters from a-z, 0-9 and -');
+  if (typeof name === 'string' && isLaneName(name)) return name;
+  throw usage('the lane name is not valid', `pass ${LANE_NAME_RULE}`);
 }
 
 export function purgeOf(options: unknown): boolean {

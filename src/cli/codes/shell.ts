@@ -1,4 +1,5 @@
 // Errors of the command line itself: arguments, configuration, output, limits.
+import { LANE_NAME_RULE } from '../../core/base/lane-name.js';
 import type { Code } from './code.js';
 
 export const SHELL = {
@@ -33,7 +34,7 @@ export const SHELL = {
     ],
   },
   BAD_LANE: {
-    meaning: 'The lane name or pattern is not valid. A name has 1 to 32 characters from a-z, 0-9 and the hyphen.',
+    meaning: `The lane name or pattern is not valid. A name has ${LANE_NAME_RULE} (the hyphen).`,
     causes: ['the name contains capital letters or other invalid characters'],
     todo: ['choose a valid name'],
   },

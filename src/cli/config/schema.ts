@@ -1,5 +1,6 @@
 // The form of the config file, checked with zod. Loaded only when there is a file to read, because yaml and zod cost
 // start-up time.
+import { LANE_NAME_OR_DEFAULT } from '../../core/base/lane-name.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { parseDocument } from './yaml.js';
 import { z } from 'zod';
@@ -11,7 +12,6 @@ import { checkUrl } from '../support/node-url.js';
 import { SETTINGS } from '../support/settings-table.js';
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
-const LANE = /^([a-z0-9-]{1,32})?$/;
 
 const secrets = {
   passwordFile: z.string().min(1).optional(),
@@ -47,7 +47,7 @@ const settings = z.record(z.string(), z.union([z.string(), z.number(), z.boolean
 const context = z.strictObject({
   ...secrets,
   nodes: z.array(node).min(1),
-  lane: z.string().regex(LANE).optional(),
+  lane: z.string().regex(LANE_NAME_OR_DEFAULT).optional(),
   cluster: z
     .string()
     .regex(/^[A-Za-z0-9_-]+\.\d+$/)

@@ -1,5 +1,6 @@
 // All settings of `seq run`, checked before anything is opened: flags, SEQ_*, context and config file, in that order.
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { isValidNewName, NEW_NAME_RULE } from '../../core/base/lane-name.js';
 import { mayExist, readIfExists } from '../../core/base/missing-file.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import type { ErrorCode } from '../../core/base/error-codes.js';
@@ -14,7 +15,6 @@ import { chosenSettings } from '../../core/host/start/agreed-settings.js';
 import type { StartSettings } from '../../core/host/start/ports.js';
 import { targetOf } from '../../core/base/http-call.js';
 import type { LogLevel } from '../../core/adapters/log/log.js';
-import { isLaneName } from '../../core/fleet/entries.js';
 import { lanePattern } from '../../core/fleet/pattern.js';
 import { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
@@ -265,9 +265,9 @@ function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstra
 export function groupOf(name: string, lanes: string): string | undefined {
   if (name === '') return undefined;
   if (lanes === '') throw usageError('--group needs --lanes', [advice("add --lanes '*', or remove --group")]);
-  if (isLaneName(name) && !name.startsWith('-')) return name;
+  if (isValidNewName(name)) return name;
   throw usageError(`'${name.slice(0, 80)}' is not a valid group name`, [
-    advice('use 1 to 32 lowercase letters, digits and hyphens, and do not begin with a hyphen'),
+    advice(`use a name that has ${NEW_NAME_RULE}`),
   ]);
 }
 

@@ -1,4 +1,5 @@
 // The value types of settings: how each is parsed from text, and how its flag and its value are displayed.
+import { LANE_NAME_OR_DEFAULT, LANE_NAME_RULE } from '../../core/base/lane-name.js';
 import type { SnapshotEvery } from '../../core/base/snapshots.js';
 import { EXIT } from '../../core/base/errors.js';
 import {
@@ -70,8 +71,7 @@ export function asChoice<T extends string>(choices: readonly T[]): Parser<T> {
 
 /** The name of a lane becomes part of every key. '' is the default lane. */
 export const asLane: Parser<string> = (text, what) => {
-  if (text !== '' && !/^[a-z0-9-]{1,32}$/.test(text))
-    throw badValue(what, text, 'a lane name: 1 to 32 of a-z, 0-9 and -');
+  if (!LANE_NAME_OR_DEFAULT.test(text)) throw badValue(what, text, `a lane name: ${LANE_NAME_RULE}`);
   return text;
 };
 

@@ -3,6 +3,7 @@
 import { createHash, subtle } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync, gzip } from 'node:zlib';
+import { LANE_NAME_PATTERN } from '../base/lane-name.js';
 import type { Hash, Height } from '../protocol/types.js';
 import type { ListedFile } from './target.js';
 
@@ -93,7 +94,7 @@ export function laneOfFolder(folder: string): string {
   return folder.slice(ROOT.length + 1, folder.lastIndexOf('.')).replace(/^_default$/, '');
 }
 
-const CHAIN = `${ROOT}/(?:_default|[a-z0-9-]{1,32})\\.[0-9a-f]{8}`;
+const CHAIN = `${ROOT}/(?:_default|${LANE_NAME_PATTERN})\\.[0-9a-f]{8}`;
 const CHAIN_FOLDER = new RegExp(`^${CHAIN}$`);
 const SEGMENT = new RegExp(`^(${CHAIN})/\\d{10}/(\\d{16})-(\\d{16})-([0-9a-f]{16})-[0-9a-f]{32}\\.gz$`);
 const HISTORY = new RegExp(`^(${CHAIN})/history/(\\d{16})-(\\d{16})-[0-9a-f]{32}\\.gz$`);

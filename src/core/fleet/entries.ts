@@ -1,6 +1,7 @@
 // One entry of the lane registry, and how the registries of several nodes are merged (docs/decisions/0015). The
 // registry says which lanes there are. No rule of consensus depends on it. Pure, but for a cache.
 import { quorumOf } from '../base/config.js';
+import { isLaneName } from '../base/lane-name.js';
 import { formatNewer } from '../format/newer.js';
 import { LIST_WAS_LOST } from '../format/process-lane.js';
 import { MAX_NUMBER, type Height, type LaneText } from '../protocol/types.js';
@@ -49,12 +50,7 @@ const ENTRY = new RegExp(
     /(?: final=(\d{1,15})-([0-9a-f]+))?/.source +
     /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+)( standby)?)?)?(?: [ -~]*)?$/.source,
 );
-const NAME = /^[a-z0-9-]{1,32}$/;
 const MOST_BYTES = 512;
-
-export function isLaneName(name: string): boolean {
-  return NAME.test(name);
-}
 
 export function entryText(entry: LaneEntry): string {
   const { version, state, writer, atMs, by, place, purge, finalBlock, group, movingFrom } = entry;
@@ -71,7 +67,7 @@ export function entryText(entry: LaneEntry): string {
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
   const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from, standby] =
     ENTRY.exec(text) ?? [];
-  if (digits === undefined || text.length > MOST_BYTES || !NAME.test(name)) return null;
+  if (digits === undefined || text.length > MOST_BYTES || !isLaneName(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
   if (version > MAX_NUMBER || atMs > MAX_NUMBER) return null;
@@ -96,7 +92,7 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
  * on fewer nodes it was written by hand, or its change was interrupted.
  */
 function newerEntry({ name, text }: LaneText): LaneEntry | null {
-  if (!NAME.test(name)) return null;
+  if (!isLaneName(name)) return null;
   const version = Math.min(Number(/^\d{1,15}(?= )/.exec(text)?.[0] ?? 0), MAX_NUMBER);
   return { name, version, state: 'newer', writer: '', by: '', atMs: 0 };
 }

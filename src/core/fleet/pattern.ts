@@ -1,5 +1,6 @@
 // Matches lane names against the pattern of `--lanes`, as in a shell: `*` is any text, `?` one character. Several
 // patterns have commas between them. Pure.
+import { LANE_NAME_RULE } from '../base/lane-name.js';
 import { advice, seq } from '../base/steps.js';
 import { SeqError } from '../base/errors.js';
 
@@ -13,9 +14,7 @@ export function lanePattern(text: string): (lane: string) => boolean {
     throw new SeqError({
       code: 'BAD_LANE',
       message: `'${bad.slice(0, 80)}' is not a valid lane pattern`,
-      why:
-        'a lane name has 1 to 32 characters from a-z, 0-9 and -; in a pattern, * matches any text and ? matches ' +
-        'one character',
+      why: `a lane name has ${LANE_NAME_RULE}; in a pattern, * matches any text and ? matches one character`,
       changed: 'nothing',
       next: [advice("--lanes 'tile-*'")],
     });

@@ -3,7 +3,8 @@
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import type { SeqError } from '../base/errors.js';
 import type { SeqEvent } from '../base/events.js';
-import { isLaneName, mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
+import { isLaneName } from '../base/lane-name.js';
+import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
 import { DefaultLaneNodes } from '../change/members/default-lane.js';
 import { currentViews, findLane, memberViews, openFound } from '../nodes/find-lane.js';
 import { lanePattern } from '../fleet/pattern.js';

@@ -2,9 +2,9 @@
 // registry is read from a quorum for each reader, because the store may not have learned of a purge yet.
 import { DEFAULT_LANE } from '../base/default-lane.js';
 import { SeqError } from '../base/errors.js';
+import { isLaneName } from '../base/lane-name.js';
 import type { CommittedBlock, NodePort } from '../base/ports.js';
 import type { FolderAtHand, StoreAtHand } from '../change/recovery/read-store.js';
-import { isLaneName } from '../fleet/entries.js';
 import { readRegistry, type Registry } from '../fleet/registry.js';
 import { clusterIdOf } from '../format/generation.js';
 import { findLane, openFound } from '../nodes/find-lane.js';

@@ -1,6 +1,7 @@
 // Detects a cluster that was created on nodes which had lost a chain, and decides whether that cluster has ever
 // committed (docs/PROTOCOL.md section 8, "Start reports"). Reads only. Keeps I18.
 import { DEFAULT_LANE } from '../base/default-lane.js';
+import { isLaneName } from '../base/lane-name.js';
 import type { NodePort } from '../base/ports.js';
 import { clusterIdOf, clusterNamed, generationOf, isRetired } from '../format/generation.js';
 import { formerChains, reportsIn, type ChainReport, type ClusterUsage } from '../format/start-report.js';
@@ -97,7 +98,7 @@ function combine(...usages: ClusterUsage[]): ClusterUsage {
 async function readListedLanes(at: LaneNodes, cluster: string): Promise<Pick<MistakenInit, 'usage' | 'lanes'>> {
   const scans = await Promise.all(at.nodes.flatMap((node) => node.scanLanes?.(at.limitMs, 0) ?? []));
   const lists = scans.flatMap((scan) => (scan.outcome === 'accepted' ? [scan.value.listed] : []));
-  const lanes = [...new Set(lists.flat().map(({ name }) => name))].filter((name) => /^[a-z0-9-]{1,32}$/.test(name));
+  const lanes = [...new Set(lists.flat().map(({ name }) => name))].filter(isLaneName);
   let usage: ClusterUsage = scans.length > 0 && lists.length < quorumOf(scans.length) ? 'unknown' : 'unused';
   await inTurns(lanes, LANES_AT_ONCE, async (lane) => {
     if (usage === 'used') return;

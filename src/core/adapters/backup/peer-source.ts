@@ -1,4 +1,5 @@
 // The chains of a running sequencer as the source of a backup, read over its HTTP address.
+import { LANE_NAME_OR_DEFAULT } from '../../base/lane-name.js';
 import { advice } from '../../base/steps.js';
 import { SeqError } from '../../base/errors.js';
 import { BlockTrimmed } from '../../base/trimmed.js';
@@ -45,7 +46,7 @@ async function chainAt(url: string, access: SequencerAccess, signal: AbortSignal
   const answer = await askStoreStatus(url, access, LIMIT_MS, signal);
   if (!answer.answered) return answer.why;
   const { cluster, lane, height, config, firstHeight = 1, keysWholeAt = height } = answer.status;
-  if (!/^[a-z0-9-]{0,32}$/.test(lane)) return 'the sequencer reports an invalid lane name';
+  if (!LANE_NAME_OR_DEFAULT.test(lane)) return 'the sequencer reports an invalid lane name';
   const feed = peerArchive('', url, { ...access, limitMs: LIMIT_MS, isReplication: true });
   return {
     note: { cluster: familyOf(cluster), lane, generation: generationOf(cluster), config: config || undefined },

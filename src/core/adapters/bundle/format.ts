@@ -3,6 +3,7 @@
 // The last line counts the lines and carries their SHA-256. A bundle is untrusted input: every line is checked against
 // its form and these limits before it is used.
 import { z } from 'zod';
+import { LANE_NAME_OR_DEFAULT } from '../../base/lane-name.js';
 import { advice, blank, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { bundledNode } from '../../format/old-names.js';
@@ -245,7 +246,7 @@ const headForm = z.object({
   madeAtMs: whole,
   cluster: short,
   expectedCluster: short,
-  lane: z.string().regex(/^([a-z0-9-]{1,32})?$/),
+  lane: z.string().regex(LANE_NAME_OR_DEFAULT),
   context: short.nullable(),
   nodesFrom: short,
   nodeTimeoutMs: ms,

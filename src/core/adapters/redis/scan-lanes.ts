@@ -1,5 +1,6 @@
 // Scans a server for the lanes that have keys on it. The registry knows only those that `seq lane add` listed, and only
 // while a quorum remembers it.
+import { LANE_NAME_PATTERN } from '../../base/lane-name.js';
 import type { LanesScanned } from '../../base/ports.js';
 import type { NodeReply } from '../../protocol/types.js';
 import { readAnswer, send, type Connection } from './connection.js';
@@ -7,9 +8,9 @@ import { keysOf } from './keys.js';
 import { list, text } from './replies.js';
 
 /** A lane's record, or the presence that its sequencers write on a server that has lost everything. */
-const ALL_LANES = { glob: 'seq:*', key: /^seq:([a-z0-9-]{1,32}):(?:node:admission|sequencers)$/ };
+const ALL_LANES = { glob: 'seq:*', key: new RegExp(`^seq:(${LANE_NAME_PATTERN}):(?:node:admission|sequencers)$`) };
 /** A removed lane keeps its `admission`, and no epoch. The glob makes the server leave out keys that end in "on". */
-const ACTIVE_LANES = { glob: 'seq:*[^o]?', key: /^seq:([a-z0-9-]{1,32}):(?:epoch:token|sequencers)$/ };
+const ACTIVE_LANES = { glob: 'seq:*[^o]?', key: new RegExp(`^seq:(${LANE_NAME_PATTERN}):(?:epoch:token|sequencers)$`) };
 
 const PAGE_KEYS = 2000;
 

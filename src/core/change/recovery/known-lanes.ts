@@ -3,6 +3,7 @@
 // processes. A lane that is overlooked here could be added again, as a second chain of the same name.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
+import { isLaneName } from '../../base/lane-name.js';
 import { completeRegistry } from '../../base/tombstones.js';
 import { isOrder } from '../../format/presence.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -78,7 +79,6 @@ const NO_KNOWN_LANES: KnownLanes = {
 };
 
 const HTTP_MS = 2000;
-const LANE_NAME = /^[a-z0-9-]{1,32}$/;
 
 /** Reads only. `cluster`: of the default lane; '' when nobody has named it yet. */
 export async function findKnownLanes(
@@ -116,7 +116,7 @@ export async function findKnownLanes(
   ]);
   return {
     ...fleet,
-    names: [...(options.vouched?.lanes ?? names)].filter((name) => LANE_NAME.test(name)).sort(),
+    names: [...(options.vouched?.lanes ?? names)].filter(isLaneName).sort(),
     claimed,
     ended: new Set([...trusted.values()].filter(hasEnded).map(({ name }) => name)),
     registry,

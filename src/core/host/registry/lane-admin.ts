@@ -1,11 +1,12 @@
 // Adds and removes lanes for the applications of a fleet, with the code of `seq lane add` and `seq lane rm`.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { SeqError } from '../../base/errors.js';
+import { isValidNewName, NEW_NAME_RULE } from '../../base/lane-name.js';
 import type { Random } from '../../base/ports.js';
 import { advice, given, seq, type NextStep } from '../../base/steps.js';
 import { addLanes, newLaneDefaults } from '../../change/members/add-lanes.js';
 import { removeLanes } from '../../change/members/remove-lanes.js';
-import { isLaneName, type Lanes } from '../../fleet/entries.js';
+import type { Lanes } from '../../fleet/entries.js';
 import { lanePattern } from '../../fleet/pattern.js';
 import { NodesFullError, type RegistryNodes } from '../../fleet/registry.js';
 import { levelOf } from '../../format/level.js';
@@ -136,11 +137,11 @@ export class FleetAdmin implements LaneAdmin {
 
   private requireServed(lane: string): void {
     const pattern = this.parts.settings.lanes;
-    if (!isLaneName(lane) || lane.startsWith('-'))
+    if (!isValidNewName(lane))
       throw refusal(
         'BAD_LANE',
         'the lane name is not valid',
-        'a lane name has 1 to 32 lowercase letters, digits and hyphens, and does not begin with a hyphen',
+        `a lane name has ${NEW_NAME_RULE}`,
         advice('choose another name'),
       );
     if (!lanePattern(pattern)(lane))
