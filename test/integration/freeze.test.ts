@@ -61,7 +61,7 @@ test('a fleet: only matching lanes are frozen, also after an automatic recovery'
     expect((await json('lane freeze x --undo --dry-run')).data.lanes[0].before.height).not.toBeNull(),
   );
   await expectFrozen(x!);
-  await eventually(() => json('lane freeze x --undo'));
+  await eventually(() => json('lane unfreeze x'));
   await answerOf(`${x}/submit`, keyedRequest('new'));
 });
 

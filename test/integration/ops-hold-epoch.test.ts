@@ -86,7 +86,20 @@ describe('epochs', () => {
         nodes: ['r1', 'r2', 'r3'].map((id) => ({ id, standing: 'same', claimant: 'seq-a' })),
       },
     ]);
-    expect((await seq('epoch', 'heal', '--dry-run')).data).toMatchObject({ steps: [], deposes: false });
+    expect((await seq('epoch', 'heal', '--dry-run')).data).toMatchObject({
+      steps: [],
+      deposes: false,
+      verdict: 'OK',
+      next: [expect.stringMatching(/^seq status /)],
+    });
+    const plain = await runSeq(home, [
+      'epoch',
+      'heal',
+      ...lab.nodeFlags.flatMap((flag) => ['--node', flag]),
+      '--node-timeout',
+      '1s',
+    ]);
+    expect(plain.stdout.match(/^[^\t\n]+/gm)).toEqual(['epoch', 'nothing to do', 'verdict', 'next']);
   });
 
   test(
@@ -119,6 +132,7 @@ describe('epochs', () => {
         {
           epoch: to,
           deposes: true,
+          next: [expect.stringMatching(/^seq wait --for healthy /)],
           nodes: [{ outcome: 'accepted' }, { outcome: 'accepted' }, { outcome: 'accepted' }],
         },
       ]);
@@ -143,6 +157,7 @@ describe('epochs', () => {
     expect(plan.data).toMatchObject({ steps: [{ node: 'r1' }, { node: 'r2' }], deposes: false, dryRun: true });
     const done = await seq('epoch', 'heal', '--confirm', String(plan.data['digest']).slice(0, 8));
     expect([done.code, done.error]).toEqual([0, null]);
+    expect(done.data).toMatchObject({ verdict: 'CRIT', reasonCode: 'NO_LEADER' });
     // Whether somebody may lead is another question: nobody is there.
     expect((await seq('epoch', 'show')).data).toMatchObject({
       nodes: [{ standing: 'same' }, { standing: 'same' }, { standing: 'same' }],

@@ -57,6 +57,8 @@ export interface Result {
   data: unknown;
   /** First line. */
   verdict?: Omit<Judgement, 'next'>;
+  /** `plain` prints the verdict below the facts, because a release printed the facts first. */
+  isVerdictAfterFacts?: boolean;
   findings?: ListedFinding[];
   /** What a person sees in place of the verdict that programs get. */
   terminalVerdict?: Verdict;

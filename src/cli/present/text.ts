@@ -344,12 +344,15 @@ function rowsOf(lines: readonly string[], width: number): number {
 function plain(result: Result, style: TextStyle): string[] {
   const lines: string[] = [];
   const only = style.fields.length > 0 || style.quiet;
-  if (result.verdict && !only)
-    lines.push(['verdict', result.verdict.verdict, result.verdict.reasonCode, flat(result.verdict.reason)].join('\t'));
   const main = result.tables?.[0];
   for (const [name, value] of result.facts ?? []) {
     if (only && (main || (style.fields.length > 0 && !style.fields.includes(name)))) continue;
     lines.push(`${flat(name)}\t${flat(value)}`);
+  }
+  if (result.verdict && !only) {
+    const { verdict, reasonCode, reason } = result.verdict;
+    const line = ['verdict', verdict, reasonCode, flat(reason)].join('\t');
+    lines.splice(result.isVerdictAfterFacts ? lines.length : 0, 0, line);
   }
   for (const table of only ? (result.tables ?? []).slice(0, 1) : (result.tables ?? [])) {
     if (table.rows.length === 0 && table !== main) continue;

@@ -32,7 +32,6 @@ const COMMANDS = new Map<string, Equivalent>([
     'failover',
     { commands: ['stepdown'], note: 'failover is automatic, and seq stepdown changes the leader on request' },
   ],
-  ['uncordon', { commands: ['cordon'], note: 'seq cordon ID --undo removes a cordon' }],
   ['health', HEALTH],
   ['endpoint health', HEALTH],
   ['cluster health', HEALTH],

@@ -52,6 +52,6 @@ export default class EpochHeal extends ChangeCommand {
           flags,
         ),
     });
-    return healResult(done, Boolean(flags['dry-run']), command);
+    return healResult(done, { dryRun: Boolean(flags['dry-run']), command, lane: cluster.identity.lane });
   }
 }

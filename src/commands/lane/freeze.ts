@@ -1,19 +1,13 @@
 import { Args, Flags } from '@oclif/core';
-import { ChangeCommand } from '../../cli/command/change-command.js';
-import { freezeQuestion, freezeResult } from '../../cli/present/cluster/freeze.js';
+import { FreezeCommand } from '../../cli/command/freeze-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag } from '../../cli/support/flags.js';
-import { asLane } from '../../cli/support/setting-types.js';
-import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice } from '../../core/base/steps.js';
-import { freezeLanes } from '../../core/change/freeze-lanes.js';
-import { scopeOf } from '../../core/change/members/cluster-change.js';
-import { laneAccess } from '../../core/fleet/lane-access.js';
 
 const MAX_FREEZE_MS = 365 * 86_400_000;
 
-export default class LaneFreeze extends ChangeCommand {
+export default class LaneFreeze extends FreezeCommand {
   static override summary = 'Refuse new items for a limited time, for example during a backup';
   static override description = [
     "The command returns when the accepted items are committed, and prints each lane's height. No submitted item " +
@@ -29,7 +23,6 @@ export default class LaneFreeze extends ChangeCommand {
     "<%= config.bin %> lane freeze --lanes '*' --for 30s --dry-run",
     '<%= config.bin %> lane freeze orders --undo',
   ];
-  static override ownTimeoutMs = 60_000;
   static override args = { lane: Args.string({ description: 'lane to freeze; omit it for the default lane' }) };
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],
@@ -40,37 +33,21 @@ export default class LaneFreeze extends ChangeCommand {
       description: 'reason for the audit record; callers and seq status see its first 256 bytes',
     }),
     for: durationFlag({ description: 'how long new items are refused', exclusive: ['undo'] }),
-    undo: Flags.boolean({ description: 'end the freeze now' }),
+    undo: Flags.boolean({ description: 'end the freeze now, as seq lane unfreeze does' }),
     lanes: Flags.string({
       helpValue: 'PATTERN[,PATTERN]',
       description: "freeze every existing lane that matches ('*' for all, including the default lane)",
       exclusive: ['lane'],
     }),
   };
-  protected readonly kind = 'lane.freeze';
 
   protected async perform(): Promise<Result> {
     const { flags, args } = await this.parse(LaneFreeze);
-    const { lanes: pattern, for: forMs = null } = flags;
+    const { for: forMs = null } = flags;
     if (!flags.undo && (!forMs || forMs > MAX_FREEZE_MS))
       throw usageError('a freeze needs --for with a duration above 0 and up to 365d', [
         advice('add --for 10m to start a freeze, or --undo to end one'),
       ]);
-    if (args.lane !== undefined && (pattern !== undefined || (flags.lane ?? args.lane) !== args.lane))
-      throw usageError('LANE cannot be combined with --lane or --lanes', [advice('give only one of them')]);
-    const lane = pattern === undefined ? args.lane : DEFAULT_LANE;
-    const cluster = await this.cluster(lane === undefined ? {} : { lane: asLane(lane, 'LANE') });
-    const { home, names, wanted } = await scopeOf(cluster, { pattern, leavesLanes: true });
-    const done = await freezeLanes({
-      ...this.changeOptions(flags, cluster),
-      ...(await laneAccess(cluster)),
-      timeoutMs: (await this.ownTimeout()).value,
-      lanes: [...names, home].filter(wanted),
-      isPattern: pattern !== undefined,
-      forMs,
-      again: this.asGiven,
-      confirm: (plan) => this.confirmed({ level: 'disruptive', ...freezeQuestion(plan, forMs!) }, flags),
-    });
-    return freezeResult(done, { forMs, dryRun: Boolean(flags['dry-run']), command: this.asGiven });
+    return this.changeFreeze(args.lane, forMs, flags);
   }
 }

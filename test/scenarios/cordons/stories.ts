@@ -72,6 +72,14 @@ const IN_EVERY_DEPLOYMENT: Record<string, Play> = {
     await site.settle();
     assert.equal(await site.cordoned(), 'a');
   },
+  async 'seq uncordon does what --undo does'(site) {
+    await site.cordon('a');
+    const expected = await site.cordon('a', '--undo', '--dry-run');
+    assert.deepEqual((await site.succeed('uncordon', 'a', '--dry-run')).data, expected);
+    await site.succeed('uncordon', 'a');
+    await site.settle();
+    assert.equal(await site.cordoned(), '');
+  },
   async 'a stopped sequencer can be cordoned and uncordoned'(site) {
     await site.cordon('a');
     await site.stop('ab');

@@ -2,70 +2,58 @@
 // schemas/epoch.heal.json).
 import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import { withFlags } from '../../../core/base/given-step.js';
-import { seq, type GivenStep } from '../../../core/base/steps.js';
+import { seq, type GivenStep, type NextStep } from '../../../core/base/steps.js';
+import { judgementOf, ok, type Judgement } from '../../../core/base/verdicts.js';
 import type { HealDone, HealPlan } from '../../../core/change/operate/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
 import { deleteEpoch, type EpochView } from '../../../core/inspect/view/epochs.js';
 import type { Result, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 
-export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
-  const { leader, reference, rows, view } = epochs;
-  const below = rows.filter((row) => row.standing === 'below').map((row) => row.id);
-  const above = rows.filter((row) => row.standing === 'above').map((row) => row.id);
-  const stray = rows.filter((row) => row.admitted && (row.epoch ?? 0) > reference + MAX_EPOCH_LEAP);
-  const known = rows.filter((row) => row.admitted).length;
+function evaluateEpochs({ leader, reference, rows, view }: EpochView, lane: string): Judgement {
   // Epochs that agree are no good news while nobody can lead.
   const stands = saidByAll(view);
-  const verdict =
-    stands !== null
-      ? { verdict: stands.verdict, reason: stands.reason, reasonCode: stands.code }
-      : known < view.quorum
-        ? {
-            verdict: 'UNKNOWN' as const,
-            reason: `only ${known} of ${view.configured} nodes responded and are admitted`,
-            reasonCode: 'NO_QUORUM',
-          }
-        : stray.length > 0 && leader !== null
-          ? {
-              verdict: 'WARN' as const,
-              reason:
-                `the epoch of ${stray.map((row) => row.id).join(', ')} is far above the leader's (${reference}) ` +
-                "and was probably set by hand; delete the node's epoch key if the leader does not re-admit the " +
-                'node',
-              reasonCode: 'NODE_FENCED',
-            }
-          : above.length > 0 && leader !== null
-            ? {
-                verdict: 'WARN' as const,
-                reason:
-                  `the epoch of ${above.join(', ')} is above the leader's (${reference}), so the leader's writes ` +
-                  'are rejected there until it starts a new term with a higher epoch',
-                reasonCode: 'NODE_FENCED',
-              }
-            : below.length > 0
-              ? {
-                  verdict: 'WARN' as const,
-                  reason: `the epoch of ${below.join(', ')} is below ${reference}`,
-                  reasonCode: 'EPOCH_BEHIND',
-                }
-              : {
-                  verdict: 'OK' as const,
-                  reason:
-                    `${known} of ${view.configured} nodes are at epoch ` +
-                    `${reference}${leader === null ? '; there is no leader' : `, the epoch of ${leader.id}`}`,
-                  reasonCode: 'OK',
-                };
+  if (stands !== null) return judgementOf(stands);
+  const ids = (some: typeof rows): string => some.map((row) => row.id).join(', ');
+  const below = rows.filter((row) => row.standing === 'below');
+  const above = rows.filter((row) => row.standing === 'above');
+  const stray = rows.filter((row) => row.admitted && (row.epoch ?? 0) > reference + MAX_EPOCH_LEAP);
+  const known = rows.filter((row) => row.admitted).length;
   const next =
-    stands !== null
-      ? stands.next
-      : stray.length > 0 && leader !== null
-        ? stray.map((row) => deleteEpoch(view.nodes.find((node) => node.id === row.id)?.url ?? '', lane))
-        : above.length > 0 && leader !== null
-          ? [seq('epoch show', { watch: true })]
-          : below.length > 0
-            ? [seq('epoch heal')]
-            : [];
+    stray.length > 0 && leader !== null
+      ? stray.map((row) => deleteEpoch(view.nodes.find((node) => node.id === row.id)?.url ?? '', lane))
+      : above.length > 0 && leader !== null
+        ? [seq('epoch show', { watch: true })]
+        : below.length > 0
+          ? [seq('epoch heal')]
+          : [];
+  if (known < view.quorum) {
+    const reason = `only ${known} of ${view.configured} nodes responded and are admitted`;
+    return { verdict: 'UNKNOWN', reason, reasonCode: 'NO_QUORUM', next };
+  }
+  if (stray.length > 0 && leader !== null) {
+    const reason =
+      `the epoch of ${ids(stray)} is far above the leader's (${reference}) and was probably set by hand; delete the ` +
+      "node's epoch key if the leader does not re-admit the node";
+    return { verdict: 'WARN', reason, reasonCode: 'NODE_FENCED', next };
+  }
+  if (above.length > 0 && leader !== null) {
+    const reason =
+      `the epoch of ${ids(above)} is above the leader's (${reference}), so the leader's writes are rejected there ` +
+      'until it starts a new term with a higher epoch';
+    return { verdict: 'WARN', reason, reasonCode: 'NODE_FENCED', next };
+  }
+  if (below.length > 0) {
+    const reason = `the epoch of ${ids(below)} is below ${reference}`;
+    return { verdict: 'WARN', reason, reasonCode: 'EPOCH_BEHIND', next };
+  }
+  const whose = leader === null ? '; there is no leader' : `, the epoch of ${leader.id}`;
+  return ok(`${known} of ${view.configured} nodes are at epoch ${reference}${whose}`);
+}
+
+export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
+  const { leader, reference, rows, view } = epochs;
+  const { next, ...verdict } = evaluateEpochs(epochs, lane);
   return {
     data: {
       cluster: view.cluster,
@@ -93,8 +81,36 @@ export function healEffect(plan: HealPlan): string[] {
   ];
 }
 
-export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean, command: GivenStep): Result {
+/** The verdict of `seq epoch show`, except that a node which could not be healed is never OK. */
+function evaluateHeal({ plan, epochs }: HealDone, lane: string): Judgement {
+  const own = evaluateEpochs(epochs, lane);
+  const { view } = epochs;
+  if (own.verdict !== 'OK' || plan.skipped.length === 0 || view.verdict === 'OK') return own;
+  const reason = `${own.reason}; skipped ${plan.skipped.map(({ node }) => node).join(', ')}; ${view.reason}`;
+  return { verdict: view.verdict, reason, reasonCode: view.reasonCode, next: view.next };
+}
+
+function stepsAfterHeal(
+  plan: HealPlan,
+  remedies: readonly NextStep[],
+  { dryRun, command }: HealRequest,
+): readonly NextStep[] {
+  if (dryRun && plan.steps.length > 0) return [withFlags(command, { confirm: plan.digest.slice(0, 8) })];
+  if (plan.deposes) return [seq('wait', { for: 'healthy' })];
+  return remedies.length > 0 ? remedies : [seq('status')];
+}
+
+interface HealRequest {
+  dryRun: boolean;
+  command: GivenStep;
+  lane: string;
+}
+
+export function healResult(done: HealDone, request: HealRequest): Result {
+  const { plan, nodes, warnings } = done;
+  const { dryRun } = request;
   const nothing = plan.steps.length === 0;
+  const { next: remedies, ...verdict } = evaluateHeal(done, request.lane);
   return {
     data: {
       digest: plan.digest,
@@ -106,6 +122,8 @@ export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean,
       dryRun,
     },
     warnings,
+    verdict,
+    isVerdictAfterFacts: true,
     facts: [
       ['epoch', plan.value],
       [
@@ -116,7 +134,7 @@ export function healResult({ plan, nodes, warnings }: HealDone, dryRun: boolean,
       ],
       ...(nothing ? [] : [['digest', plan.digest.slice(0, 16)] as [string, string]]),
     ],
-    next: dryRun && !nothing ? [withFlags(command, { confirm: plan.digest.slice(0, 8) })] : [],
+    next: stepsAfterHeal(plan, remedies, request),
   };
 }
 

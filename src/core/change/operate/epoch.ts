@@ -66,6 +66,8 @@ export interface HealOptions extends ChangeOptions {
 
 export interface HealDone {
   plan: HealPlan;
+  /** As they were last read, which is after the change if there was one. */
+  epochs: EpochView;
   nodes: NodeChange[];
   warnings: string[];
 }
@@ -76,7 +78,7 @@ export async function healEpochs(options: HealOptions): Promise<HealDone> {
   const epochs = await readEpochs(options);
   refuseUnexpected(epochs, options);
   const plan = planHeal(epochs, options.to);
-  if (options.dryRun || plan.steps.length === 0) return { plan, nodes: [], warnings: [] };
+  if (options.dryRun || plan.steps.length === 0) return { plan, epochs, nodes: [], warnings: [] };
   await options.confirm(plan);
   const changes: NodeChange[] = [];
   for (const { node: id } of plan.steps) {
@@ -117,7 +119,7 @@ export async function healEpochs(options: HealOptions): Promise<HealDone> {
     ...(plan.deposes && plan.leader !== null ? { epoch: String(plan.leader.epoch) } : {}),
   });
   failUnlessAll(changes, plan);
-  return { plan, nodes: changes, warnings };
+  return { plan, epochs: after, nodes: changes, warnings };
 }
 
 function refuseUnexpected(epochs: EpochView, { expect }: HealOptions): void {
