@@ -1,17 +1,17 @@
 // Checks what a program passes to the client. Types do not protect callers in plain JavaScript, so every value is
 // checked here, and one that cannot be used is refused with USAGE. `null` for an option counts as leaving it out.
 import { AsyncResource } from 'node:async_hooks';
-import { isAnyArrayBuffer, isDate, isUint8Array } from 'node:util/types';
+import { isAnyArrayBuffer, isUint8Array } from 'node:util/types';
 import { isLaneName, LANE_NAME_RULE } from '../core/base/lane-name.js';
 import { parseCursor, type Cursor } from '../core/format/cursor.js';
 import { keyProblem } from '../core/format/items.js';
 import { targetOf, type ClientTls } from '../core/base/http-call.js';
 import { caFault, pairFault } from '../core/base/pem.js';
 import type { CommittedBlock } from '../core/base/ports.js';
-import { tryParseSince } from '../core/base/time-text.js';
 import type { Hash, Height } from '../core/protocol/types.js';
 import type { Outgoing } from '../core/submit/call.js';
 import { usage } from './errors.js';
+import { sinceOf } from './since.js';
 import type { ItemReceipt } from './types.js';
 
 type Fields = Record<string, unknown>;
@@ -265,13 +265,6 @@ function rangeOf(options: unknown, afterExample: string) {
     readsRemoved: fields['removed'] === true,
     signal: signalOf(options),
   };
-}
-
-function sinceOf(since: unknown): number | undefined {
-  if (since === undefined || since === null) return undefined;
-  const ms = typeof since === 'string' ? tryParseSince(since, Date.now()) : isDate(since) ? since.getTime() : since;
-  if (typeof ms === 'number' && Number.isFinite(ms)) return ms;
-  throw usage('since must be a Date, ms since the Unix epoch, a time with a zone, or an age', "{ since: '8h' }");
 }
 
 function urlsOf(urls: unknown): string[] {

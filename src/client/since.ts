@@ -1,11 +1,34 @@
 // The client searches for `since` itself, with a route that every release serves, so no sequencer can ignore the time.
+import { isDate } from 'node:util/types';
 import { SeqError } from '../core/base/errors.js';
 import type { SequencerError } from '../core/base/http-answer.js';
 import type { TimestampSource } from '../core/base/time-search.js';
+import { tryParseSince, tryUnixSeconds, type Moment } from '../core/base/time-text.js';
 import { callRoute, type RouteCall } from '../core/nodes/call-route.js';
 import { refuseTrimmed } from '../core/nodes/peer-feed.js';
 import { hostOf } from '../core/nodes/probes.js';
 import type { RemoteStatus } from '../core/nodes/sequencer-routes.js';
+import { usage } from './errors.js';
+
+let hasWarned = false;
+
+/** The option `since` in ms since 1970. Throws USAGE. */
+export function sinceOf(since: unknown): number | undefined {
+  if (since === undefined || since === null) return undefined;
+  const moment = momentOf(since);
+  if (moment === undefined || !Number.isFinite(moment.ms))
+    throw usage('since must be a Date, Unix seconds or ms, a time with a zone, or an age', "{ since: '8h' }");
+  // Only once, because a consumer that polls would fill its log.
+  if (moment.notice !== undefined && !hasWarned) process.emitWarning(`since: ${moment.notice}`, 'SeqWarning');
+  hasWarned ||= moment.notice !== undefined;
+  return moment.ms;
+}
+
+function momentOf(since: unknown): Moment | undefined {
+  if (typeof since === 'string') return tryParseSince(since, Date.now());
+  if (typeof since === 'number') return tryUnixSeconds(since) ?? { ms: since };
+  return isDate(since) ? { ms: since.getTime() } : undefined;
+}
 
 /** Reads fail as a feed does, with BLOCK_TRIMMED or PEER_UNREACHABLE. */
 export function remoteTimestamps(

@@ -108,8 +108,8 @@ export interface FollowOptions extends CallOptions {
    */
   from?: Height;
   /**
-   * Instead of `from`: starts at the first block with at least this timestamp. A number is ms since the Unix epoch, and
-   * a string is a time with a zone, or an age such as `8h`. `after` overrides it.
+   * Instead of `from`: starts at the first block with at least this timestamp. A number is ms since the Unix epoch, or
+   * seconds if it has ten digits. A string is a time with a zone, or an age such as `8h`. `after` overrides it.
    */
   since?: Date | number | string;
   /** The last block that the caller has. The next block must link to it. */

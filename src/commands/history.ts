@@ -46,7 +46,7 @@ export default class HistoryCommand extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     const { flags, metadata } = await this.parse(HistoryCommand);
-    const windowAt = parseTimeWindow(flags);
+    const windowAt = parseTimeWindow(flags, (text) => this.note(text));
     const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);
     const source = fleet ?? (await this.scope(undefined));
     const { cluster } = source;

@@ -2,7 +2,10 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SequencerClient } from '../../src/client/client.js';
 import type { FollowItemsOptions } from '../../src/client/types.js';
+import { toOutgoing } from '../../src/core/adapters/serve/relay/message.js';
+import { ROUTES } from '../../src/core/adapters/serve/routes.js';
 import { cursorText } from '../../src/core/format/cursor.js';
+import { encodeItems } from '../../src/core/format/items.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { directoryOf } from '../support/http-server.js';
@@ -23,6 +26,15 @@ const STARTS: [since: string | number, heights: number[]][] = [
   ['500y', [1, 2, 3, 4, 5, 6]],
   ['1h', []],
 ];
+/** As Unix seconds, this is between the blocks 3 and 4 of `recentChain`. */
+const SECONDS = 1_798_761_002;
+
+function recentChain(): FakeSequencer {
+  const api = new FakeSequencer();
+  for (const offsetMs of [-2500, -1500, -500, 500, 1500, 2500])
+    api.push(encodeItems([{ data: Buffer.from('a') }]), SECONDS * 1000 + offsetMs);
+  return api;
+}
 
 describe('the client', () => {
   async function read(apis: FakeSequencer[], options: FollowItemsOptions): Promise<number[]> {
@@ -36,6 +48,16 @@ describe('the client', () => {
 
   test.each([...STARTS, [new Date(1005), [6]] as const])('since %s → %j', async (since, heights) => {
     expect(await read([chain()], { since })).toEqual(heights);
+  });
+
+  test('ten digits are Unix seconds, with one warning, and a Date of that many ms stays in 1970', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    onTestFinished(() => warn.mockRestore());
+    expect(await read([recentChain()], { since: new Date(SECONDS) })).toEqual([1, 2, 3, 4, 5, 6]);
+    expect(warn).not.toHaveBeenCalled();
+    for (const since of [SECONDS, `${SECONDS}`, SECONDS + 0.25])
+      expect(await read([recentChain()], { since })).toEqual([4, 5, 6]);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('Unix seconds'), 'SeqWarning']]);
   });
 
   test('a saved cursor overrides the time', async () => {
@@ -84,6 +106,30 @@ describe.each(['blocks', 'items'])('GET /v1/%s', (route) => {
   test.each(STARTS)('since %s → %j', async (since, heights) => {
     const feed = await open(chain(), `since=${encodeURIComponent(since)}&to=6`);
     expect([feed.status, heightsIn(await feed.ended)]).toEqual([200, heights]);
+  });
+
+  test.each([
+    [`${SECONDS}`, [4, 5, 6], expect.stringContaining('Unix seconds')],
+    [`${SECONDS}000`, [4, 5, 6], null],
+    [`0${SECONDS}`, [1, 2, 3, 4, 5, 6], null],
+  ])('since=%s → %j, with a notice only for seconds', async (since, heights, notice) => {
+    const response = await fetch(`${(await serveLanes(recentChain())).url}/v1/${route}?since=${since}&to=6`);
+    expect([heightsIn(await response.text()), response.headers.get('seq-notice')]).toEqual([heights, notice]);
+  });
+
+  test.each([
+    [`${SECONDS}`, `${SECONDS}000`],
+    [new Date(SECONDS).toISOString(), `0${SECONDS}`],
+  ])('since=%s → a redirect and a relay send %s, which every release reads alike', async (since, sent) => {
+    const api = chain(0, laneNamed('t-1'));
+    api.become({ lane: 't-1', role: 'follower', leader: { id: 'seq-b', epoch: 8, url: 'http://127.0.0.1:1' } });
+    const { url } = await serveLanes([api], { lanes: { ...directoryOf([api]), draining: AbortSignal.abort() } });
+    const path = `/v1/lanes/t-1/${route}?to=6&since=`;
+    const response = await fetch(url + path + since, { redirect: 'manual' });
+    expect(response.headers.get('location')).toBe(`http://127.0.0.1:1/v1/${route}?to=6&since=${sent}`);
+    const request = { url: path + since, query: { since }, headers: {}, socket: {}, raw: { socket: {} } };
+    const relayed = ROUTES.find((one) => one.path === `/${route}`)!;
+    expect(toOutgoing(request as never, relayed, 't-1', 'c.1').path).toBe(path + sent);
   });
 
   test.each(['', 'yesterday', '2026-02-30T12:00Z', '1&since=2'])('since=%s → 400', async (since) => {

@@ -65,9 +65,9 @@ export class FakeSequencer implements SequencerApi {
     };
   }
 
-  push(data: Uint8Array): CommittedBlock {
+  push(data: Uint8Array, timestamp = 1000 + this.height): CommittedBlock {
     const block = {
-      ...makeBlock({ height: this.height + 1, parent: this.hash, timestamp: 1000 + this.height, data }),
+      ...makeBlock({ height: this.height + 1, parent: this.hash, timestamp, data }),
       epoch: 7,
     };
     this.blocks.push(block);

@@ -1,7 +1,8 @@
 // Sizes, ages and times as other tools print them are accepted wherever they have one meaning.
 import { expect, test } from 'vitest';
 import { asAge } from '../../src/cli/support/setting-types.js';
-import { parseBound, parseSize, parseTime } from '../../src/cli/support/units.js';
+import { parseTime } from '../../src/cli/support/time-window.js';
+import { parseBound, parseSize } from '../../src/cli/support/units.js';
 
 const DAY_MS = 86_400_000;
 
@@ -46,7 +47,7 @@ test.each([
   ['2026-03-01 04:00:00 -0800 PST', 0],
   ['2026-03-01T13:00:00,5+01:00', 500],
 ])('time %s → noon UTC and %d ms', (text, ms) =>
-  expect(parseTime(text, '--to-time')).toBe(Date.UTC(2026, 2, 1, 12) + ms),
+  expect(parseTime(text, '--to-time', 0)).toBe(Date.UTC(2026, 2, 1, 12) + ms),
 );
 
 test.each([
@@ -56,5 +57,5 @@ test.each([
   '2026-02-30 12:00 UTC',
   '2026-03-01',
 ])('time %s → refused', (text) =>
-  expect(() => parseTime(text, '--to-time')).toThrow(expect.objectContaining({ code: 'BAD_VALUE' })),
+  expect(() => parseTime(text, '--to-time', 0)).toThrow(expect.objectContaining({ code: 'BAD_VALUE' })),
 );

@@ -3,7 +3,7 @@
 import { advice } from '../../core/base/steps.js';
 import { EXIT, SeqError } from '../../core/base/errors.js';
 import { masked } from '../../core/base/redact.js';
-import { tryParseDuration, tryParseTime } from '../../core/base/time-text.js';
+import { tryParseDuration } from '../../core/base/time-text.js';
 import { SIZE_UNITS } from '../../core/base/units.js';
 
 export { formatDuration, formatSize } from '../../core/base/units.js';
@@ -31,20 +31,18 @@ export function badValue(
   });
 }
 
-/** `2026-03-01T12:00:00Z` → ms since 1970. */
-export function parseTime(text: string, what: string): number {
-  const ms = tryParseTime(text);
-  if (ms !== undefined) return ms;
-  throw badValue(what, text, 'a time with a zone, like 2026-03-01T12:00:00Z or 2026-03-01T13:00:00+01:00');
-}
-
 /** `500ms`, `2s`, `1h30m` → ms. `0` needs no unit. */
 export function parseDuration(text: string, what = 'duration'): number {
   const wanted = 'a duration like 500ms, 2s or 1h30m (a bare number has no unit)';
   if (text === '0') return 0;
   const ms = tryParseDuration(text);
   if (ms !== undefined) return ms;
-  throw badValue(what, text, wanted, EXIT.usage, /^\d+(\.\d+)?$/.test(text) ? [`${text}s`] : []);
+  throw badValue(what, text, wanted, EXIT.usage, numberAsSeconds(text));
+}
+
+/** `90` → `90s`. A long number is a date or a Unix time, which as a duration would be months or decades. */
+export function numberAsSeconds(text: string): string[] {
+  return /^\d{1,7}(\.\d+)?$/.test(text) ? [`${text}s`] : [];
 }
 
 /**

@@ -4,7 +4,8 @@ import { restoreBackup } from '../../cli/compose/backup-restore.js';
 import { presentRestored } from '../../cli/present/backup.js';
 import type { Result } from '../../cli/present/result.js';
 import { heightFlag } from '../../cli/support/flags.js';
-import { parseCount, parseTime } from '../../cli/support/units.js';
+import { parseTime } from '../../cli/support/time-window.js';
+import { parseCount } from '../../cli/support/units.js';
 
 export default class BackupRestore extends BackupCommand {
   static override summary = 'Restore a backup into a new store';
@@ -51,7 +52,9 @@ export default class BackupRestore extends BackupCommand {
     const from = flags['from-height'];
     const fromHeight =
       from === 'head' ? Infinity : from === undefined ? from : parseCount(from, '--from-height', 1, 'head or ');
-    const toTimeMs = flags['to-time'] === undefined ? undefined : parseTime(flags['to-time'], '--to-time');
+    const toTime = flags['to-time'];
+    const toTimeMs =
+      toTime === undefined ? toTime : parseTime(toTime, '--to-time', Date.now(), (text) => this.note(text));
     const target = await this.openTarget(args.target);
     this.step('restoring the store');
     const restored = await restoreBackup({

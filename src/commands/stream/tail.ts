@@ -90,7 +90,7 @@ export default class StreamTail extends SeqCommand {
       throw usageError(`--${start} cannot be combined with --${otherStart}`, [
         advice(`pass either --${start} or --${otherStart}`),
       ]);
-    const windowAt = parseTimeWindow(flags);
+    const windowAt = parseTimeWindow(flags, (text) => this.note(text));
     const items = flags.items || cursor !== undefined;
     const from = cursor
       ? cursor.height

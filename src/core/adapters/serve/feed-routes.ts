@@ -9,7 +9,7 @@ import { failureFrom, HttpError, malformed, stopping } from '../../routing/envel
 import { RELAY_HEADER } from '../../routing/leader-port.js';
 import type { CallerMeter } from './callers/caller-meter.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions, type FeedSource } from './feed.js';
-import { findFeedStart, parseSince, skipBefore } from './feed-since.js';
+import { findFeedStart, skipBefore } from './feed-since.js';
 import type { FeedKind, FeedSlots } from './feed-slots.js';
 import { AS_ARRAY, AS_EVENTS, AS_LINES, itemFeed, type Framing } from './item-feed.js';
 import type { LargeBlocks } from './large-blocks.js';
@@ -19,6 +19,7 @@ import type { ReadIndex } from '../../routing/read-index.js';
 import type { Pace } from './pace.js';
 import { heightOf, rangeFacts } from './read-routes.js';
 import { EVENT_STREAM, JSON_TYPE } from './routes.js';
+import { addSinceNotice, parseSince } from './since-parameter.js';
 import { findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
@@ -196,6 +197,7 @@ async function serve(
 ): Promise<void> {
   const { request } = reply;
   const { sinceMs } = range;
+  if (sinceMs !== undefined) addSinceNotice(reply);
   const to = Math.min(range.to, finalHeight ?? Infinity);
   if (finalHeight !== undefined) void reply.header(FINAL_HEIGHT_HEADER, finalHeight);
   // A feed's place is for somebody who reads. HEAD reads nothing, so it gets the headers alone.

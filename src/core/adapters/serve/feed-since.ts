@@ -1,22 +1,10 @@
-// The parameter `since` of the feeds (docs/HTTP.md).
+// Starts a feed at a time (docs/HTTP.md).
 import { findTimeStart } from '../../base/time-search.js';
-import { tryParseSince } from '../../base/time-text.js';
+import { formatSince } from '../../base/time-text.js';
 import type { Height } from '../../protocol/types.js';
-import { malformed, stopping } from '../../routing/envelope.js';
+import { stopping } from '../../routing/envelope.js';
 import { BLOCK_FEED, type FeedForm, type FeedSource } from './feed.js';
 import { movedFailure } from './moved.js';
-
-/** Returns ms since 1970, or undefined if the feed does not start at a time. Throws 400. */
-export function parseSince({ since, from, after }: Record<string, unknown>): number | undefined {
-  // Earlier releases ignore `since` beside these, and such requests must keep working.
-  if (since === undefined || from !== undefined || after !== undefined) return undefined;
-  const sinceMs = typeof since === 'string' ? tryParseSince(since, Date.now()) : undefined;
-  if (sinceMs !== undefined) return sinceMs;
-  throw malformed(
-    'the parameter "since" is invalid',
-    'its value must be a time with a zone (2026-03-01T12:00:00Z, with %2B for +), an age (8h), or ms since 1970',
-  );
-}
 
 /** The first height at or after the time, or the height above the head. `beforeRead` may throw to end the search. */
 export async function findFeedStart(
@@ -37,7 +25,7 @@ export async function findFeedStart(
 /** Older blocks still arrive after the search if the time is in the future, or if this sequencer lags. */
 export function skipBefore(sinceMs: number, form: FeedForm, to: Height): FeedForm {
   const end = to === Infinity ? '' : `&to=${to}`;
-  const path = `/${form === BLOCK_FEED ? 'blocks' : 'items'}?since=${Math.max(0, sinceMs)}${end}`;
+  const path = `/${form === BLOCK_FEED ? 'blocks' : 'items'}?since=${formatSince(sinceMs)}${end}`;
   let isReached = false;
   return {
     ...form,

@@ -5,6 +5,7 @@ import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { envelope, HttpError, type HttpFailure } from '../../routing/envelope.js';
 import { HOP_HEADER } from '../../routing/leader-port.js';
+import { urlWithExplicitSince } from './since-parameter.js';
 
 /** The routes that need the leader, or would keep this process waiting. */
 const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|items|query|sync)(?:\?.*)?)$/;
@@ -34,8 +35,8 @@ export function movedFailure(
 }
 
 /** The request's path below `/v1` of its lane, if a draining process redirects it. */
-export function redirectedPath({ url }: FastifyRequest): string | undefined {
-  return SENT_ON.exec(url)?.[1];
+export function redirectedPath(request: FastifyRequest): string | undefined {
+  return SENT_ON.exec(urlWithExplicitSince(request))?.[1];
 }
 
 /** Throws for a lane that has moved. A sequencer that forwards finds the leader by itself. */

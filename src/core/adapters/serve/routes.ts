@@ -54,13 +54,17 @@ const TO = height(
   'The last height to return. Without it, the response stays open and delivers new blocks as they are committed.',
 );
 const SINCE = text(
-  'Start at the first block with at least this timestamp: a time with a zone, an age such as 8h, or ms since 1970.',
+  'Start at the first block with at least this timestamp: a time with a zone, an age such as 8h, ' +
+    'Unix seconds (exactly 10 digits), or ms since 1970.',
 );
 const REMOVED: Schema = {
   type: 'boolean',
   description: 'If the lane was removed and not purged, read it from the store, up to its final height.',
 };
-const FEED_HEADERS = { 'seq-final-height': whole('The last height of a removed lane, if it is known.') };
+const FEED_HEADERS = {
+  'seq-final-height': whole('The last height of a removed lane, if it is known.'),
+  'seq-notice': text('How `since` was read, if it was in Unix seconds or had no year.'),
+};
 const SUBMIT_PARAMETERS = {
   'Idempotency-Key': text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
   '?wait': { type: 'string', enum: ['result'], description: "Also wait for the child process's result of each item." },

@@ -8,6 +8,7 @@ import type { RelayedAnswer } from '../../../routing/relay-routing.js';
 import { callerHeaders } from '../callers/identity.js';
 import { heightOf } from '../read-routes.js';
 import type { Route } from '../routes.js';
+import { addSinceNotice, urlWithExplicitSince } from '../since-parameter.js';
 
 export interface Outgoing {
   path: string;
@@ -19,7 +20,8 @@ const RESPONSE_HEADERS = ['cache-control', 'content-type', 'retry-after', 'x-acc
 
 /** The path is built from the authorized route and lane, because the request travels with the sequencers' token. */
 export function toOutgoing(request: FastifyRequest, route: Route, lane: string, clusterId: string): Outgoing {
-  const { url, params } = request;
+  const { params } = request;
+  const url = urlWithExplicitSince(request);
   const headers = callerHeaders(request);
   headers[RELAY_HEADER] = clusterId;
   for (const name of REQUEST_HEADERS) {
@@ -41,6 +43,7 @@ export function copyHead(reply: FastifyReply, route: Route, relayed: RelayedAnsw
   for (const name of RESPONSE_HEADERS) if (name in headers) void reply.header(name, headers[name]);
   if ('seq-duplicates' in headers && !relayed.isRepeated)
     void reply.header('seq-duplicates', headers['seq-duplicates']);
+  if (route.kind === 'feed') addSinceNotice(reply);
   if (route.needs === 'submit') void reply.header('seq-leader', leaderOf(relayed));
   // Released clients discard a head that comes under the id of a follower.
   if (route.id === 'getHead') void reply.header(ID_HEADER, relayed.target.id);
