@@ -1,5 +1,6 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
+import { readOnlyDialect } from '../cli/cluster/errors.js';
 import { toSeqError } from '../cli/support/failure.js';
 import { abandonOutput, stdoutIsLog } from '../cli/support/output.js';
 import { settingFlags } from '../cli/support/setting-flags.js';
@@ -58,6 +59,8 @@ export default class Run extends SeqCommand {
     const hangup = process.stdout.isTTY || process.stderr.isTTY ? () => undefined : onHangup;
     hangup(() => undefined);
     const around = await this.surroundings();
+    // Before anything can write a start report to nodes that are read-only.
+    if ((await this.setting('dialect')).value !== 'seq') throw readOnlyDialect('seq run');
     const settings = await runSettings(
       around.sources,
       around.clusterSettings(),

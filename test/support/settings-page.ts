@@ -1,5 +1,12 @@
 // docs/SETTINGS.md, generated from the table of settings. test/unit/settings.test.ts keeps the page current.
-import { defaultText, RUN_GROUPS, SETTINGS, type DeclaredSetting } from '../../src/cli/support/settings-table.js';
+import {
+  defaultText,
+  RULES,
+  RUN_GROUPS,
+  SETTINGS,
+  type DeclaredSetting,
+  type Rule,
+} from '../../src/cli/support/settings-table.js';
 
 const INTRODUCTION = `# Settings
 
@@ -33,5 +40,21 @@ function section(group: string): string {
   ].join('\n');
 }
 
+const OUTCOMES: Record<Rule['refused'], string> = {
+  always: 'refused',
+  'with --http': 'refused with `--http` or as a flag',
+  'as a flag': 'refused as a flag',
+  never: 'warning',
+};
+
+function combinations(): string {
+  const flag = (name: string, value = '') => code(`--${name} ${value}`.trim());
+  const rows = RULES.map((rule) => {
+    const [relation, other] = 'needs' in rule ? ['without', rule.needs] : ['with', rule.excludes];
+    return `| ${flag(rule.setting, rule.value)} ${relation} ${flag(other, rule.otherValue)} | ${OUTCOMES[rule.refused]} |`;
+  });
+  return ['## Combinations\n', '| From any source | Outcome |', '|---|---|', ...rows, ''].join('\n');
+}
+
 export const settingsPage = (): string =>
-  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section)].join('\n');
+  [INTRODUCTION, ...[...new Set(SETTINGS.map(({ group }) => group))].map(section), combinations()].join('\n');

@@ -48,18 +48,13 @@ function shown(sources: Sources, name: string) {
 }
 
 const FLAGS = { ...GLOBAL_FLAGS, ...WATCH_FLAGS, ...Run.flags };
-const NEEDED: Record<string, string[]> = {
-  watch: ['--watch'],
-  'http-key': ['--http-key=k'],
-  'http-cert': ['--http-cert=c', '--http-key=k'],
-};
 
 describe.each(SETTINGS)('setting $name', (declared) => {
   const { name, variable, fileKey } = declared;
   const [text, value] = sampleOf(declared);
 
   test('flag → its value', async () => {
-    const others = (NEEDED[declared.needs ?? ''] ?? []).filter((word) => !word.startsWith(`--${name}=`));
+    const others = declared.needsFlag ? [`--${declared.needsFlag}`] : [];
     const argv = [declared.type.flag === 'switch' ? `--${name}` : `--${name}=${text}`, ...others];
     const { flags } = await Parser.parse(argv, { flags: FLAGS });
     expect(setting(sourcesOf({ flags }), name)).toEqual({ value, origin: 'flag', from: `--${name}` });

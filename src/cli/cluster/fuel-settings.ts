@@ -1,6 +1,7 @@
 // The settings of `--dialect fuel` (docs/FUEL.md). A command that cannot read that dialect says so.
 import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
+import { checkSettings } from '../config/rules.js';
 import { setting, type Sources } from '../config/settings.js';
 import { usageError } from '../support/failure.js';
 import { readOnlyDialect } from './errors.js';
@@ -10,26 +11,13 @@ const WRITERS = /^(run|submit|chaos|bench|lab:|cluster:|repair|stepdown|node:(ad
 
 /** null: the nodes hold this program's own keys. */
 export function fuelSettings(sources: Sources): { leaseKey: string; budget: number } | null {
-  const { flags } = sources;
-  const dialect = setting(sources, 'dialect').value;
-  if (dialect === 'seq') {
-    const alone = ['lease-key', 'quorum-budget'].find((name) => flags[name] !== undefined);
-    if (alone !== undefined)
-      throw usageError(`--${alone} requires --dialect fuel`, [advice(`add --dialect fuel, or remove --${alone}`)]);
-    return null;
-  }
+  // The warnings are dropped, because one context may serve both dialects.
+  checkSettings(sources, ['dialect', 'lease-key', 'quorum-budget', 'lane']);
+  if (setting(sources, 'dialect').value === 'seq') return null;
   const leaseKey = setting(sources, 'lease-key').value;
-  if (leaseKey === '')
-    throw usageError('--dialect fuel requires --lease-key', [
-      advice('add --lease-key KEY, e.g. --lease-key poa:leader:lock'),
-    ]);
   if (leaseKey.length > 512 || /[\u0000-\u001f\u007f]/.test(leaseKey))
     throw usageError('--lease-key is not a valid key name', [
       advice('use the lock key from the fuel-core configuration (at most 512 printable characters)'),
-    ]);
-  if (flags['lane'] !== undefined)
-    throw usageError('--lane cannot be combined with --dialect fuel', [
-      advice('select the chain with --lease-key instead'),
     ]);
   const budget = setting(sources, 'quorum-budget').value;
   return { leaseKey, budget };

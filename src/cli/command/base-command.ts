@@ -258,7 +258,7 @@ export abstract class SeqCommand extends Command {
   /** The files of that access, for a command that reads them again. */
   protected async callerFiles(): Promise<CallerFiles> {
     const { callerFiles } = await import('../compose/caller.js');
-    return callerFiles(async (flag) => (await this.setting(flag)).value);
+    return callerFiles((await this.surroundings()).sources, (text) => this.warning(text));
   }
 
   /** Writes part of a streamed answer. Waits while the reader is slow. */

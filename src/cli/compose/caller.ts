@@ -6,16 +6,17 @@ import type { ClientTls } from '../../core/base/http-call.js';
 import { pemPair, readAuthorities } from '../../core/adapters/serve/http-files.js';
 import { readCaFile } from '../../core/adapters/serve/listen.js';
 import { readTokenFile } from '../../core/adapters/serve/tokens.js';
+import { checkSettings } from '../config/rules.js';
+import { setting, type Sources } from '../config/settings.js';
 
 export const CALLER_FLAGS = {
   'http-token-file': Flags.string({ helpValue: 'FILE', description: 'bearer token of the sequencers' }),
   'http-ca': Flags.string({ helpValue: 'FILE', description: "CA that signed the sequencers' TLS certificate" }),
   'http-cert': Flags.string({
     helpValue: 'FILE',
-    dependsOn: ['http-key'],
     description: 'client certificate (PEM), if the sequencers require one',
   }),
-  'http-key': Flags.string({ helpValue: 'FILE', dependsOn: ['http-cert'], description: 'private key of --http-cert' }),
+  'http-key': Flags.string({ helpValue: 'FILE', description: 'private key of --http-cert' }),
 };
 
 /** For a command that asks the sequencers of a lane, not its nodes. */
@@ -37,14 +38,11 @@ export interface CallerAccess {
 
 export type CallerFiles = Record<keyof typeof CALLER_FLAGS, string>;
 
-/** `get` gives the value of a setting, '' for none. */
-export async function callerFiles(get: (flag: keyof CallerFiles) => Promise<string>): Promise<CallerFiles> {
-  return {
-    'http-token-file': await get('http-token-file'),
-    'http-ca': await get('http-ca'),
-    'http-cert': await get('http-cert'),
-    'http-key': await get('http-key'),
-  };
+/** '' stands for a file that is not given. */
+export function callerFiles(sources: Sources, warn: (text: string) => void): CallerFiles {
+  const names = Object.keys(CALLER_FLAGS) as (keyof CallerFiles)[];
+  for (const text of checkSettings(sources, names)) warn(text);
+  return Object.fromEntries(names.map((name) => [name, setting(sources, name).value])) as CallerFiles;
 }
 
 /** Throws SeqError 78. */

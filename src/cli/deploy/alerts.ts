@@ -5,7 +5,7 @@ import { asksCluster, namesLanes, stepLine } from '../../core/base/step-lines.js
 import type { SeqStep } from '../../core/base/steps.js';
 import type { Explained } from '../codes/codes.js';
 import { FINDING_ALERTS, OTHER_ALERTS, PAGING, type Paging, type Severity } from './alert-table.js';
-import { LANE, unlessCutOff } from './promql.js';
+import { jobMatcher, LANE, unlessCutOff } from './promql.js';
 
 export interface AlertOptions {
   /** The name of the job that scrapes the sequencers. */
@@ -32,12 +32,14 @@ const EITHER = [
 ] as const;
 
 export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Explained>): AlertRule[] {
-  const job = `job="${options.job}"`;
+  const job = jobMatcher(options.job);
+  // Prometheus expands annotations as Go templates.
+  const runbooks = options.runbooks.replaceAll('{{', '{{ "{{" }}');
   const meaning = (code: string) => codes.get(code)?.meaning ?? code;
   const annotations = (summary: string, runbook: string | null, next: SeqStep) => ({
     summary,
     // The table at the top says what to do where there is no page.
-    runbook_url: `${options.runbooks}#${anchorOf(runbook ?? 'Runbooks')}`,
+    runbook_url: `${runbooks}#${anchorOf(runbook ?? 'Runbooks')}`,
     next: withTarget(next, options.target),
   });
   const findings = Object.entries(FINDING_ALERTS).flatMap(([code, alert]) => {
@@ -59,7 +61,7 @@ export function alertRules(options: AlertOptions, codes: ReadonlyMap<string, Exp
   });
   const others = OTHER_ALERTS.map((alert): AlertRule => ({
     alert: `Seq${alert.name}`,
-    expr: alert.expr.replaceAll('JOB', job),
+    expr: alert.expr.replaceAll('JOB', () => job),
     for: alert.for,
     labels: {
       severity: alert.severity,

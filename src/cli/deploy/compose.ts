@@ -4,7 +4,10 @@ import { secretVariables, type Service } from './service.js';
 
 /** All sequencers on one machine: it survives the end of a process, not of the machine. */
 export function composeFile(service: Service, options: ContainerOptions): object {
-  const ids = Array.from({ length: options.sequencers }, (_, at) => `seq-${String.fromCharCode(97 + at)}`);
+  const ids = Array.from(
+    { length: options.sequencers },
+    (_, at) => `seq-${at < 26 ? String.fromCharCode(97 + at) : at + 1}`,
+  );
   const published = service.http.port;
   return {
     name: service.name,

@@ -1,6 +1,6 @@
 // A Grafana dashboard over the metrics of sequencers. From top to bottom it answers: does the cluster write, how fast,
 // how do the nodes stand, what did leaders do, and what does each process need.
-import { CLUSTER, LANE, unlessCutOff, withOwnCluster } from './promql.js';
+import { CLUSTER, jobMatcher, LANE, unlessCutOff, withOwnCluster } from './promql.js';
 
 interface Panel {
   title: string;
@@ -239,7 +239,9 @@ const COLUMNS = 24;
 const HEIGHT = 7;
 
 export function dashboard(job: string): object {
-  const selected = `job="${job}",cluster=~"$cluster",lane=~"$lane"`;
+  // Grafana would expand `$name`, `${name}` and `[[name]]`, so their first character is written as a PromQL escape.
+  const ofJob = jobMatcher(job).replace(/\$(?=[\w{])|\[(?=\[)/g, (sign) => (sign === '$' ? '\\u0024' : '\\u005b'));
+  const selected = `${ofJob},cluster=~"$cluster",lane=~"$lane"`;
   let id = 0;
   let y = 0;
   const panels = ROWS.flatMap(([title, row]) => {
@@ -271,7 +273,7 @@ export function dashboard(job: string): object {
         : {}),
       targets: panel.queries.map(([legend, expr], index) => ({
         refId: String.fromCharCode(65 + index),
-        expr: expr.replace(/SEL|JOB/g, (word) => (word === 'SEL' ? selected : `job="${job}"`)),
+        expr: expr.replace(/SEL|JOB/g, (word) => (word === 'SEL' ? selected : ofJob)),
         legendFormat: legend,
         // Over a range, a stat would still show a verdict that has ended.
         instant: panel.kind === 'stat',
@@ -290,9 +292,9 @@ export function dashboard(job: string): object {
     templating: {
       list: [
         { name: 'datasource', type: 'datasource', query: 'prometheus' },
-        variable('cluster', `label_values(seq_info{job="${job}"}, cluster)`, '.+'),
+        variable('cluster', `label_values(seq_info{${ofJob}}, cluster)`, '.+'),
         // A cluster without lanes has no such label.
-        variable('lane', `label_values(seq_info{job="${job}"}, lane)`, '.*'),
+        variable('lane', `label_values(seq_info{${ofJob}}, lane)`, '.*'),
         // For `exported_cluster`, where the scrape gives several clusters the same label `cluster`.
         { name: 'filters', type: 'adhoc', datasource: { type: 'prometheus', uid: '${datasource}' } },
       ],

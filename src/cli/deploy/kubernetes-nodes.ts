@@ -5,7 +5,7 @@
 import { seq } from '../../core/base/steps.js';
 import { quorumOf } from '../../core/protocol/quorum.js';
 import { usageError } from '../support/failure.js';
-import { SECRETS } from './containers.js';
+import { escapeDollars, SECRETS } from './containers.js';
 import {
   disruptionBudget,
   formatQuantity,
@@ -114,7 +114,7 @@ function redisContainer({ env, lane }: Service, image: string, tls: boolean) {
     name: 'redis',
     image,
     command: ['sh', '-c', start.join('\n')],
-    env: [{ name: 'REDIS_USER', value: user }],
+    env: [{ name: 'REDIS_USER', value: escapeDollars(user) }],
     ports: [{ name: 'redis', containerPort: PORT }],
     // There is no liveness probe: a restart costs a slow server its vote.
     readinessProbe: {

@@ -92,7 +92,7 @@ function secretCommand({ name, secrets }: Service, namespace: string): string[] 
   const files = secrets.map((secret) => `--from-file=${secret.name}=${shellWord(secret.path)}`).join(' ');
   return [
     '# The secret is not part of this file. Create it first:',
-    `# kubectl create secret generic ${name}-secrets -n ${namespace} ${files}`,
+    `# kubectl create secret generic ${name}-secrets -n ${shellWord(namespace)} ${files}`,
   ];
 }
 

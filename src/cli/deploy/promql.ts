@@ -1,8 +1,14 @@
 // The PromQL that the alerts and the dashboard share.
+import { printable } from '../../core/base/printable.js';
 
 /** If a scrape adds its own label `cluster`, Prometheus renames that of the sequencer to `exported_cluster`. */
 export const CLUSTER = 'cluster, exported_cluster';
 export const LANE = `${CLUSTER}, lane`;
+
+/** Every escape of a JSON string is also one of PromQL. */
+export function jobMatcher(job: string): string {
+  return `job=${printable(JSON.stringify(job))}`;
+}
 
 /** Restores the sequencer's own label `cluster`. The sequencers of one cluster may have different scrape labels. */
 export function withOwnCluster(series: string): string {

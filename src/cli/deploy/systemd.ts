@@ -3,6 +3,9 @@
 // its own that may read nothing else.
 import { secretComments, secretVariables, type Service } from './service.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { printable } from '../../core/base/printable.js';
+import { advice } from '../../core/base/steps.js';
+import { usageError } from '../support/failure.js';
 
 export interface SystemdOptions {
   /** The program and its first argument, as absolute paths. */
@@ -86,11 +89,11 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
     `ExecStart=${[...options.program, ...service.args].map(word).join(' ').replaceAll('$', '$$$$')}`,
     ...Object.entries(env).map(([key, value]) => `Environment=${word(`${key}=${value}`)}`),
     // Specifiers: %S and %C are the folders for state and cache, %H is the host name.
-    `Environment=SEQ_ID=${options.id === '' ? '%H' : word(options.id)}`,
+    `Environment=${options.id === '' ? 'SEQ_ID=%H' : word(`SEQ_ID=${options.id}`)}`,
     `Environment=SEQ_STORE=%S/${name}/store`,
     `Environment=XDG_CACHE_HOME=%C/${name}`,
     ...Object.entries(secretVariables(service, CREDENTIALS)).map(([key, value]) => `Environment=${key}=${value}`),
-    ...service.secrets.map((secret) => `LoadCredential=${secret.name}:${secret.path.replaceAll('%', '%%')}`),
+    ...service.secrets.map((secret) => `LoadCredential=${secret.name}:${credentialPath(secret.path)}`),
     `StateDirectory=${name}`,
     `CacheDirectory=${name}`,
     'StateDirectoryMode=0700',
@@ -116,5 +119,13 @@ export function systemdUnit(service: Service, options: SystemdOptions): string {
 /** One word of a unit file: `%` begins a specifier, and quotes hold white space together. */
 function word(text: string): string {
   const plain = text.replaceAll('%', '%%');
-  return /^[\w@%+=:,./-]+$/.test(plain) ? plain : `"${plain.replace(/[\\"]/g, '\\$&').replaceAll('\n', '\\n')}"`;
+  return /^[\w@%+=:,./-]+$/.test(plain) ? plain : `"${printable(plain.replace(/[\\"]/g, '\\$&'))}"`;
+}
+
+/** `LoadCredential` has no quoting. A final backslash would continue the line, and final spaces are dropped. */
+function credentialPath(path: string): string {
+  if (printable(path) === path && !/[\\ ]$/.test(path)) return path.replaceAll('%', '%%');
+  throw usageError(`a systemd unit cannot name the file ${JSON.stringify(path)}`, [
+    advice('rename the file, so that its path has no control character, and no space or backslash at its end'),
+  ]);
 }

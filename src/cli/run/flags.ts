@@ -1,6 +1,16 @@
-// Which settings a printed service runs with, and which it leaves out. Both follow from the table of settings.
+// The settings of `seq run` as other commands see them: which ones a printed service gets, and what is wrong with them.
+import { SeqError } from '../../core/base/errors.js';
+import { findViolations, lowValues } from '../config/rules.js';
+import { logLevelOf } from './settings.js';
 import { settingAs, settingText, type Sources } from '../config/settings.js';
-import { RUN_GROUPS, SETTINGS, type DeclaredSetting, type SettingName } from '../support/settings-table.js';
+import {
+  declarationOf,
+  RUN_GROUPS,
+  RUN_SETTINGS,
+  SETTINGS,
+  type DeclaredSetting,
+  type SettingName,
+} from '../support/settings-table.js';
 
 /** As text by flag name. Throws for a value that cannot be parsed, because the service would fail with it. */
 export function runFlagsOf(sources: Sources): Record<string, string> {
@@ -26,4 +36,41 @@ export function omittedSettings(
     const isOwnFlag = origin === 'flag' && !(declared.group in RUN_GROUPS);
     return origin === 'default' || isOwnFlag ? [] : { ...declared, from };
   });
+}
+
+/** A service with half of its TLS settings is never printed. Neither is a group without lanes, as in every release. */
+const REFUSED_IN_SERVICE: readonly SettingName[] = ['http-client-ca', 'http-key', 'http-cert', 'group'];
+
+/**
+ * Checks the settings of a service, which are those that are copied and those in `used`. Returns warnings for what the
+ * operator can still complete in the printed file.
+ */
+export function checkServiceSettings(given: Sources, used: readonly SettingName[]): string[] {
+  // Every service listens.
+  const sources = { ...given, flags: { ...given.flags, http: 'HOST:PORT' } };
+  const names = RUN_SETTINGS.filter((name) => declarationOf(name).service || used.includes(name));
+  const broken = findViolations(sources, names).map(({ rule, text, error }) => {
+    if (error && REFUSED_IN_SERVICE.includes(rule.setting)) throw error;
+    return error ? `the service will not start: ${text}` : `${text}; --${rule.setting} is ignored`;
+  });
+  return [...broken, ...valueWarnings(sources, names)];
+}
+
+/** Flags and variables of `seq run` may complete a config file, so nothing here makes the file invalid. */
+export function configFileWarnings(sources: Sources): string[] {
+  const broken = findViolations(sources, RUN_SETTINGS)
+    .filter(({ rule }) => !('needs' in rule) || declarationOf(rule.needs).file)
+    .map(({ text }) => `for seq run, ${text}`);
+  return [...broken, ...valueWarnings(sources, RUN_SETTINGS)];
+}
+
+function valueWarnings(sources: Sources, names: readonly SettingName[]): string[] {
+  const low = lowValues(sources, names);
+  try {
+    logLevelOf(sources);
+    return low;
+  } catch (error) {
+    if (!(error instanceof SeqError)) throw error;
+    return [...low, `seq run will not start: ${error.message}`];
+  }
 }

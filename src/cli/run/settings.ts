@@ -24,8 +24,10 @@ import { checkTarget } from '../support/backup-target.js';
 import { usageError } from '../support/failure.js';
 import { shortStoreAgeWarning } from '../support/short-age.js';
 import { parseBound } from '../support/units.js';
+import { asChoice } from '../support/setting-types.js';
+import { checkSettings } from '../config/rules.js';
 import { setting, withoutEmptyProtection, type Sources } from '../config/settings.js';
-import type { SettingName, SettingValue } from '../support/settings-table.js';
+import { LOG_LEVELS, RUN_SETTINGS, type SettingName, type SettingValue } from '../support/settings-table.js';
 import type { ClusterSettings } from '../cluster/settings.js';
 
 export interface BackupSettings {
@@ -70,6 +72,7 @@ export async function runSettings(
       advice('the command of the child process that builds blocks goes after --: seq run --producer exec -- CMD …'),
       advice('the command of a state machine also goes after --: seq run --apply -- CMD …'),
     ]);
+  warnings.push(...checkSettings(sources, RUN_SETTINGS), ...unusedPinWarnings(sources, cluster));
   const applies = get('apply');
   const producer = child && !applies ? 'exec' : 'batch';
   const exec = execOf(get('producer') ?? producer, applies, child);
@@ -110,16 +113,14 @@ export async function runSettings(
     clientAuthority: get('http-client-ca'),
   });
   const listen = http === '' ? null : parseListen(http);
-  const admin = adminOf(get('admin'), listen);
+  const admin = get('admin') === '' ? null : parseListen(get('admin'), '--admin');
   // Checked again before binding. It is checked here so that a bad address is reported before the nodes are asked.
   const protection = { token: files.tokens !== undefined, tls: files.certificate !== undefined };
   if (listen) checkListen(listen, protection);
   if (admin) checkListen(admin, protection, '--admin');
-  const bootstrap = get('bootstrap');
-  const adoptNodes = get('adopt-nodes');
-  const lanes = lanesOf(get('lanes'), cluster, { bootstrap, adoptNodes });
+  const lanes = get('lanes');
+  if (lanes !== '') lanePattern(lanes);
   const identity = runIdentity(sources);
-  const store = get('store');
   const keepText = get('keep');
   const keep = keepText === undefined ? undefined : parseBound(keepText, '--keep');
   const shortAge = keep?.unit === 'ms' ? shortStoreAgeWarning(keep.amount) : undefined;
@@ -133,7 +134,7 @@ export async function runSettings(
   return {
     ...identity,
     lanes,
-    group: groupOf(get('group'), lanes),
+    group: groupOf(get('group')),
     timing,
     retention,
     keep,
@@ -153,8 +154,8 @@ export async function runSettings(
     priority: get('priority'),
     capacity: capacityOf(get('capacity')),
     drainTimeoutMs: get('drain-timeout'),
-    ...bootstrapSettings({ bootstrap, bootstrapWith: get('bootstrap-with') }, store, cluster),
-    adoptNodes,
+    ...bootstrapSettings({ bootstrap: get('bootstrap'), bootstrapWith: get('bootstrap-with') }, cluster),
+    adoptNodes: get('adopt-nodes'),
     adoptProducer: get('adopt-producer'),
     seeksNodes: !get('listed-addresses'),
     readmit: !get('no-readmit'),
@@ -164,7 +165,7 @@ export async function runSettings(
     files,
     agreed,
     warnings,
-    logLevel: get('log-level') as LogLevel,
+    logLevel: logLevelOf(sources),
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
 }
@@ -189,19 +190,14 @@ export function runIdentity(sources: Sources): RunIdentity {
 
 type BootstrapSettings = Pick<StartSettings, 'bootstrap' | 'bootstrapWith'>;
 
-function bootstrapSettings(given: BootstrapSettings, store: string, { pinned }: ClusterSettings): BootstrapSettings {
+function bootstrapSettings(given: BootstrapSettings, { pinned }: ClusterSettings): BootstrapSettings {
   const bootstrapWith = given.bootstrapWith.map(idOf).sort();
-  if (bootstrapWith.length > 0 && (given.bootstrap || store === ''))
-    throw usageError('--bootstrap-with needs --store, and cannot be combined with --bootstrap', [
-      seq('run', { help: true }),
-    ]);
   // A pinned cluster exists already.
   return pinned === undefined ? { ...given, bootstrapWith } : { bootstrap: false, bootstrapWith: [] };
 }
 
 function backupOf(target: string, everyMs: number, keepMs: number | undefined): BackupSettings | null {
   if (everyMs < 1000) throw usageError('--backup-every must be at least 1s, because each backup run writes a file', []);
-  if (target === '' && keepMs !== undefined) throw usageError('--backup-keep needs --backup', []);
   return target === '' ? null : { target: checkTarget(target), everyMs, keepMs };
 }
 
@@ -226,11 +222,6 @@ function execOf(producer: string, applies: boolean, child: string[] | null): Run
     advice('use --producer exec -- CMD …'),
     advice('or, to apply the items of each block in a state machine: --apply -- CMD …'),
   ];
-  if (applies && producer === 'exec')
-    throw usageError(
-      '--apply cannot be combined with --producer exec, because a state machine does not produce blocks',
-      ways,
-    );
   if (!applies && producer === 'batch' && child) throw usageError('--producer batch takes no command', ways);
   if (!applies && producer !== 'exec') return null;
   const [command, ...args] = child ?? [];
@@ -242,29 +233,19 @@ function execOf(producer: string, applies: boolean, child: string[] | null): Run
   return { command, args, applies };
 }
 
-/** Throws for what does not go together with many lanes. */
-function lanesOf(text: string, cluster: ClusterSettings, given: Record<'bootstrap' | 'adoptNodes', unknown>): string {
-  if (text === '') return '';
-  lanePattern(text);
-  if (cluster.lane !== DEFAULT_LANE)
-    throw usageError(`--lanes cannot be combined with the single lane ${cluster.lane}`, [
-      advice('remove --lane (and the lane setting of the context)'),
-    ]);
-  if (given.bootstrap)
-    throw usageError('--lanes cannot be combined with --bootstrap', [
-      seq('cluster init'),
-      seq('lane add', blank('LANE')),
-    ]);
-  if (given.adoptNodes)
-    throw usageError('--lanes cannot be combined with --adopt-nodes', [
-      seq('run', { 'adopt-nodes': true, lane: blank('LANE') }),
-    ]);
-  return text;
+/** Checked where it is used, so that a bad level in the config file stops no other command. */
+export function logLevelOf(sources: Sources): LogLevel {
+  const { value, from } = setting(sources, 'log-level');
+  return asChoice(LOG_LEVELS)(value.toLowerCase(), `the log level (from ${from})`);
 }
 
-export function groupOf(name: string, lanes: string): string | undefined {
+function unusedPinWarnings({ env }: Sources, { pinned, nodesFrom }: ClusterSettings): string[] {
+  if (!env['SEQ_CLUSTER_ID'] || pinned !== undefined) return [];
+  return [`SEQ_CLUSTER_ID is ignored, because it pins only the nodes of SEQ_NODE, and these come from ${nodesFrom}`];
+}
+
+export function groupOf(name: string): string | undefined {
   if (name === '') return undefined;
-  if (lanes === '') throw usageError('--group needs --lanes', [advice("add --lanes '*', or remove --group")]);
   if (isValidNewName(name)) return name;
   throw usageError(`'${name.slice(0, 80)}' is not a valid group name`, [
     advice(`use a name that has ${NEW_NAME_RULE}`),
@@ -287,12 +268,6 @@ function idOf(text: string): string {
     `${JSON.stringify(text)} is not a valid sequencer id`,
     'an id is 1 to 64 letters, digits, dots, dashes or underscores, because it appears in lock values, keys and logs',
   );
-}
-
-function adminOf(text: string, listen: Listen | null): Listen | null {
-  if (text === '') return null;
-  if (listen !== null) return parseListen(text, '--admin');
-  throw usageError('--admin needs --http', [advice('the admin port is part of the HTTP server; add --http HOST:PORT')]);
 }
 
 function bad(code: ErrorCode, message: string, why: string): SeqError {

@@ -23,7 +23,7 @@ export function settingFlag<Name extends SettingName>(name: Name, overrides: Ove
   const common = {
     helpGroup: declared.group,
     ...(declared.char && { char: declared.char }),
-    ...(declared.needs && { dependsOn: [declared.needs] }),
+    ...(declared.needsFlag && { dependsOn: [declared.needsFlag] }),
     ...(type.options && { options: [...type.options] }),
     ...overrides,
     description: shownDefault === '' ? help : `${help} (default: ${shownDefault})`,

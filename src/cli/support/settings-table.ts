@@ -14,10 +14,10 @@ export interface Declaration<T> {
   help: string;
   /** The short flag. */
   char?: 'c' | 'o';
-  /** The flag rejects a lower number. */
+  /** The flag rejects a lower number. From another source, it gets at least a warning. */
   flagMin?: number;
-  /** The flag is only accepted together with this one. */
-  needs?: string;
+  /** The flag is only accepted together with this one, which is not a setting. `RULES` relates settings. */
+  needsFlag?: string;
   /** The config file accepts it under `settings`. Every setting has a flag and a variable. */
   file?: true;
   /** `seq service print` copies it to the service. Settings that differ by host or name a secret are not copied. */
@@ -40,7 +40,7 @@ const COMMON = { file: true, common: true } as const;
 const EVERYWHERE = { file: true, service: true, common: true } as const;
 
 export const OUTPUT_FORMATS = ['table', 'wide', 'plain', 'json', 'ndjson', 'yaml', 'csv'] as const;
-const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
+export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const;
 
 /** By the heading under which help lists the flags. These groups belong to many commands. */
 export const SHARED_GROUPS = {
@@ -53,7 +53,7 @@ export const SHARED_GROUPS = {
     'node-timeout': declare(DURATION, DEFAULT_TIMING.nodeTimeoutMs, 'timeout of one request to a node', EVERYWHERE),
   },
   WATCH: {
-    interval: declare(DURATION, 1000, 'time between updates', { ...COMMON, needs: 'watch' }),
+    interval: declare(DURATION, 1000, 'time between updates', { ...COMMON, needsFlag: 'watch' }),
   },
   OUTPUT: {
     output: declare(optional(choice(OUTPUT_FORMATS, 'FORMAT')), undefined, OUTPUT_FORMATS.join('|'), {
@@ -122,12 +122,14 @@ export const RUN_GROUPS = {
     }),
     peer: declare(types.repeated('URL'), [], 'sequencer to fetch old blocks from (repeatable)', SERVICE),
     'http-token-file': declare(text('FILE'), '', 'bearer tokens; required beyond loopback unless TLS is on', FILE),
-    'http-cert': declare(text('FILE'), '', 'TLS certificate (PEM) for HTTPS', { ...FILE, needs: 'http-key' }),
-    'http-key': declare(text('FILE'), '', 'private key (PEM) of --http-cert', { ...FILE, needs: 'http-cert' }),
-    'http-client-ca': declare(text('FILE'), '', 'require client certificates from this CA (PEM), except on --admin', {
-      ...FILE,
-      needs: 'http-cert',
-    }),
+    'http-cert': declare(text('FILE'), '', 'TLS certificate (PEM) for HTTPS', FILE),
+    'http-key': declare(text('FILE'), '', 'private key (PEM) of --http-cert', FILE),
+    'http-client-ca': declare(
+      text('FILE'),
+      '',
+      'require client certificates from this CA (PEM), except on --admin',
+      FILE,
+    ),
     'http-ca': declare(text('FILE'), '', 'CA (PEM) that verifies the certificates of other sequencers', FILE),
   },
   'RETENTION AND BACKUP': {
@@ -232,6 +234,109 @@ export const SETTINGS: readonly DeclaredSetting[] = Object.entries({ ...SHARED_G
       variable: `SEQ_${name.toUpperCase().replaceAll('-', '_')}`,
       fileKey: name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase()),
     })),
+);
+
+/** A requirement or an exclusion between two settings, from any source. cli/config/rules.ts checks them. */
+export type Rule = ({ needs: SettingName } | { excludes: SettingName }) & {
+  setting: SettingName;
+  /** The rule is about this value of `setting`, and otherwise about any value. */
+  value?: string;
+  /** The same for the other setting. */
+  otherValue?: string;
+  /**
+   * When a command refuses to continue. Otherwise it warns, and ignores `setting`. `with --http` also refuses the flag.
+   * A combination that a release accepted may only be refused if it defeats a guard or loses data.
+   */
+  refused: 'always' | 'with --http' | 'as a flag' | 'never';
+  /** Replaces USAGE when `setting` is not from a flag. */
+  code?: 'BAD_CONFIG' | 'CERTIFICATE_UNREADABLE';
+  why: string;
+};
+
+const NO_FLEET = 'it applies only to a process with many lanes';
+const FUEL_ONLY = {
+  needs: 'dialect',
+  otherValue: 'fuel',
+  refused: 'as a flag',
+  why: 'only that dialect has it',
+} as const;
+
+export const RULES: readonly Rule[] = [
+  {
+    setting: 'http-client-ca',
+    needs: 'http-cert',
+    refused: 'with --http',
+    code: 'BAD_CONFIG',
+    why: 'without a certificate the server speaks plain HTTP, and cannot ask callers for theirs',
+  },
+  {
+    setting: 'http-key',
+    needs: 'http-cert',
+    refused: 'with --http',
+    code: 'BAD_CONFIG',
+    why: 'a key without its certificate cannot be used for TLS',
+  },
+  {
+    setting: 'http-cert',
+    needs: 'http-key',
+    refused: 'always',
+    code: 'CERTIFICATE_UNREADABLE',
+    why: 'a certificate without its key cannot be used for TLS',
+  },
+  { setting: 'admin', needs: 'http', refused: 'always', why: 'the admin port is part of the HTTP server' },
+  { setting: 'advertise', needs: 'http', refused: 'never', why: 'there is no HTTP server to reach' },
+  { setting: 'backup-keep', needs: 'backup', refused: 'always', why: 'there is no backup to prune' },
+  { setting: 'backup-every', needs: 'backup', refused: 'never', why: 'no backup is made' },
+  {
+    setting: 'apply',
+    excludes: 'producer',
+    otherValue: 'exec',
+    refused: 'always',
+    why: 'a state machine does not produce blocks',
+  },
+  {
+    setting: 'lanes',
+    excludes: 'lane',
+    refused: 'always',
+    why: 'a process runs either one lane or those of a pattern',
+  },
+  {
+    setting: 'bootstrap',
+    excludes: 'lanes',
+    refused: 'always',
+    why: 'seq cluster init and seq lane add create a cluster with many lanes',
+  },
+  { setting: 'adopt-nodes', excludes: 'lanes', refused: 'always', why: 'nodes are adopted for one lane at a time' },
+  { setting: 'group', needs: 'lanes', refused: 'always', why: NO_FLEET },
+  { setting: 'capacity', needs: 'lanes', refused: 'never', why: NO_FLEET },
+  { setting: 'drain-timeout', needs: 'lanes', refused: 'never', why: NO_FLEET },
+  { setting: 'bootstrap-with', needs: 'store', refused: 'always', why: 'each sequencer must find its store empty' },
+  {
+    setting: 'bootstrap-with',
+    excludes: 'bootstrap',
+    refused: 'always',
+    why: '--bootstrap does not wait for the other sequencers',
+  },
+  {
+    setting: 'dialect',
+    value: 'fuel',
+    needs: 'lease-key',
+    refused: 'always',
+    why: "the key of fuel-core's leader lock, such as poa:leader:lock, selects the chain",
+  },
+  { setting: 'lease-key', ...FUEL_ONLY },
+  { setting: 'quorum-budget', ...FUEL_ONLY },
+  {
+    setting: 'lane',
+    excludes: 'dialect',
+    otherValue: 'fuel',
+    refused: 'as a flag',
+    why: '--lease-key selects the chain',
+  },
+];
+
+export const RUN_SETTINGS: readonly SettingName[] = SETTINGS.filter(({ group }) => group in RUN_GROUPS).map(
+  ({ name }) => name,
 );
 
 export function declarationOf<Name extends SettingName>(name: Name): DeclaredSetting<SettingValue<Name>> {

@@ -1,6 +1,7 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { configPath, readConfig } from '../../cli/config/file.js';
+import { configFileWarnings } from '../../cli/run/flags.js';
 import { surroundings } from '../../cli/cluster/settings.js';
 
 export default class ConfigValidate extends SeqCommand {
@@ -14,6 +15,11 @@ export default class ConfigValidate extends SeqCommand {
     this.step(`reading ${path}`);
     const config = await readConfig(path);
     const contexts = Object.keys(config?.contexts ?? {});
+    // Only the file is checked, so the variables of this shell are left out.
+    const file = { flags: {}, env: {}, config, configPath: path };
+    const entries = Object.entries(config?.contexts ?? {}).map(([name, entry]) => ({ name, entry }));
+    for (const context of entries.length > 0 ? entries : [null])
+      for (const text of configFileWarnings({ ...file, context })) this.warning(text);
     for (const context of contexts) {
       this.step(`checking context ${context}`);
       (await surroundings({ context }, process.env)).clusterSettings();

@@ -1,9 +1,10 @@
 import { realpathSync } from 'node:fs';
 import { join } from 'node:path';
 import { Args, Flags, type Interfaces } from '@oclif/core';
+import { printable } from '../../core/base/printable.js';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import { omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
+import { checkServiceSettings, omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
 import { groupOf } from '../../cli/run/settings.js';
 import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
 import { RUN_GROUPS, type SettingName } from '../../cli/support/settings-table.js';
@@ -58,18 +59,15 @@ export default class ServicePrint extends SeqCommand {
     'http-token-file': Flags.string({ helpValue: 'FILE', description: 'path of the bearer token file on the host' }),
     'http-cert': Flags.string({
       helpValue: 'FILE',
-      dependsOn: ['http-key'],
       description: 'path of the TLS certificate on the host',
     }),
     'http-key': Flags.string({
       helpValue: 'FILE',
-      dependsOn: ['http-cert'],
       description: 'path of the TLS private key on the host',
     }),
     'http-ca': Flags.string({ helpValue: 'FILE', description: 'CA certificate that verifies the other sequencers' }),
     'http-client-ca': Flags.string({
       helpValue: 'FILE',
-      dependsOn: ['http-cert'],
       description: 'require client certificates that are signed by this CA',
     }),
     apply: Flags.boolean({ description: 'run the command after -- as a state machine, as in seq run --apply' }),
@@ -129,10 +127,12 @@ export default class ServicePrint extends SeqCommand {
       ca: get('http-ca'),
       clientCa: get('http-client-ca'),
     };
+    const own: SettingName[] = args.kind === 'systemd' ? ['admin', 'advertise'] : [];
+    for (const text of checkServiceSettings(sources, [...used, ...own, 'lanes'])) this.warning(text);
     // A container serves beyond its own loopback, so it needs what every such sequencer needs.
     const reached = args.kind === 'systemd' ? listen : { ...listen, host: '0.0.0.0' };
     checkListen(reached, { token: files.token !== '', tls: files.cert !== '' });
-    const group = groupOf(get('group'), get('lanes'));
+    const group = groupOf(get('group'));
     checkExtraGroups(flags['extra-group'] ?? [], args.kind === 'kubernetes' ? group : undefined);
     const service = serviceOf({
       settings: around.clusterSettings(),
@@ -178,11 +178,11 @@ async function containerText(kind: string, service: Service, flags: ContainerFla
   // Kubernetes reads YAML 1.1, where an unquoted `on` or `no` is not a text.
   const yaml = (one: object) => stringify(one, { version: '1.1', lineWidth: 0, aliasDuplicateObjects: false });
   const image = flags.image ?? `seqctl:${flags.version}`;
+  // A line break in a path or a name would end its comment, so comments pass through `printable`.
   const head = [`# Made by seq ${flags.version}: seq service print ${kind}`, ...secretComments(service)];
   if (kind === 'compose')
     return [
-      ...head,
-      ...composeSecretComments(service),
+      ...[...head, ...composeSecretComments(service)].map(printable),
       yaml(composeFile(service, { image, sequencers: flags.sequencers ?? 2 })),
     ].join('\n');
   const { comments, manifests } = kubernetesFile(service, {
@@ -194,13 +194,13 @@ async function containerText(kind: string, service: Service, flags: ContainerFla
     redisImage: flags['redis-image'] ?? '',
     extraGroups: flags['extra-group'] ?? [],
   });
-  return [...head, ...comments, manifests.map(yaml).join('---\n')].join('\n');
+  return [...[...head, ...comments].map(printable), manifests.map(yaml).join('---\n')].join('\n');
 }
 
 function checkExtraGroups(names: readonly string[], ownGroup: string | undefined): void {
   const next = [advice('for kubernetes, write --group one --extra-group two --extra-group three')];
   if (names.length > 0 && ownGroup === undefined) throw usageError('--extra-group needs kubernetes and --group', next);
-  const distinct = new Set([ownGroup, ...names.flatMap((name) => groupOf(name, '*') ?? [])]);
+  const distinct = new Set([ownGroup, ...names.flatMap((name) => groupOf(name) ?? [])]);
   if (distinct.size <= names.length) throw usageError('each group needs a name of its own', next);
 }
 

@@ -1,0 +1,82 @@
+// Checks the values and the combinations of settings against the settings table, whatever their source.
+import { SeqError } from '../../core/base/errors.js';
+import { advice, seq } from '../../core/base/steps.js';
+import { usageError } from '../support/failure.js';
+import { asList } from '../support/setting-types.js';
+import { declarationOf, RULES, type Rule, type SettingName } from '../support/settings-table.js';
+import { setting, settingText, type Setting, type Sources } from './settings.js';
+
+export interface Violation {
+  rule: Rule;
+  /** Says which setting is wrong, where it comes from, and why. */
+  text: string;
+  /** Undefined if the command may continue. */
+  error: SeqError | undefined;
+}
+
+/** The rules of the settings in `used` that these sources break. */
+export function findViolations(sources: Sources, used: readonly SettingName[]): Violation[] {
+  return RULES.filter((rule) => used.includes(rule.setting)).flatMap((rule) => violationOf(sources, rule, used) ?? []);
+}
+
+/** Throws for the first combination that is refused, and returns warnings about the others. */
+export function checkSettings(sources: Sources, used: readonly SettingName[]): string[] {
+  const violations = findViolations(sources, used);
+  for (const { error } of violations) if (error) throw error;
+  return [...violations.map(({ rule, text }) => `${text}; --${rule.setting} is ignored`), ...lowValues(sources, used)];
+}
+
+/** Releases have accepted these from a variable, although the flag refuses them. */
+export function lowValues(sources: Sources, used: readonly SettingName[]): string[] {
+  return used.flatMap((name) => {
+    const { flagMin } = declarationOf(name);
+    const given = flagMin === undefined ? undefined : setting(sources, name);
+    if (given === undefined || Number(given.value) >= flagMin!) return [];
+    return `${describe(name, given)} is ${Number(given.value)}, which does not mean "no limit"; use at least ${flagMin}`;
+  });
+}
+
+function violationOf(sources: Sources, rule: Rule, used: readonly SettingName[]): Violation | undefined {
+  const own = findGiven(sources, rule.setting, rule.value);
+  if (own === undefined) return undefined;
+  const isNeeded = 'needs' in rule;
+  const otherName = isNeeded ? rule.needs : rule.excludes;
+  const other = findGiven(sources, otherName, rule.otherValue);
+  if (isNeeded === (other !== undefined)) return undefined;
+  const relation = isNeeded ? 'needs' : 'cannot be combined with';
+  const message = `${describe(rule.setting, own, rule.value)} ${relation} ${describe(otherName, other, rule.otherValue)}`;
+  const isServing = used.includes('http') && findGiven(sources, 'http') !== undefined;
+  const isFlag = own.origin === 'flag';
+  const isRefused = { always: true, 'with --http': isFlag || isServing, 'as a flag': isFlag, never: false }[
+    rule.refused
+  ];
+  const next = [
+    advice(`${isNeeded ? 'add' : 'remove'} ${describe(otherName, other, rule.otherValue)}`),
+    advice(`or remove ${describe(rule.setting, own, rule.value)}`),
+    ...(isFlag ? [] : [seq('config show', { origin: true })]),
+  ];
+  const error = (): SeqError =>
+    isFlag || rule.code === undefined
+      ? usageError(message, next, 'USAGE', rule.why)
+      : new SeqError({ code: rule.code, message, why: rule.why, changed: 'nothing', next });
+  return { rule, text: `${message} (${rule.why})`, error: isRefused ? error() : undefined };
+}
+
+/** Undefined unless the setting is given and switched on, with `wanted` as its value if there is one. */
+function findGiven(sources: Sources, name: SettingName, wanted?: string): Setting<unknown> | undefined {
+  const { type } = declarationOf(name);
+  // Other types are not parsed, so that a bad value of a setting that is ignored does no harm.
+  const given = type.flag === 'switch' || wanted !== undefined ? setting(sources, name) : settingText(sources, name);
+  const { context } = sources;
+  if (given.origin === 'default' && name === 'lane' && context?.entry.lane)
+    return { value: context.entry.lane, origin: 'context', from: `context ${context.name}` };
+  if (wanted !== undefined) return given.value === wanted ? given : undefined;
+  return given.origin !== 'default' && given.value !== false && asList(String(given.value)).length > 0
+    ? given
+    : undefined;
+}
+
+function describe(name: SettingName, given: Setting<unknown> | undefined, value?: string): string {
+  const flag = value === undefined ? `--${name}` : `--${name} ${value}`;
+  return given === undefined || given.origin === 'flag' ? flag : `${flag} (from ${given.from})`;
+}
