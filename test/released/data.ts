@@ -64,6 +64,18 @@ export interface RecoveredFleetData {
   nodes: NodeDump[];
 }
 
+export interface GroupedFleetData {
+  home: string;
+  /** By the id of the sequencer. */
+  flags: Record<string, string[]>;
+  lanes: { name: string; submissions: Submission[]; blocks: Block[] }[];
+  /** By the name of the lane. */
+  groups: Record<string, string>;
+  /** What `seq status` printed of it. */
+  freeze: { untilMs: number };
+  nodes: NodeDump[];
+}
+
 export interface LabData {
   home: string;
   ports: number[];
@@ -93,7 +105,7 @@ export const readData = <T>(commit: string, name: string): T =>
 export function writeData(
   commit: string,
   name: string,
-  data: ClusterData | ApplicationData | RecoveredFleetData | LabData | ConfigData,
+  data: ClusterData | ApplicationData | RecoveredFleetData | GroupedFleetData | LabData | ConfigData,
 ): void {
   execFileSync('tar', ['-czf', fileOf(commit, `${name}.tar.gz`), '--exclude=.cache', '-C', data.home, '.']);
   writeFileSync(fileOf(commit, `${name}.json`), `${JSON.stringify(data, null, 1)}\n`);
@@ -132,8 +144,8 @@ async function standInForOriginal(path: string, pairs: [string, string][]): Prom
   const identity = `${statSync(path).ino} 0`;
   const edit = async (name: string, change: (record: string) => string): Promise<void> => {
     const key = Buffer.from(`\0${name}`);
-    const record = meta.get(key)?.toString();
-    if (record !== undefined) await meta.put(key, Buffer.from(change(record).replace(/^\d+ \d+/, identity)));
+    const record = meta.get(key)?.toString('latin1');
+    if (record !== undefined) await meta.put(key, Buffer.from(change(record).replace(/^\d+ \d+/, identity), 'latin1'));
   };
   await edit('roster', (record) => record);
   await edit('node list', (record) => replaced(record, pairs));
