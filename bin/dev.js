@@ -8,10 +8,10 @@ import { fileURLToPath } from 'node:url';
 process.env.NODE_ENV ??= 'production';
 const root = fileURLToPath(new URL('..', import.meta.url));
 const changedAt = (path) => statSync(`${root}${path}`, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-const sources = ['src', 'lua'].flatMap((folder) =>
+const sources = ['src', 'lua', 'scripts'].flatMap((folder) =>
   readdirSync(`${root}${folder}`, { recursive: true, encoding: 'utf8' }).map((path) => `${folder}/${path}`),
 );
-const newest = Math.max(...[...sources, 'package.json', 'scripts/build.mjs'].map(changedAt));
+const newest = Math.max(...[...sources, 'package.json'].map(changedAt));
 if (changedAt('.dev/dist/commands.json') < newest) {
   const { status } = spawnSync(process.execPath, [`${root}scripts/build.mjs`, '--dev'], { stdio: ['ignore', 2, 2] });
   if (status !== 0) process.exit(status ?? 1);

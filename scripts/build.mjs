@@ -1,6 +1,5 @@
 // Builds dist/, man/, oclif.manifest.json, docs/COMMANDS.md, docs/CODES.md, the glossary of docs/CONCEPTS.md,
-// test/cli/interface.txt and "man" in package.json. dist/ is bundled by esbuild, so that a command loads two or
-// three files instead of hundreds.
+// test/cli/interface.txt and "man" in package.json. bundle.mjs bundles the program itself.
 // `--check`: builds nothing. Fails when a committed file differs from the commands in dist/.
 // `--bundle-only`: does not touch an existing manifest. Setting up a clone then cannot hide a stale committed manifest.
 // `--dev`: builds into .dev/, for bin/dev.js, and changes no file that git tracks.
@@ -18,14 +17,12 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { build } from 'esbuild';
+import { bundle } from './bundle.mjs';
 import { clientBundle, clientTypes } from './client-package.mjs';
 import { codePages } from './code-reference.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
-import { inkPatches } from './ink-patches.mjs';
-import { writeLicences } from './licences.mjs';
 import { wholeScripts } from './lua.mjs';
 import { manPages, manPaths } from './man-pages.mjs';
 import { root } from './paths.mjs';
@@ -37,134 +34,9 @@ const dev = process.argv.includes('--dev');
 const home = dev ? join(root, '.dev') : root;
 const manifestPath = join(home, 'oclif.manifest.json');
 
-// Every other package is bundled, so users run the versions that were tested, whatever their installer resolves. It is
-// also faster: Ink and React from packages cost 700 ms of processor time to load, as one chunk 140 ms.
-const NATIVE = ['lmdb', 'fs-native-extensions'];
 const aboutPath = join(root, 'package.json');
 const about = JSON.parse(readFileSync(aboutPath, 'utf8'));
 const { oclif } = about;
-
-function sources(folder) {
-  return readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.tsx?$/.test(entry.name) && !entry.name.endsWith('.d.ts'))
-    .map((entry) => join(entry.parentPath ?? entry.path, entry.name));
-}
-
-// CommonJS packages expect these names, and a source file expects to find its unbundled location. Each output file
-// keeps only the lines that it uses.
-/** @type {[uses: RegExp, line: string][]} */
-const BANNER = [
-  [
-    /\brequire\b/,
-    "import { createRequire as seqRequire } from 'node:module'; const require = seqRequire(import.meta.url);",
-  ],
-  [
-    /\b__(file|dir)name\b/,
-    "import { fileURLToPath as seqPath } from 'node:url'; const __filename = " +
-      "seqPath(import.meta.url), __dirname = seqPath(new URL('.', import.meta.url));",
-  ],
-  [
-    /\bseqPlace\b/,
-    'const seqPlace = (file) => ' +
-      'import.meta.url.replace(/\\/dist\\/(?:commands|cli|chunks)(?:\\/.*)?$/, ' +
-      '`/dist/${file}`);',
-  ],
-];
-const WHOLE_BANNER = BANNER.map(([, line]) => line).join('\n');
-
-// What (nearly) every command loads. esbuild groups code by the entry points that reach it. Every entry point reaches
-// these modules first, so they become one file. Otherwise they would be twenty small files, and each file costs half a
-// millisecond at start.
-const SHELL = [
-  'start/command-index',
-  'command/base-command',
-  'cluster/settings',
-  'compose/open-cluster',
-  'compose/fuel-nodes',
-  'present/text',
-  'support/suggest',
-]
-  .map((name) => `import ${JSON.stringify(join(root, 'src', 'cli', `${name}.ts`))};`)
-  .join('\n');
-const starts = new Set([join(root, 'src', 'cli', 'start', 'main.ts'), ...sources(join(root, 'src', 'commands'))]);
-for (const file of sources(join(root, 'src'))) {
-  for (const [, target] of readFileSync(file, 'utf8').matchAll(/\bimport\('(\.[^']+)\.js'\)/g)) {
-    for (const type of ['.ts', '.tsx']) starts.add(join(dirname(file), `${target}${type}`));
-  }
-}
-
-/** `new URL('../../schemas/x.json', import.meta.url)` must resolve to the same file in a chunk as in its source file. */
-const keepPlaces = {
-  name: 'keep-places',
-  setup(esbuild) {
-    esbuild.onResolve({ filter: /^seq-shell$/ }, () => ({ path: 'shell', namespace: 'shell' }));
-    esbuild.onLoad({ filter: /.*/, namespace: 'shell' }, () => ({ contents: SHELL, resolveDir: root, loader: 'js' }));
-    esbuild.onLoad({ filter: /\.tsx?$/ }, async ({ path }) => {
-      const place = relative(join(root, 'src'), path);
-      if (place.startsWith('..')) return undefined;
-      const source = readFileSync(path, 'utf8');
-      const text = source.replaceAll('import.meta.url', `seqPlace(${JSON.stringify(place.replace(/\.tsx?$/, '.js'))})`);
-      return {
-        contents: starts.has(path) ? `import 'seq-shell'; ${text}` : text,
-        loader: path.endsWith('x') ? 'tsx' : 'ts',
-      };
-    });
-  },
-};
-
-/**
- * A CommonJS module that is the target of an `import()` becomes a chunk with only a default export. Our own code knows
- * that. A package that takes names from it would fail when it gets there, as the S3 library does for credentials.
- * @param {import('esbuild').Metafile} metafile
- */
-function refuseLazyCommonJs({ inputs }) {
-  for (const [importer, { imports }] of Object.entries(inputs))
-    for (const { path, kind } of imports)
-      if (kind === 'dynamic-import' && importer.includes('node_modules/') && inputs[path]?.format === 'cjs')
-        throw new Error(`${importer} imports the CommonJS module ${path} lazily, which a bundle cannot do`);
-}
-
-async function bundle(outdir) {
-  const { metafile } = await build({
-    absWorkingDir: root,
-    entryPoints: [
-      join(root, 'src/cli/start/main.ts'),
-      join(root, 'src/core/adapters/lock/guard.ts'),
-      ...sources(join(root, 'src/commands')),
-    ],
-    outdir,
-    outbase: join(root, 'src'),
-    chunkNames: 'chunks/[name]-[hash]',
-    plugins: [keepPlaces, inkPatches],
-    // The ES modules of the S3 library can be split and shaken.
-    mainFields: ['module', 'main'],
-    metafile: true,
-    // Names are kept, so that a stack trace can be read. Unused code is removed, so that it need not be parsed.
-    minifySyntax: true,
-    minifyWhitespace: true,
-    legalComments: 'none',
-    bundle: true,
-    splitting: true,
-    format: 'esm',
-    platform: 'node',
-    target: 'node20',
-    jsx: 'automatic',
-    sourcemap: 'linked',
-    sourcesContent: false,
-    external: [...NATIVE, 'react-devtools-core', 'typescript', 'ts-node', 'tsx'],
-    banner: { js: WHOLE_BANNER },
-    logLevel: 'warning',
-  });
-  refuseLazyCommonJs(metafile);
-  writeLicences(metafile, outdir);
-  // Replaces line by line, so that the source maps stay correct.
-  for (const file of readdirSync(outdir, { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.js'))
-    .map((name) => join(outdir, name))) {
-    const body = readFileSync(file, 'utf8').slice(WHOLE_BANNER.length);
-    writeFileSync(file, BANNER.map(([uses, line]) => (uses.test(body) ? line : '')).join('\n') + body);
-  }
-}
 
 /** The manifest of the commands in `dist`, in a stable order. */
 async function manifest() {

@@ -7,9 +7,10 @@ import { writeSbom } from './sbom.mjs';
 
 const PERMISSIVE = /^\(?(MIT|ISC|0BSD|BSD-[23]-Clause|Apache-2\.0|BlueOak-1\.0\.0)( OR .*)?$/;
 
-/** @param {import('esbuild').Metafile} metafile */
-export function writeLicences(metafile, outdir) {
-  const folders = Object.values(metafile.outputs)
+/** @param {import('esbuild').Metafile[]} metafiles */
+export function writeLicences(metafiles, outdir) {
+  const folders = metafiles
+    .flatMap(({ outputs }) => Object.values(outputs))
     .flatMap(({ inputs }) => Object.keys(inputs))
     .flatMap((input) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(input)?.[0] ?? []);
   const notices = new Set([...new Set(folders)].map((folder) => noticeOf(join(root, folder))));

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
-import { inkPatches } from '../../scripts/ink-patches.mjs';
+import { packagePatches } from '../../scripts/package-patches.mjs';
 import { newHome } from '../support/spawn-seq.js';
 
 test.each([1, 1000])(
@@ -22,7 +22,7 @@ test.each([1, 1000])(
       external: ['react-devtools-core'],
       define: { 'process.env.NODE_ENV': '"production"' },
       banner: { js: "const require = (await import('node:module')).createRequire(import.meta.url);" },
-      plugins: [inkPatches],
+      plugins: [packagePatches],
     });
     const args = ['--expose-gc', join(outdir, 'watch-soak.mjs'), '20000', String(lanes)];
     const heapsMb = (await promisify(execFile)(process.execPath, args)).stdout.trim().split('\n').map(Number);

@@ -1,9 +1,10 @@
 // The form of the config file, checked with zod. Loaded only when there is a file to read, because yaml and zod cost
-// start-up time.
+// start-up time. For the same reason it uses zod/mini, of which the build keeps only what is used.
 import { LANE_NAME_OR_DEFAULT } from '../../core/base/lane-name.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { parseDocument } from './yaml.js';
-import { z } from 'zod';
+import * as z from 'zod/mini';
+import english from 'zod/v4/locales/en.js';
 import { SeqError } from '../../core/base/errors.js';
 import { formatNewer } from '../../core/format/newer.js';
 import { badConfig } from './config-errors.js';
@@ -13,57 +14,54 @@ import { SETTINGS } from '../support/settings-table.js';
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
+const optionalText = z.optional(z.string());
+const nonEmpty = z.string().check(z.minLength(1));
+const matching = (pattern: RegExp): z.ZodMiniString<string> => z.string().check(z.regex(pattern));
+
 const secrets = {
-  passwordFile: z.string().min(1).optional(),
-  passwordCommand: z.string().min(1).optional(),
-  passwordEnv: z
-    .string()
-    .regex(/^[A-Za-z_][A-Za-z0-9_]*$/)
-    .optional(),
+  passwordFile: z.optional(nonEmpty),
+  passwordCommand: z.optional(nonEmpty),
+  passwordEnv: z.optional(matching(/^[A-Za-z_][A-Za-z0-9_]*$/)),
 };
 const tls = z.strictObject({
-  ca: z.string().optional(),
-  cert: z.string().optional(),
-  key: z.string().optional(),
-  serverName: z.string().optional(),
-  verify: z.boolean().optional(),
+  ca: optionalText,
+  cert: optionalText,
+  key: optionalText,
+  serverName: optionalText,
+  verify: z.optional(z.boolean()),
+});
+const sentinel = z.strictObject({
+  ...secrets,
+  name: nonEmpty,
+  nodes: z.array(z.string()).check(z.minLength(1)),
+  username: optionalText,
 });
 const node = z.strictObject({
   ...secrets,
-  id: z.string().regex(NAME).optional(),
-  url: z.string().min(1),
-  username: z.string().optional(),
-  tls: tls.optional(),
-  sentinel: z
-    .strictObject({
-      ...secrets,
-      name: z.string().min(1),
-      nodes: z.array(z.string()).min(1),
-      username: z.string().optional(),
-    })
-    .optional(),
+  id: z.optional(matching(NAME)),
+  url: nonEmpty,
+  username: optionalText,
+  tls: z.optional(tls),
+  sentinel: z.optional(sentinel),
 });
 const settings = z.record(z.string(), z.union([z.string(), z.number(), z.boolean()]));
 const context = z.strictObject({
   ...secrets,
-  nodes: z.array(node).min(1),
-  lane: z.string().regex(LANE_NAME_OR_DEFAULT).optional(),
-  cluster: z
-    .string()
-    .regex(/^[A-Za-z0-9_-]+\.\d+$/)
-    .optional(),
-  username: z.string().optional(),
-  tls: tls.optional(),
-  sequencers: z.array(z.url()).optional(),
-  settings: settings.optional(),
+  nodes: z.array(node).check(z.minLength(1)),
+  lane: z.optional(matching(LANE_NAME_OR_DEFAULT)),
+  cluster: z.optional(matching(/^[A-Za-z0-9_-]+\.\d+$/)),
+  username: optionalText,
+  tls: z.optional(tls),
+  sequencers: z.optional(z.array(z.url())),
+  settings: z.optional(settings),
 });
 /** A file without `version` is of this one. It is never written, because the releases 0.1.0 refuse the key. */
 const VERSION = 1;
 const file = z.strictObject({
-  version: z.literal(VERSION).optional(),
-  current: z.string().optional(),
-  contexts: z.record(z.string().regex(NAME), context).default({}),
-  settings: settings.optional(),
+  version: z.optional(z.literal(VERSION)),
+  current: optionalText,
+  contexts: z._default(z.record(matching(NAME), context), {}),
+  settings: z.optional(settings),
 });
 
 const FILE_SETTINGS = new Map(SETTINGS.filter((one) => one.file).map((one) => [one.fileKey, one.type.parse]));
@@ -124,7 +122,7 @@ export function parseConfig(text: string, path: string): ConfigFile {
   const { version } = content as { version?: unknown };
   if (typeof version === 'number' && version > VERSION)
     throw formatNewer(`${path} is a config file of version ${version}, and this release reads version ${VERSION}`);
-  const result = file.safeParse(content);
+  const result = file.safeParse(content, { error: english().localeError });
   if (!result.success) {
     throw badConfig(path, wrongForm(result.error.issues[0]));
   }
