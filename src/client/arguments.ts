@@ -278,6 +278,9 @@ function urlsOf(urls: unknown): string[] {
   return [...new Set(texts)];
 }
 
+/** A sequencer reads at most 16 KiB of headers. Its own tokens are shorter, but those of a gateway may not be. */
+const MAX_TOKEN_LENGTH = 16_000;
+
 /** The content of a token file will do: the token is the first word of its first line that is no comment. */
 function tokenOf(given: unknown): string | undefined {
   const lines = (textOf(given, 'token') ?? '').split('\n').map((line) => line.trim());
@@ -288,6 +291,8 @@ function tokenOf(given: unknown): string | undefined {
   // The message does not quote it: it is a secret.
   if (token === undefined || !scopes.split(',').every(isScope))
     throw usage('token is not one word of printable ASCII', "token: readFileSync(TOKEN_FILE, 'utf8')");
+  if (token.length > MAX_TOKEN_LENGTH)
+    throw usage(`token is longer than ${MAX_TOKEN_LENGTH} characters`, "token: readFileSync(TOKEN_FILE, 'utf8')");
   return token;
 }
 

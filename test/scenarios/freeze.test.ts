@@ -2,6 +2,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { seq } from '../../src/core/base/steps.js';
 import { freezeLanes, type FreezeLanesOptions } from '../../src/core/change/freeze-lanes.js';
+import { holdPromotion } from '../../src/core/change/operate/hold.js';
+import { askReplacement } from '../../src/core/change/operate/readmit-damaged.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { pause } from '../../src/core/nodes/pause.js';
 import { batchProducer } from '../../src/core/produce/batch.js';
@@ -87,6 +89,34 @@ async function start(options: VirtualOptions = {}, level = 5): Promise<Site> {
   await site.clock.advance(500);
   return site;
 }
+
+describe.each(['x', '\u0001', '😀'])('a reason of 100,000 times %j', (character) => {
+  const reason = character.repeat(100_000);
+  const optionsFor = ({ nodes, clock }: Site) => ({
+    ...{ nodes, clock, random: seededRandom(2), limitMs: 50, timeoutMs: 5000, signal: new AbortController().signal },
+    ...{ operator: { by: 'ann@ops', host: 'ops', command: '' }, reason, expect: {}, dryRun: false },
+    ...{ confirm: async () => {}, changing: () => {}, step: () => {} },
+  });
+
+  test('lane freeze → the lane is frozen', async () => {
+    const site = await start();
+    await site.settle(site.run(HOUR_MS, { reason }));
+    expect(await site.submit('new')).toMatchObject(FROZEN);
+  });
+
+  test('node admit --damaged → the node is rebuilt', async () => {
+    const site = await start();
+    const wanted = [site.nodes[2]!.id];
+    const plan = await site.settle(askReplacement({ ...optionsFor(site), wanted, why: reason }));
+    expect(plan.nodes.map(({ id }) => id)).toEqual(wanted);
+  });
+
+  test('hold → the nodes repeat only its beginning', async () => {
+    const site = await start();
+    const { after } = await site.settle(holdPromotion({ ...optionsFor(site), forMs: HOUR_MS }));
+    expect(after?.reason).toBe(reason.slice(0, 4096));
+  });
+});
 
 describe.each([{}, { eager: true }, { rests: true }])('a lane with %j', (options) => {
   test('commits the accepted items up to the height, refuses new ones, and answers old keys', async () => {

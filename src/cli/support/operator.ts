@@ -4,9 +4,12 @@ import type { Operator } from '../../core/nodes/audit-record.js';
 import { givenCommand } from './confirm.js';
 import { stepLine } from '../../core/base/step-lines.js';
 
+/** The name may come from the variable USER, and goes into requests to the leader. */
+const MAX_USER_LENGTH = 256;
+
 export function operatorOf(id: string, argv: readonly string[]): Operator {
   return {
-    by: `${userName()}@${hostname()}`,
+    by: `${userName().slice(0, MAX_USER_LENGTH)}@${hostname()}`,
     host: hostname(),
     command: stepLine(givenCommand(id, argv)).text.slice(0, 500),
   };

@@ -52,8 +52,12 @@ export function transferMs(bytes: number): number {
   return Math.floor(bytes / SLOWEST_BYTES_PER_MS);
 }
 
+/** RFC 9110 section 4.1. A longer one may not fit into the head of a request or a redirect. */
+const MAX_URL_LENGTH = 8000;
+
 /** The URL to call, or a sentence that says what is wrong with it. */
 export function targetOf(url: string, path: string): URL | string {
+  if (url.length > MAX_URL_LENGTH) return `the URL is longer than ${MAX_URL_LENGTH} characters`;
   const endpoint = endpointOf(url);
   if (typeof endpoint === 'string') return endpoint;
   try {

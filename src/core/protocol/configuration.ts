@@ -50,6 +50,10 @@ const VERSION = /^(0|[1-9]\d{0,15})\.(0|[1-9]\d{0,5})$/;
 const SETTING = /^([a-z][a-z0-9-]{0,63})=([^\s|]{1,1024})$/;
 const MEMBER = /^([^\s=@|]{1,255})=([^\s=@|]{1,512})@([^\s|#]{1,512})(?:#(\d{1,16}\.\d{1,6}))?$/;
 
+export function isMemberUrl(url: string): boolean {
+  return MEMBER.exec(`id=-@${url}`)?.[3] === url;
+}
+
 /** null: the text is empty or unreadable. An unreadable text on an admitted node is damage. */
 export function parseConfiguration(text: string): Configuration | null {
   const known = parsed.get(text);

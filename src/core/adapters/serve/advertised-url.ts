@@ -19,7 +19,8 @@ export interface Advertised {
 /** Throws SeqError 78. */
 export function checkAdvertised(given: string): string {
   const target = given === '' ? null : targetOf(given, '/v1/submit');
-  if (typeof target !== 'string') return given;
+  // The address goes into the Location header of redirects, which holds only ASCII.
+  if (typeof target !== 'string') return /^[!-~]*$/.test(given) ? given : new URL(given).href.replace(/\/$/, '');
   throw new SeqError({
     code: 'HTTP_ADDRESS',
     message: `--advertise: ${target}`,

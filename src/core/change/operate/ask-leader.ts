@@ -10,6 +10,7 @@ import { pause, poll, type Waiter } from '../../nodes/pause.js';
 import { answerTo } from '../../nodes/requests.js';
 import { describeReplies } from '../../protocol/describe.js';
 import type { LeaderRequest, NodeCall, NodeReply } from '../../protocol/types.js';
+import { shortenReason } from './operator-change.js';
 
 /** The leader's refusal is taken as final when it has the same words this many times in a row. */
 const FINAL_AFTER = 3;
@@ -47,7 +48,8 @@ export async function leaveRequest(
   wish: Wish,
   ttlMs: number,
 ): Promise<{ id: string; replies: Replies }> {
-  const request = { id: options.random.hex(8), ...wish, by: options.operator.by, reason: options.reason, epoch };
+  const reason = shortenReason(options.reason);
+  const request = { id: options.random.hex(8), ...wish, by: options.operator.by, reason, epoch };
   const expect = { leader, epoch };
   const call = { script: 'request_leader', request, ttlMs: Math.max(1, Math.round(ttlMs)), expect } as const;
   return { id: request.id, replies: await callAll(options, call) };

@@ -26,7 +26,7 @@ import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { RECOVERY_NONCE } from '../recovery/stand-ins.js';
 import { refuseUnfit } from './unfit-nodes.js';
-import { refused, type OperatorChange } from './operator-change.js';
+import { refused, requireRecordable, type OperatorChange } from './operator-change.js';
 import { LeaderAsker, type Wish } from './ask-leader.js';
 import {
   inspectNode,
@@ -196,6 +196,7 @@ async function refuseUnfitServer(
   replies: readonly { node: NodePort; reply: NodeReply<NodeView> }[],
 ): Promise<void> {
   const { expectedCluster: cluster } = options;
+  requireRecordable(server);
   const fresh = requireAnswer(server, await inspectNode(server, options));
   const seen = replies.flatMap(({ node, reply: its }) =>
     its.outcome === 'accepted' ? [{ port: { id: node.id, url: node.url }, view: its.value }] : [],

@@ -15,7 +15,7 @@ import { medianTime } from '../../protocol/fence.js';
 import { FREEZE_LEVEL, type Freeze } from '../../protocol/freeze.js';
 import { isAgreed, type SharedOptions } from '../members/lane-changes.js';
 import { LeaderAsker } from './ask-leader.js';
-import { refused } from './operator-change.js';
+import { refused, shortenReason } from './operator-change.js';
 
 const POLL_MS = 50;
 const ASK_AGAIN_MS = 1000;
@@ -47,7 +47,8 @@ export async function recordFreeze(found: FoundLane, freeze: Freeze | null, opti
   const nodes = await openFound(options, found);
   try {
     const asker = new LeaderAsker({ ...options, nodes });
-    const plan = JSON.stringify({ settings: { freeze, level: FREEZE_LEVEL } });
+    const requested = freeze && { ...freeze, reason: shortenReason(freeze.reason) };
+    const plan = JSON.stringify({ settings: { freeze: requested, level: FREEZE_LEVEL } });
     const pace = { everyMs: POLL_MS, endAt: clock.now() + timeoutMs, ttlMs: ASK_TAKER_AGAIN_MS };
     let obstacle = '';
     options.changing('unknown', []);

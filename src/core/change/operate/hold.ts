@@ -10,7 +10,7 @@ import { refuseNoAnswer } from '../../inspect/view/no-answer.js';
 import type { ClusterView } from '../../inspect/view/cluster-view.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
 import { changeNodes, requireAccepted, type NodeChange } from '../../nodes/change-all.js';
-import type { ChangeOptions } from './operator-change.js';
+import { shortenReason, type ChangeOptions } from './operator-change.js';
 
 export interface HoldOptions extends ChangeOptions {
   expect: Expectation;
@@ -31,7 +31,8 @@ export interface HoldDone {
 }
 
 export async function holdPromotion(options: HoldOptions & { forMs: number }): Promise<HoldDone> {
-  const { reason, forMs, operator } = options;
+  const { forMs, operator } = options;
+  const reason = shortenReason(options.reason);
   return mark(options, 'hold', `for ${forMs} ms`, (node) =>
     node.call({ script: 'set_hold', by: operator.by, reason, ttlMs: forMs, expect: options.expect }, options.limitMs),
   );

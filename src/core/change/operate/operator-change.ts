@@ -3,8 +3,9 @@
 import type { CodeWithExit } from '../../base/error-codes.js';
 import { SeqError } from '../../base/errors.js';
 import type { Random } from '../../base/ports.js';
-import { seq, type NextStep } from '../../base/steps.js';
+import { advice, seq, type NextStep } from '../../base/steps.js';
 import type { Recording } from '../../nodes/audit-record.js';
+import { isMemberUrl } from '../../protocol/configuration.js';
 
 export interface ChangeOptions extends Recording {
   expectedCluster?: string;
@@ -39,4 +40,23 @@ export function refused(
   next: readonly NextStep[] = [seq('status')],
 ): SeqError {
   return new SeqError({ code, message, why, changed: 'nothing', next });
+}
+
+/** As JSON, a character takes up to six bytes, and the plan of a request has at most 64 KiB. */
+const MAX_REASON_LENGTH = 4096;
+
+/** For a request or a hold, which the nodes repeat in their replies. The command's audit record has the full text. */
+export function shortenReason(reason: string): string {
+  return reason.slice(0, MAX_REASON_LENGTH);
+}
+
+/** Throws for an address that would make the membership record unreadable. */
+export function requireRecordable({ id, url }: { id: string; url: string }): void {
+  if (isMemberUrl(url)) return;
+  throw refused(
+    'BAD_NODE_URL',
+    `the address of ${id} cannot be recorded on the nodes`,
+    "a member's address has at most 512 characters, and no white space, | or #",
+    [advice('use a shorter host name, fewer sentinels, or a symbolic link to the socket')],
+  );
 }

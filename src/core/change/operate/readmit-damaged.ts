@@ -8,7 +8,7 @@ import { quorumOf } from '../../protocol/quorum.js';
 import { requireAccepted, requireExpected, changeOf } from '../../nodes/change-all.js';
 import { inspectWithProbes } from '../../inspect/view/inspect.js';
 import { inspectNode } from './new-server.js';
-import { type OperatorChange, refused } from './operator-change.js';
+import { type OperatorChange, refused, shortenReason } from './operator-change.js';
 import { leaveRequest, unlessRefused, withdrawRequest } from './ask-leader.js';
 
 const EVERY_MS = 50;
@@ -64,7 +64,7 @@ export async function askReplacement(options: AskReplacementOptions): Promise<Re
   for (const [at, { id, incarnation }] of plan.nodes.entries()) {
     options.step(`asking ${leader.id} to rebuild and re-admit ${id}`);
     options.changing('unknown', []);
-    const wish = { kind: 'admit', to: id, plan: JSON.stringify({ incarnation, why }) };
+    const wish = { kind: 'admit', to: id, plan: JSON.stringify({ incarnation, why: shortenReason(why) }) };
     const request = await leaveRequest({ ...options, reason: why }, leader, wish, timeoutMs);
     const changes = request.replies.map(({ node, reply }) => changeOf(node, reply));
     requireAccepted(changes, quorum, 'the request', [status]);

@@ -18,7 +18,7 @@ import type { ClusterView, LeaderRow } from '../../inspect/view/cluster-view.js'
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectCluster, inspectWithProbes } from '../../inspect/view/inspect.js';
 import { configurationAmong } from '../../nodes/membership.js';
-import { refused, type OperatorChange } from './operator-change.js';
+import { refused, requireRecordable, type OperatorChange } from './operator-change.js';
 import { LeaderAsker } from './ask-leader.js';
 import {
   inspectNode,
@@ -123,6 +123,7 @@ async function planReplace(options: ReplaceOptions): Promise<ReplacePlan> {
     member.since !== undefined &&
     member.incarnation === reply.value.incarnation;
   const leader = counts ? view.leader : leaderThatAdmits(view, id);
+  requireRecordable(successor);
   const fresh = requireAnswer(successor, reply);
   const was = probes.find((one) => one.id === id)!.reply;
   // An earlier run has got so far that the node is found at its new address.

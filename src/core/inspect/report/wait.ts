@@ -24,6 +24,8 @@ export type Condition =
   | { is: 'epoch'; above: Epoch };
 
 const EVERY_MS = 100;
+/** No sequencer has a longer id, so the wait could only time out. */
+const MAX_ID_LENGTH = 64;
 const NUMBER = /^\d{1,15}$/;
 
 /** `leader`, `healthy`, `restart-safe`, `height=H`, `follower=ID`, `epoch>E`. null for any other text. */
@@ -31,7 +33,7 @@ export function parseCondition(text: string): Condition | null {
   if (text === 'leader' || text === 'healthy' || text === 'restart-safe') return { is: text };
   const [, name = '', sign = '', value = ''] = /^([a-z]+)([=>])(.+)$/.exec(text) ?? [];
   if (name === 'height' && sign === '=' && NUMBER.test(value)) return { is: 'height', height: Number(value) };
-  if (name === 'follower' && sign === '=') return { is: 'follower', id: value };
+  if (name === 'follower' && sign === '=' && value.length <= MAX_ID_LENGTH) return { is: 'follower', id: value };
   if (name === 'epoch' && sign === '>' && NUMBER.test(value)) return { is: 'epoch', above: Number(value) };
   return null;
 }
