@@ -62,6 +62,12 @@ export default {
       { path: '^src/', pathNot: MODULES.map(filesOf) },
       {},
     ),
+    forbid(
+      'outputs',
+      'import only types from cli/output, so that no command loads zod for its output',
+      { path: '^src/', pathNot: '^src/cli/output/' },
+      { path: '^src/cli/output/', dependencyTypesNot: ['type-only'] },
+    ),
     forbid('cycle', 'no file imports itself by way of others', {}, { circular: true }),
     forbid(
       'pure',

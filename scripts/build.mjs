@@ -1,4 +1,4 @@
-// Builds dist/, man/, oclif.manifest.json, docs/COMMANDS.md, docs/CODES.md, the glossary of docs/CONCEPTS.md,
+// Builds dist/, man/, schemas/, oclif.manifest.json, docs/COMMANDS.md, docs/CODES.md, the glossary of docs/CONCEPTS.md,
 // test/cli/interface.txt and "man" in package.json. bundle.mjs bundles the program itself.
 // `--check`: builds nothing. Fails when a committed file differs from the commands in dist/.
 // `--bundle-only`: does not touch an existing manifest. Setting up a clone then cannot hide a stale committed manifest.
@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   chmodSync,
   mkdirSync,
@@ -25,6 +26,7 @@ import { codePages } from './code-reference.mjs';
 import { commandReference, interfaceList } from './command-reference.mjs';
 import { wholeScripts } from './lua.mjs';
 import { manPages, manPaths } from './man-pages.mjs';
+import { outputSchemas } from './output-schemas.mjs';
 import { root } from './paths.mjs';
 
 const check = process.argv.includes('--check');
@@ -158,7 +160,10 @@ function swap(from, to) {
 function prepareDev() {
   mkdirSync(home, { recursive: true });
   copyFileSync(join(root, 'package.json'), join(home, 'package.json'));
-  for (const name of ['schemas', 'docs', 'node_modules'])
+  // Commands read the schemas, so .dev/ gets those of its own source. Removing a link leaves its target alone.
+  rmSync(join(home, 'schemas'), { recursive: true, force: true });
+  cpSync(join(root, 'schemas'), join(home, 'schemas'), { recursive: true });
+  for (const name of ['docs', 'node_modules'])
     if (!existsSync(join(home, name))) symlinkSync(join('..', name), join(home, name));
   // Copied, not linked: the lab starts this program again, and it must find this dist/ beside it.
   mkdirSync(join(home, 'bin'), { recursive: true });
@@ -192,6 +197,7 @@ if (text !== '') {
   const list = join(root, 'test', 'cli', 'interface.txt');
   const made = [[manifestPath, text], ...(dev ? [] : [[reference, commandReference(JSON.parse(text))]])];
   if (!dev) made.push(...(await codePages()));
+  made.push(...(await outputSchemas(join(home, 'schemas'))));
   // npm installs the manual pages that package.json names.
   if (!dev) made.push([aboutPath, `${JSON.stringify({ ...about, man: manPaths(JSON.parse(text)) }, null, 2)}\n`]);
   // A published package has no tests.

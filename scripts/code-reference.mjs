@@ -1,7 +1,7 @@
 // Generates docs/CODES.md and the glossary in docs/CONCEPTS.md from the catalogue of `seq explain` (src/cli/codes).
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
+import { importSource } from './import-source.mjs';
 import { root } from './paths.mjs';
 
 const GLOSSARY_MARK = '<!-- The rest of this page is generated from src/cli/codes by `npm run build`. -->';
@@ -24,17 +24,6 @@ const GLOSSARY_TERMS = `cluster, node, sequencer, quorum, membership, agreed set
   fleet, group, context, format level, item, block, chain, commit, receipt, idempotency key,
   unknown outcome, store, feed, lease, term, epoch, fence, stepdown, hold, cordon, freeze, repair, recovery,
   roster, generation, plan, child, producer, snapshot, admitted, follower, verdict, margin`.split(/,\s+/);
-
-async function loadCatalogue() {
-  const { outputFiles } = await build({
-    entryPoints: [join(root, 'src/cli/codes/codes.ts')],
-    bundle: true,
-    write: false,
-    format: 'esm',
-    platform: 'node',
-  });
-  return import(`data:text/javascript;base64,${Buffer.from(outputFiles[0].contents).toString('base64')}`);
-}
 
 /** Terminal text as Markdown: special characters outside code spans are escaped, and pages become links. */
 function markdown(text) {
@@ -83,7 +72,7 @@ function glossary({ GLOSSARY }) {
 
 /** @returns {Promise<[path: string, content: string][]>} The current content of each generated page. */
 export async function codePages() {
-  const catalogue = await loadCatalogue();
+  const catalogue = await importSource('src/cli/codes/codes.ts');
   const concepts = join(root, 'docs', 'CONCEPTS.md');
   const [handwritten] = readFileSync(concepts, 'utf8').split(GLOSSARY_MARK);
   return [

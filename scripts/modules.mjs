@@ -57,6 +57,7 @@ export const DEPENDENCIES = {
   // The command line. Only compose joins the engine to Redis, disk and HTTP; support and config know neither.
   'cli/codes': 'core/fuel core/inspect core/inspect/view',
   'cli/deploy': 'cli/cluster cli/codes cli/support core/inspect/view',
+  'cli/output': '',
   'cli/support': 'cli/present core/nodes',
   'cli/config': 'cli/support',
   'cli/present': `

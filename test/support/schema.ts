@@ -1,9 +1,8 @@
-// Does a command's JSON answer fit the schema in the package? schemas/<kind>.json describes `data`.
-import { Ajv } from 'ajv';
-import { readStrictSchema } from './schemas.js';
+// Does `data` of a command's JSON answer fit schemas/<kind>.json, and the closed form of its declaration?
+import { dataProblems } from './declared-output.js';
+import { publishedProblems } from './schemas.js';
 
 /** What does not fit, or ''. */
-export function schemaProblems(document: { kind: string; data: unknown }): string {
-  const ajv = new Ajv({ allErrors: true, allowUnionTypes: true, strict: false });
-  return ajv.validate(readStrictSchema(document.kind), document.data) ? '' : ajv.errorsText();
+export function schemaProblems({ kind, data }: { kind: string; data: unknown }): string {
+  return [...publishedProblems(kind, data), ...dataProblems(kind, data)].join(', ');
 }

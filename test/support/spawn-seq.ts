@@ -58,11 +58,21 @@ export async function runSeq(home: string, args: string[], options: RunOptions =
   const ran = await runOnce(home, args, options);
   // What a release advises cannot be mended any more.
   if (options.bin !== undefined) return ran;
+  await checkOutput(args, ran.stdout);
   const { env, cwd } = options;
   await checkNext(args, ran, (argv) =>
     runOnce(home, argv, { ...(env === undefined ? {} : { env }), ...(cwd === undefined ? {} : { cwd }) }),
   );
   return ran;
+}
+
+/** Throws if the command printed JSON that its declaration does not allow. */
+export async function checkOutput(args: readonly string[], stdout: string): Promise<void> {
+  // Only the test files that get JSON load the declarations.
+  if (!/^[{"]/.test(stdout)) return;
+  const problems = (await import('./declared-output.js')).outputProblems(args, stdout);
+  if (problems.length > 0)
+    throw new Error(`seq ${args.join(' ')} printed undeclared output:\n${problems.slice(0, 20).join('\n')}`);
 }
 
 async function runOnce(home: string, args: string[], options: RunOptions): Promise<Ran> {

@@ -25,9 +25,13 @@ const WORDS: [thing: string, word: string, others: RegExp][] = [
 /** Words that belong to one thing only, and the kinds of answers that speak of it. */
 const ONLY_IN: Record<string, RegExp> = {
   // A lock of a node. Who led a term is a leader, also when the lock was its.
-  holder: /^(status|node\.list|epoch\.show|fuel\.status|stepdown\.revoke)$/,
-  claimant: /^epoch\.show$/,
+  holder: /^(status|node\.list|epoch\.show|fuel\.status|stepdown\.revoke|lane\.ls|watch\.snapshot)$/,
+  claimant: /^(epoch\.show|watch\.snapshot)$/,
 };
+
+/** Released fields that have one of those names for another thing: a block producer, a consumer's or a child's lag. */
+const OTHER_MEANINGS =
+  /^((status|watch\.snapshot): (producer|lagBlocks|behind)|lane\.ls: lagBlocks|cluster\.(set|resize): producer)$/;
 
 /** Without the deprecated names, which are kept for old scripts alone. */
 function namesOf(schema: unknown, found = new Set<string>()): Set<string> {
@@ -73,7 +77,10 @@ describe('words: one for one thing', () => {
     const wrong = [...KINDS, ...HEADINGS].flatMap(([where, names]) =>
       names.filter((name) => others.test(same(name))).map((name) => `${where}: ${name}`),
     );
-    expect(wrong, `say ${word}`).toEqual([]);
+    expect(
+      wrong.filter((line) => !OTHER_MEANINGS.test(line)),
+      `say ${word}`,
+    ).toEqual([]);
   });
 
   test.each(Object.entries(ONLY_IN))('%s means one thing: only %s has it', (word, kinds) => {

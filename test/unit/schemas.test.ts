@@ -2,7 +2,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { readStrictSchema } from '../support/schemas.js';
+import { schemaFiles } from '../../src/cli/output/json-schemas.js';
+import { outputProblems } from '../support/declared-output.js';
+import { publishedProblems } from '../support/schemas.js';
 
 const folder = resolve(import.meta.dirname, '../../schemas');
 
@@ -20,6 +22,31 @@ test('schemas: only the body of a request forbids added fields', () => {
   expect(closed).toEqual(['openapi.json/components/schemas/NewItem']);
 });
 
-test('schemas: the tests still reject a field that this release does not describe', () => {
-  expect(closedObjects(readStrictSchema('envelope'), '')).toHaveLength(3);
+test('schemas: the files are those that `npm run build` generates from the declarations', () => {
+  const generated = schemaFiles();
+  const names = readdirSync(folder).filter((name) => name !== 'openapi.json');
+  expect(names.sort()).toEqual([...generated.keys()].sort());
+  expect(names.filter((name) => readFileSync(join(folder, name), 'utf8') !== generated.get(name))).toEqual([]);
+});
+
+const META = { context: null, at: '2026-01-01T00:00:00Z', durationMs: 1, nodesAsked: 0, nodesAnswered: 0, quorum: 0 };
+const documentOf = (kind: string, data: unknown): string =>
+  JSON.stringify({ apiVersion: 'seq/v1', kind, ok: true, data, warnings: [], error: null, meta: META });
+
+test('schemas: users must accept an added field, but the tests reject it', () => {
+  const data = { height: '1', answer: null, added: true };
+  expect(publishedProblems('query', data)).toEqual([]);
+  expect(outputProblems(['query'], documentOf('query', data))).toEqual([expect.stringContaining('"added"')]);
+});
+
+test.each([
+  ['a declared document', 'query', documentOf('query', { height: '1', answer: { any: 1 } }), 0],
+  ['a wrong type', 'query', documentOf('query', { height: 1, answer: null }), 1],
+  ['an unknown kind', 'query', documentOf('question', {}), 1],
+  ['the second of two documents', 'query', `${documentOf('run', null)}\n${documentOf('run', 1)}\n`, 1],
+  ['declared lines', 'lab scenario -o ndjson', '{"name":"a","summary":"b"}\n{"name":"c","summary":"d"}\n', 0],
+  ['a line with an added field', 'lab scenario -o ndjson', '{"name":"a","summary":"b","added":1}\n', 1],
+  ['selected fields', 'lab scenario -o ndjson --fields name', '{"name":"a"}\n', 0],
+])('schemas: the check of the fixtures, for %s', (_, command, stdout, problems) => {
+  expect(outputProblems(command.split(' '), stdout)).toHaveLength(problems);
 });

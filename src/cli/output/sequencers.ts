@@ -1,0 +1,203 @@
+// A sequencer and its child process, as `seq status` reports them.
+import { z } from 'zod';
+import {
+  boolean,
+  decimal,
+  deprecated,
+  derived,
+  fields,
+  integer,
+  list,
+  number,
+  oneOf,
+  optionalFields,
+  text,
+  texts,
+  uint64,
+  words,
+} from './declare.js';
+import { caller, consumer, load } from './load.js';
+
+export const absentSequencer = fields(
+  { id: text, seenMs: integer.describe("How long ago it was last seen, by the nodes' clocks.") },
+  {
+    waiting: z.literal(true).describe('its process runs, and has not opened the lane yet, as before a recovery'),
+    lastWord: deprecated(text, 'Internal. `CODE: reason`, if it reported a failure before it ended. Use `findings`.'),
+    lanes: deprecated(words('many'), 'Internal. Present for a process of a fleet.'),
+    storeCluster: deprecated(
+      text,
+      'Internal. The cluster of its store, if that is not the cluster of the nodes. Use `findings`.',
+    ),
+  },
+).describe('A sequencer that has stopped sending heartbeats.');
+
+const nodeLink = optionalFields({
+  node: text,
+  probes: number,
+  failures: number.describe('The number of failed probes. `error` is the error of the latest.'),
+  error: text,
+  rttMs: number.describe('The median round trip of the other probes.'),
+  resets: number.describe('How often connections were lost between two successful probes.'),
+  restarts: number,
+  cpuPercent: number.describe('The share of one core that the server has used.'),
+  command: text.describe("The slow Redis command that took most of the server's time. Empty if there is none."),
+  commandPercent: number,
+}).describe("A sequencer's measurements of its connection to one node.");
+
+const httpErrorCount = optionalFields({
+  route: text.describe('The operation id of the route in the OpenAPI document.'),
+  code: text,
+  requests: number,
+  caller: text.describe(
+    'The most affected caller when the error began. `callers` describes those that are affected now.',
+  ),
+  callers: text,
+}).describe('Recent requests of one route that failed with one code.');
+
+const cordonRecord = optionalFields({
+  by: text.describe('user@host'),
+  reason: text,
+  atMs: number.describe("By the operator's clock."),
+}).describe('Who cordoned the sequencer, and why.');
+
+const dispute = optionalFields({
+  height: decimal,
+  standing: words('outvoted', 'undecided', 'leading', 'trusted'),
+  votes: list(
+    optionalFields({ id: text, print: text, digest: text.describe('Absent until that replica has reported it.') }),
+  ),
+}).describe('A disagreement between the state digests of the child processes.');
+
+const childFailure = optionalFields({
+  why: text.describe('What happened, and what the child process was doing.'),
+  lastWords: text.describe('The tail of its stderr.'),
+  isOver: boolean.describe('A child process has caught up since.'),
+  replay: optionalFields({
+    store: text,
+    fromSnapshot: boolean.describe('The child process had started from a snapshot.'),
+    command: texts.describe('Absent where it may hold a secret, or is too long.'),
+  }).describe('How to reproduce it with `seq replay`. Absent if the blocks alone do not reproduce it.'),
+  otherLane: text.describe('The lane whose message the child process was handling, if that is another one.'),
+  isPoison: deprecated(boolean, 'Internal. No replica is known to have applied the block at which it failed.'),
+}).describe('The latest failure of a child process.');
+
+const appliedBlock = optionalFields({
+  digest: text.describe('The digest of its state.'),
+  results: text.describe("The hash of the block's results."),
+  wakeAt: number.describe('The time for which it set its timer.'),
+  version: text.describe('The version of the child process.'),
+}).describe('What a child process reported after a block.');
+
+const rewrite = optionalFields({
+  height: decimal,
+  recorded: appliedBlock,
+  replayed: appliedBlock,
+  wasAgreed: boolean.describe('The replicas had agreed on the recorded values.'),
+  isOfLoad: boolean.describe('The child process loaded a snapshot at this height, and did not replay the block.'),
+  lacksSnapshot: boolean.describe('The last leader started from a snapshot, but this child process had none.'),
+}).describe('A block at which a child process differs from the recorded state history.');
+
+const childReport = optionalFields({
+  version: text.describe('The version that it reported at its start.'),
+  failure: childFailure,
+  behind: text.describe('How far it is behind the store, while that matters.'),
+  unavailable: text.describe('Its reason, while it reports that it cannot lead.'),
+  busy: boolean.describe('Blocks wait for it, and it is not known yet whether it keeps up.'),
+  loading: boolean.describe('It is starting, loading its state or catching up, and has not failed at that.'),
+  warnings: texts.describe('Its protocol errors that were not fatal.'),
+  snapshots: text.describe('Why its snapshots cannot be used.'),
+  rewrite,
+}).describe("The state of a sequencer's child process.");
+
+const nodeProblem = optionalFields({
+  node: text,
+  kind: words('refused', 'unreachable', 'not-admitted', 'readmitting', 'quarantined', 'unclaimed'),
+  code: text.describe('Empty for the kinds that have no code.'),
+  detail: text.describe('The cause, for people.'),
+}).describe('A problem that the leader has with a node.');
+
+export const sequencerRow = fields(
+  {
+    id: text,
+    role: oneOf('follower', 'promoting', 'leader', 'stopping'),
+    height: uint64,
+    lag: integer.nullable().describe('Committed blocks that its store lacks. Null when the committed head is unknown.'),
+    seenMs: number
+      .nullable()
+      .describe("The age of its latest heartbeat, by the node's clock. Null if that is unknown."),
+    url: text,
+    version: text,
+    pid: integer,
+    configDigest: text,
+    ready: boolean.describe('False when the sequencer says that it could not lead. `why` is its reason.'),
+    why: text,
+    host: text,
+    lagBlocks: deprecated(derived(integer.nullable()), 'Deprecated: use lag'),
+  },
+  {
+    alive: boolean.describe('False if it has missed several heartbeats.'),
+    load: load.describe('recent load and latency (docs/LOAD.md); absent for a release before 0.5.0'),
+    heightFrom: decimal.describe('the lowest block of its store; absent before 0.6.0'),
+    catchUp: text.describe('its progress while it fetches old blocks'),
+    storeFreeBytes: number.describe('The free space on the disk of its store. Absent when that is unknown.'),
+    diskLow: z.literal(true).describe('Present while that disk is almost full.'),
+    outOfDescriptors: z.literal(true).describe('Present while its process cannot open a file or accept a connection.'),
+    links: list(nodeLink).describe('Absent while nothing is unusual, and in the lanes of a fleet.'),
+    callers: list(caller).describe(
+      "The busiest and the most rejected callers of the process. Absent for an older release, and in a fleet's lanes.",
+    ),
+    consumers: list(consumer).describe('The slowest connected consumers of the process.'),
+    httpErrors: list(httpErrorCount),
+    cordoned: cordonRecord.describe('Present while the sequencer is cordoned: by, reason and atMs.'),
+    tokenDeniedBy: texts.describe('The leaders that reject its token, and those that reject its client certificate.'),
+    certificateDeniedBy: texts,
+    tokenFileProblem: text.describe('Why its token file cannot be loaded.'),
+    backupFailure: text.describe('Why its latest backup run failed.'),
+    lastFailover: optionalFields({ code: text, cause: text }).describe(
+      'How the term before the latest unplanned failover ended.',
+    ),
+    lostLeaders: texts.describe(
+      'The leaders to which it could forward earlier, and no longer can. Absent when there are none.',
+    ),
+    retentionWhy: text.describe(
+      'The reason of a leader that keeps fewer blocks on the nodes than its configuration says. Empty otherwise.',
+    ),
+    windowWhy: deprecated(derived(text), 'Deprecated: use retentionWhy'),
+    storeDamaged: text.describe(
+      'The heights at which its own store is damaged and not repaired yet. Empty when there are none.',
+    ),
+    backupBehind: text.describe(
+      'Since when its backup has not been written, and why. Absent while the backup keeps up, or where there is none.',
+    ),
+    certificateExpired: text.describe(
+      'Names a certificate that it uses and that has expired. Absent when there is none.',
+    ),
+    certificateUntrusted: text.describe(
+      'Names a server with which a new TLS handshake fails. Absent when there is none.',
+    ),
+    overBound: deprecated(text, 'Internal. Why its store holds more than `--keep` allows. Use `findings`.'),
+    stranded: deprecated(
+      text,
+      'Internal. What it waits for, if the blocks that it needs were trimmed. Use `findings`.',
+    ),
+    dispute: dispute.describe("Present while its child's state is not that of a majority."),
+    child: childReport.describe('Present if it runs a child process.'),
+    unreached: deprecated(texts, 'Internal. The leaders to which it cannot forward. Use `findings`.'),
+    failoverAgesMs: list(number).describe(
+      'How long ago the lane had each of its recent unplanned failovers. Present only after repeated ones.',
+    ),
+    readmit: deprecated(boolean, 'Internal. False if it runs with --no-readmit.'),
+    nodeProblems: list(nodeProblem).describe(
+      "A leader's view of the nodes that have a problem. Absent for a follower or an older release.",
+    ),
+    producer: text.describe('The producer of its blocks. Empty if it is unknown.'),
+    margin: deprecated(
+      words('inside', 'falling', 'outside'),
+      'Internal. Whether the head of its store is within the blocks that the nodes retain.',
+    ),
+    ttlMs: number.nullable().describe('The length of its lease. Null if it is unknown.'),
+    blockTimeMs: number.nullable(),
+    restMs: deprecated(number, 'Internal. The time between two renewals of the lease while the lane is idle.'),
+    lanes: deprecated(words('many'), 'Internal. Present for a process of a fleet.'),
+  },
+).describe('One sequencer, as its heartbeat describes it.');

@@ -1,0 +1,190 @@
+// The snapshot that `seq watch` saves.
+import {
+  base64,
+  boolean,
+  decimal,
+  dictionary,
+  list,
+  number,
+  optionalFields,
+  steps,
+  text,
+  texts,
+  words,
+  type Outputs,
+} from './declare.js';
+import { laneFinding, notice, reportFinding, reportNotice } from './findings.js';
+import { nodeRow } from './nodes.js';
+import { committedHead, hold } from './parts.js';
+import { absentSequencer, sequencerRow } from './sequencers.js';
+import {
+  agreedSettings,
+  conflict,
+  formatLevels,
+  freeze,
+  handover,
+  laneRow,
+  leader,
+  pendingBlock,
+  powerCut,
+} from './status.js';
+import { verdict, verdictFields } from './verdicts.js';
+
+const laneView = optionalFields({
+  ...verdictFields,
+  cluster: text,
+  configured: number,
+  answered: number,
+  quorum: number,
+  margin: number,
+  leader: leader.nullable(),
+  leaderKnown: boolean,
+  locksOnly: boolean,
+  committed: committedHead.nullable(),
+  pending: pendingBlock.nullable(),
+  conflicts: list(conflict),
+  hold: hold.nullable(),
+  heldOn: texts,
+  handover: handover.nullable(),
+  nodes: list(
+    nodeRow
+      .omit({ redisVersion: true, uptimeSeconds: true })
+      .extend({ hangs: boolean.optional(), strayConfig: boolean.optional(), info: dictionary(text).optional() }),
+  ),
+  sequencers: list(sequencerRow),
+  absent: list(absentSequencer.partial()),
+  settings: agreedSettings.nullable(),
+  freeze,
+  autoRecover: boolean,
+  powerCut,
+  format: formatLevels,
+  findings: list(laneFinding),
+  untoldFailures: list(absentSequencer.partial()),
+  serviceFindings: list(laneFinding),
+  notices: list(notice),
+  next: steps,
+}).describe('The state of the lane that the screen shows.');
+
+const watchEvent = optionalFields({
+  seq: number,
+  at: number,
+  wall: number,
+  level: words('ok', 'info', 'warn', 'crit'),
+  kind: words('node', 'fence', 'leader', 'hold', 'verdict', 'admission', 'sequencer', 'chain', 'membership'),
+  subject: text,
+  also: text,
+  text,
+  codes: texts,
+  count: number,
+  facts: texts,
+}).describe('An event that the screen has observed.');
+
+const nodeReply = optionalFields({
+  admission: words('bootstrap', 'damaged', 'foreign', 'admitted', 'restarted', 'pristine', 'admitting', 'wiped'),
+  admissionWhy: text,
+  strayConfig: text,
+  cluster: text,
+  node: text,
+  level: number,
+  newer: boolean,
+  movedTo: text,
+  incarnation: text,
+  pending: text,
+  challenge: text,
+  config: text,
+  admittedRunId: text,
+  runId: text,
+  lock: optionalFields({ owner: text, pttlMs: number }).nullable(),
+  epoch: decimal,
+  claimant: text,
+  length: number,
+  hold: optionalFields({ by: text, reason: text, pttlMs: number }).nullable(),
+  handover: optionalFields({ to: text, pttlMs: number }).nullable(),
+  request: optionalFields({
+    id: text,
+    kind: text,
+    to: text,
+    plan: text,
+    by: text,
+    reason: text,
+    epoch: decimal,
+  }).nullable(),
+  sequencers: list(
+    optionalFields({
+      id: text,
+      role: words('leader', 'follower', 'promoting', 'stopping'),
+      height: decimal,
+      version: text,
+      url: text,
+      pid: number,
+      configDigest: text,
+      pttlMs: number,
+      extra: dictionary(text),
+    }),
+  ),
+  absent: list(optionalFields({ id: text, seenAtMs: number, lastWord: text, lanes: words('many') })),
+  knowsLocks: boolean,
+  history: text,
+  startReports: list(optionalFields({ ageMs: number, text })),
+  timeMs: number,
+  info: dictionary(text),
+  head: decimal,
+  headEpoch: decimal,
+  headHash: text,
+  floor: decimal,
+  floorHash: text,
+}).describe("A node's last reply to a probe.");
+
+export const WATCH_OUTPUTS = {
+  'watch.snapshot': {
+    draft: 2020,
+    title: 'The file that the key `o` of `seq watch` saves: `data` of kind watch.snapshot',
+    data: optionalFields({
+      view: laneView,
+      events: list(watchEvent),
+      polls: number,
+      nodes: list(
+        optionalFields({
+          id: text,
+          url: text,
+          facts: nodeReply.nullable(),
+          roundTripsMs: list(number),
+          entries: list(
+            optionalFields({
+              epoch: decimal,
+              owner: text,
+              data: base64,
+              size: number,
+              height: decimal,
+              hash: text,
+              parent: text,
+              timestamp: number,
+            }),
+          ),
+        }),
+      ),
+      report: optionalFields({
+        verdict,
+        findings: list(reportFinding.extend({ key: text.optional() })),
+        notices: list(reportNotice.extend({ key: text.optional() })),
+      }),
+      timeline: list(
+        optionalFields({
+          id: text,
+          kind: text,
+          transition: text,
+          firstWall: number,
+          text,
+          count: number,
+          level: words('ok', 'info', 'warn', 'crit'),
+          facts: texts,
+          subject: text,
+          also: text,
+          codes: texts,
+          wall: number,
+        }),
+      ),
+      lanes: list(laneRow),
+    }),
+  },
+} satisfies Outputs;
