@@ -95,7 +95,7 @@ describe.each(['x', '\u0001', '😀'])('a reason of 100,000 times %j', (characte
   const optionsFor = ({ nodes, clock }: Site) => ({
     ...{ nodes, clock, random: seededRandom(2), limitMs: 50, timeoutMs: 5000, signal: new AbortController().signal },
     ...{ operator: { by: 'ann@ops', host: 'ops', command: '' }, reason, expect: {}, dryRun: false },
-    ...{ confirm: async () => {}, changing: () => {}, step: () => {} },
+    ...{ expectedCluster: IDENTITY.cluster, confirm: async () => {}, changing: () => {}, step: () => {} },
   });
 
   test('lane freeze → the lane is frozen', async () => {

@@ -129,3 +129,13 @@ test('SEQ_CLUSTER_ID beside nodes that it does not pin → a warning', async () 
   const sources = { ...sourcesOf(), env: { SEQ_CLUSTER_ID: 'c0ffee.1' } };
   expect(await run(sources)).toEqual([expect.stringContaining('SEQ_CLUSTER_ID is ignored')]);
 });
+
+test.each([
+  [{ http: ['http://a:1'] }, 1],
+  [{ http: ['http://a:1'], lane: 'a' }, 0],
+  [{}, 0],
+])('SEQ_LANE with the flags %j of a caller → %d warnings that it is ignored', (flags, count) => {
+  const warnings: string[] = [];
+  callerFiles({ ...sourcesOf(['variable', { lane: 'a' }]), flags }, (text) => warnings.push(text));
+  expect(warnings).toHaveLength(count);
+});
