@@ -93,9 +93,20 @@ async function start(options: VirtualOptions = {}, level = 5): Promise<Site> {
 describe.each(['x', '\u0001', '😀'])('a reason of 100,000 times %j', (character) => {
   const reason = character.repeat(100_000);
   const optionsFor = ({ nodes, clock }: Site) => ({
-    ...{ nodes, clock, random: seededRandom(2), limitMs: 50, timeoutMs: 5000, signal: new AbortController().signal },
-    ...{ operator: { by: 'ann@ops', host: 'ops', command: '' }, reason, expect: {}, dryRun: false },
-    ...{ expectedCluster: IDENTITY.cluster, confirm: async () => {}, changing: () => {}, step: () => {} },
+    nodes,
+    clock,
+    random: seededRandom(2),
+    limitMs: 50,
+    timeoutMs: 5000,
+    signal: new AbortController().signal,
+    operator: { by: 'ann@ops', host: 'ops', command: '' },
+    reason,
+    expect: {},
+    dryRun: false,
+    expectedCluster: IDENTITY.cluster,
+    confirm: async () => {},
+    changing: () => {},
+    step: () => {},
   });
 
   test('lane freeze → the lane is frozen', async () => {
