@@ -61,7 +61,7 @@ export const DEPENDENCIES = {
   'cli/support': 'cli/present core/nodes',
   'cli/config': 'cli/support',
   'cli/present': `
-    core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/stream
+    cli/output core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/stream
     core/inspect/view core/read core/submit lab`,
   'cli/stream': 'cli/present cli/support',
   'cli/submit': 'cli/present cli/support core/nodes core/submit',

@@ -6,7 +6,7 @@ import { usageError } from '../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag, positiveFlag, sizeFlag } from '../cli/support/flags.js';
 import { operatorOf } from '../cli/support/operator.js';
 import { benchEffect, benchPlan, benchResult } from '../cli/present/bench.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { MAX_BLOCK_BYTES } from '../core/base/config.js';
 import { auditChange } from '../core/nodes/audit-record.js';
 import { LIFE_MS, measureLane } from '../core/bench/bench.js';
@@ -15,7 +15,7 @@ import { systemClock, systemRandom } from '../core/nodes/system-clock.js';
 
 const RETAIN_BLOCKS = 100;
 
-export default class Bench extends SeqCommand {
+export default class Bench extends SeqCommand<'bench'> {
   static override summary = 'Measure commit latency on your Redis servers';
   static override description = [
     'Alternates block commits and plain Redis SETs for comparison, one at a time and at most --rate per second. ' +
@@ -42,7 +42,7 @@ export default class Bench extends SeqCommand {
   };
   protected readonly kind = 'bench';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'bench'>> {
     const { flags } = await this.parse(Bench);
     if (flags.lane !== undefined)
       throw usageError('seq bench does not accept --lane, because it always uses a temporary lane', [seq('bench')]);

@@ -3,7 +3,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { aimAt } from '../cli/cluster/aim.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import { eventLine, eventsResult } from '../cli/present/cluster/events.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { usageError } from '../cli/support/failure.js';
 import { durationFlag, LANES_FLAG, positiveFlag } from '../cli/support/flags.js';
 import { advice } from '../core/base/steps.js';
@@ -12,7 +12,7 @@ import { fleetEvents, laneEvents, type ClusterEvent } from '../tui/event-feed.js
 import { FleetSource } from '../tui/sources/fleet-source.js';
 import { LaneSource } from '../tui/sources/lane-source.js';
 
-export default class Events extends SeqCommand {
+export default class Events extends SeqCommand<'events'> {
   static override summary = 'Print a line for each change of leader, node, verdict or membership, for scripts';
   static override description = [
     'Prints the current verdict and leader. With --follow, it then prints each change as an event, and keeps ' +
@@ -34,7 +34,7 @@ export default class Events extends SeqCommand {
   };
   protected readonly kind = 'events';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'events'> | null> {
     const { flags } = await this.parse(Events);
     const format = await this.format();
     if (flags.follow && (format === 'json' || format === 'yaml' || format === 'csv'))

@@ -3,7 +3,7 @@ import { SeqCommand } from '../cli/command/base-command.js';
 import { secretsOf } from '../cli/support/operator.js';
 import { LANES_FLAG, READ_FLAGS, positiveFlag } from '../cli/support/flags.js';
 import { historyResult, timelineResult } from '../cli/present/cluster/history.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { CALLER_FLAGS, type CallerAccess } from '../cli/compose/caller.js';
 import { askOptions } from '../cli/compose/target.js';
 import { readHistory } from '../core/inspect/report/history.js';
@@ -13,7 +13,7 @@ import { cleaner } from '../core/base/redact.js';
 /** The default of --limit with --since or --until. */
 const TIMELINE_LIMIT = 1000;
 
-export default class HistoryCommand extends SeqCommand {
+export default class HistoryCommand extends SeqCommand<'history'> {
   static override summary = 'Show past leaders, why each term ended, and the changes that operators made';
   static override description =
     'Each row is a term, the time in which one sequencer led under one epoch. HEIGHTS are the blocks ' +
@@ -44,7 +44,7 @@ export default class HistoryCommand extends SeqCommand {
   };
   protected readonly kind = 'history';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'history'>> {
     const { flags, metadata } = await this.parse(HistoryCommand);
     const windowAt = parseTimeWindow(flags, (text) => this.note(text));
     const fleet = flags.lanes === undefined ? null : await this.fleet(flags.lanes);

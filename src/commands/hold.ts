@@ -4,10 +4,10 @@ import { advice } from '../core/base/steps.js';
 import { usageError } from '../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag } from '../cli/support/flags.js';
 import { holdResult } from '../cli/present/cluster/hold.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { holdPromotion } from '../core/change/operate/hold.js';
 
-export default class Hold extends ChangeCommand {
+export default class Hold extends ChangeCommand<'hold'> {
   static override summary = 'Pause failover for a limited time, for example during maintenance';
   static override description =
     'The current leader keeps producing blocks. If it fails, no other sequencer takes over until ' +
@@ -31,7 +31,7 @@ export default class Hold extends ChangeCommand {
   };
   protected readonly kind = 'hold';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'hold'>> {
     const { flags } = await this.parse(Hold);
     if (flags.for === 0)
       throw usageError('--for must be greater than 0', [advice('to allow failover again, run seq resume')]);

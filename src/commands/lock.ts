@@ -16,7 +16,7 @@ const DEFAULT_TTL_MS = 10_000;
 const SHORTEST_TTL_MS = 500;
 const FORM = { ...seq('lock', blank('NAME')), child: [blank('COMMAND'), blank('[ARGUMENT…]')], lane: DEFAULT_LANE };
 
-export default class Lock extends SeqCommand {
+export default class Lock extends SeqCommand<'lock'> {
   static override summary = 'Run a command under a distributed lock';
   static override description = [
     'Waits for the lock, runs the command after --, renews the lease while it runs, and exits with the ' +

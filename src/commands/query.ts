@@ -2,8 +2,7 @@ import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
-import { Verbatim } from '../cli/present/envelope.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { usageError } from '../cli/support/failure.js';
 import { durationFlag } from '../cli/support/flags.js';
@@ -13,7 +12,7 @@ import { fieldOf } from '../core/format/json-text.js';
 import { Querier } from '../core/submit/query.js';
 import { Sequencers } from '../core/submit/sequencers.js';
 
-export default class Query extends SeqCommand {
+export default class Query extends SeqCommand<'query'> {
   static override summary = "Query the application's state machine";
   static override description = [
     'Sends a JSON query to the child process of a sequencer and prints the answer. The read is linearizable on ' +
@@ -42,7 +41,7 @@ export default class Query extends SeqCommand {
   };
   protected readonly kind = 'query';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'query'>> {
     const { flags, args } = await this.parse(Query);
     checkAddresses(flags.http);
     checkQuery(args.query, flags.after);
@@ -60,7 +59,7 @@ export default class Query extends SeqCommand {
       .finally(() => this.signal.throwIfAborted());
     const text = `${fieldOf(body, 'answer')}\n`;
     return {
-      data: { height, answer: new Verbatim(answer) },
+      data: { height, answer },
       texts: { table: text, wide: text, plain: text, csv: text },
       ...meta(),
     };

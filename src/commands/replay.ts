@@ -5,7 +5,7 @@ import { replayLane, replayLanes, type ReplayRequest } from '../core/replay/repl
 import { warnOfAcceptedLoss } from '../cli/compose/stores.js';
 import { presentReplay } from '../cli/present/replay.js';
 import { presentFleetReplay } from '../cli/present/replay-fleet.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { usageError } from '../cli/support/failure.js';
 import { heightFlag } from '../cli/support/flags.js';
 import { settingFlag } from '../cli/support/setting-flags.js';
@@ -14,7 +14,7 @@ import { blank, seq } from '../core/base/steps.js';
 
 const FORM = { ...seq('replay', { store: blank('DIR') }), child: [blank('COMMAND')] };
 
-export default class Replay extends SeqCommand {
+export default class Replay extends SeqCommand<'replay'> {
   static override summary = 'Check a build of an application against the recorded blocks, before a deploy';
   static override description = [
     'Starts the command after -- as a child process, sends it the blocks of a lane, and compares its ' +
@@ -62,7 +62,7 @@ export default class Replay extends SeqCommand {
     await super.init();
   }
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'replay'>> {
     const { argv, flags } = await this.parse(Replay);
     const { store, backup, lanes, to, 'from-snapshot': fromSnapshot = false } = flags;
     const [command, ...args] = this.words;

@@ -2,11 +2,11 @@ import { ChangeCommand } from '../cli/command/change-command.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
 import { withFreezeHint } from '../cli/present/cluster/freeze.js';
 import { resumeResult } from '../cli/present/cluster/hold.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { findFrozenLanes } from '../core/change/operate/frozen-lanes.js';
 import { resumePromotion } from '../core/change/operate/hold.js';
 
-export default class Resume extends ChangeCommand {
+export default class Resume extends ChangeCommand<'resume'> {
   static override summary = 'End the failover pause that seq hold has set';
   static override description =
     'Ends the failover pause that `seq hold` has set, and shows who set it and why. The command also ' +
@@ -20,7 +20,7 @@ export default class Resume extends ChangeCommand {
   };
   protected readonly kind = 'resume';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'resume'>> {
     const { flags } = await this.parse(Resume);
     const cluster = await this.cluster();
     const done = await resumePromotion(this.changeOptions(flags, cluster));

@@ -7,12 +7,12 @@ import { settingFlags } from '../cli/support/setting-flags.js';
 import { RUN_GROUPS } from '../cli/support/settings-table.js';
 import { threadHangs } from '../cli/support/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/interrupt.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { runSettings } from '../cli/run/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
 import type { StopCode } from '../core/base/events.js';
 
-export default class Run extends SeqCommand {
+export default class Run extends SeqCommand<'run'> {
   static override summary = 'Run a sequencer: follow the leader, and take over when its lease expires';
   static override description = [
     'The sequencer follows the chain and campaigns for the lease when there is no leader. As leader it builds blocks ' +
@@ -53,7 +53,7 @@ export default class Run extends SeqCommand {
     await super.init();
   }
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'run'> | null> {
     const { argv } = await this.parse(Run);
     // A terminal that was closed asks its processes to end. Without a terminal, SIGHUP never meant an end.
     const hangup = process.stdout.isTTY || process.stderr.isTTY ? () => undefined : onHangup;

@@ -4,7 +4,7 @@ import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { fleetOf } from '../core/fleet/lane-access.js';
 import { askOptions } from '../cli/compose/target.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { presentSnapshots } from '../cli/present/snapshot.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
 import { requireProcessViews } from '../core/change/steer/fleet-state.js';
@@ -14,7 +14,7 @@ import { liveProcesses } from '../core/fleet/processes.js';
 import { inspectCluster } from '../core/inspect/view/inspect.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
-export default class Snapshot extends SeqCommand {
+export default class Snapshot extends SeqCommand<'snapshot'> {
   static override summary = "Take a snapshot of the application's state";
   static override description = [
     'Asks the child process of every sequencer in the lane, or of those given by --http, to save its ' +
@@ -39,7 +39,7 @@ export default class Snapshot extends SeqCommand {
   static override deadline = false;
   protected readonly kind = 'snapshot';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'snapshot'>> {
     const { flags } = await this.parse(Snapshot);
     checkAddresses(flags.http);
     const wanted = lanePattern(flags.lanes ?? '*');

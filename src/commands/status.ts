@@ -1,12 +1,12 @@
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { FuelCluster } from '../cli/compose/fuel-nodes.js';
-import { statusResult } from '../cli/present/cluster/status.js';
-import type { Result } from '../cli/present/result.js';
+import { fleetStatusResult, statusResult } from '../cli/present/cluster/status.js';
+import type { KindedResult, ResultOf } from '../cli/present/result.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS } from '../cli/support/flags.js';
 import { readStatus } from '../core/inspect/report/status.js';
 import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 
-export default class Status extends SeqCommand {
+export default class Status extends SeqCommand<'status'> {
   static override summary = 'Show the leader, the committed height, the health of every node, and what to do next';
   static override description = [
     'Queries all nodes in parallel. An unreachable node still gets a row. --on shows only some nodes, but the ' +
@@ -30,33 +30,34 @@ export default class Status extends SeqCommand {
     ...FUEL_FLAGS,
     ...LANES_FLAG,
   };
-  protected kind = 'status';
+  protected readonly kind = 'status';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'status'> | KindedResult> {
     const { flags } = await this.parse(Status);
     const fuel = flags.lanes === undefined ? await this.fuel() : null;
     if (fuel !== null) return this.performFuel(fuel);
     const scope = await this.scope(flags.lanes);
-    if (scope.listed !== null) this.kind = 'lane.ls';
+    const asLaneList = scope.listed === null ? null : this.switchKind('lane.ls');
     this.step('asking every node');
     const status = await readStatus(scope);
-    const result = statusResult(status, { isBrief: await this.isBrief(), on: scope.cluster.settings.on });
+    const display = { isBrief: await this.isBrief(), on: scope.cluster.settings.on };
+    if (asLaneList) return asLaneList(fleetStatusResult(status, display));
+    const result = statusResult(status, display);
     const { view } = status.own;
     // No node answered: the rows still say why, but there is no state to report.
-    if (view.answered === 0 && !status.isPattern)
-      await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
+    if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseNoAnswer(view));
     return result;
   }
 
-  private async performFuel(cluster: FuelCluster): Promise<Result> {
-    this.kind = 'fuel.status';
+  private async performFuel(cluster: FuelCluster): Promise<KindedResult> {
+    const asFuel = this.switchKind('fuel.status');
     const [{ refuseFuelSilence, viewFuel }, { fuelStatusResult }] = await Promise.all([
       import('../core/fuel/probe.js'),
       import('../cli/present/stream/fuel.js'),
     ]);
     this.step('asking every node');
     const { view, probes } = await viewFuel({ ...cluster, signal: this.signal });
-    const result = fuelStatusResult(view, cluster.budget, cluster.settings.on);
+    const result = asFuel(fuelStatusResult(view, cluster.budget, cluster.settings.on));
     if (view.answered === 0) await this.presentBeforeFailure(result).then(() => refuseFuelSilence(probes));
     return result;
   }

@@ -4,7 +4,7 @@ import { countFlag, heightFlag } from '../cli/support/flags.js';
 import { CALLER_FLAGS, HTTP_FLAG } from '../cli/compose/caller.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { askOptions } from '../cli/compose/target.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { traceResult } from '../cli/present/trace.js';
 import { announcedAddresses, checkAddresses } from '../cli/submit/addresses.js';
 import { wantedItem } from '../cli/submit/wanted-item.js';
@@ -16,7 +16,7 @@ import { refuseNoAnswer } from '../core/inspect/view/no-answer.js';
 /** One sequencer has this long to answer. */
 const LIMIT_MS = 3000;
 
-export default class Trace extends SeqCommand {
+export default class Trace extends SeqCommand<'trace'> {
   static override summary = 'Trace one item from submission to commit';
   static override description = [
     'Asks every sequencer when it received, forwarded and committed the item, and which block holds it. The ' +
@@ -41,7 +41,7 @@ export default class Trace extends SeqCommand {
   };
   protected readonly kind = 'trace';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'trace'>> {
     const { flags, args } = await this.parse(Trace);
     const wanted = wantedItem(args.key, flags.height, flags.index);
     checkAddresses(flags.http);

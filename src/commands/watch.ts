@@ -5,7 +5,7 @@ import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/supp
 import { usageError } from '../cli/support/failure.js';
 import { asLane } from '../cli/support/setting-types.js';
 import { Interrupted, noteCtrlCKey } from '../cli/support/interrupt.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { startCommands } from '../cli/compose/target.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
 import type { Cluster } from '../cli/compose/open-cluster.js';
@@ -57,7 +57,7 @@ interface LaneSetup {
   budget?: Budget;
 }
 
-export default class Watch extends SeqCommand {
+export default class Watch extends SeqCommand<'status'> {
   static override summary = 'Show a live dashboard of the leader, the nodes and recent events';
   static override description = [
     'Shows the same verdict and findings as `seq status`, the load and the receipt times, and the timeline of the ' +
@@ -104,7 +104,7 @@ export default class Watch extends SeqCommand {
   };
   protected readonly kind = 'status';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'status'> | null> {
     const { flags } = await this.parse(Watch);
     const interval = await this.setting('interval');
     if (interval.value < 250 || interval.value > 60_000)

@@ -9,8 +9,8 @@ import { newHome, root } from '../support/spawn-seq.js';
 
 const ROWS: [file: string, only: string, kind: string, from: string, to: string, says: RegExp][] = [
   ['surface', 'declared', 'rename', '"give-up"', '"patience"', /command submit \| --give-up=/],
-  ['surface', 'live', 'field', '"lagBlocks"', '"blocksBehind"', /seq status \| \.data\.sequencers\[\]\.lagBlocks/],
-  ['surface', 'live', 'format', '(height|epoch|floor|head)', '(epoch|floor|head)', /seq submit .*\.height: string/],
+  ['live-surface', 'live', 'field', '"lagBlocks"', '"blocksBehind"', /seq status \| \.data\.sequencers\[\]\.lagBlocks/],
+  ['live-surface', 'live', 'format', '.isString?String(', '.isString?Number(', /seq submit .*\.height: string/],
   ['data', 'default-lane.*as it was left', 'rename', '"chain.mdb"', '"chain.db"', /STORE_NOT_FOUND/],
   ['data', 'default-lane.*bundle', 'field', '.looks', '.glances', /BUNDLE_DAMAGED/],
   ['data', 'fleet.*as it was left', 'format', 'seq/block/1', 'seq/block/2', /block 1 in the store .* is damaged/],

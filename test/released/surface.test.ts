@@ -1,51 +1,5 @@
-// A program written against a release keeps working: today's program has every fact that was recorded of a release.
-// When this fails, put the name back beside the new one. A recording is never edited.
-import { beforeAll, describe, expect, test } from 'vitest';
-import { FIRST, RELEASES } from '../../scripts/releases.mjs';
-import { root } from '../support/spawn-seq.js';
+// Commands, flags, settings, codes, schemas, log events and exports. It starts no server, so `npm test` runs it.
+import { compareWithReleases } from './compare-surface.js';
 import { declaredSurface } from './declared-surface.js';
-import { liveSurface } from './live-surface.js';
-import { lost, recordedSurface, type Surface } from './surface.js';
 
-/** What the first release had and cannot have beside the second. This list is closed (docs/UPGRADING.md). */
-const SECOND_STANDS = [
-  // One field has one value.
-  /^schema repair\S* \| \.by = own-tenure$/,
-  /^schema stream\.(inspect|verify)\.json \| \S+ = corrupt$/i,
-  /^log event (tenure-ended|halted) \| is gone$/,
-  // The default lane has no label. To Prometheus, that is the same as the empty one.
-  /^one lane: metrics \| seq_info\{lane\}$/,
-  // A corrected result: an unknown code was searched for as a text.
-  /^one lane: seq explain NO_SUCH_CODE \|/,
-];
-
-/** Recorded by chance. */
-const BY_CHANCE = [
-  // These have a sample, and so labels, only while something is wrong or after a node was behind.
-  / metrics \| seq_(finding|backfilled_blocks_total)\{/,
-  // A hand-over shows only for a moment after the stepdown.
-  /^one lane: seq status.* \| \.data\.handover[.:]/,
-  // These need a measurement within the last seconds. The declared surface has the fields of their schemas.
-  / metrics \| seq_(lane_wait|load_latency|load_event_loop_delay)_seconds\{/,
-  /: seq .* \| \S*\.(load\.latency\.|load\.eventLoopDelayMs: number|storeFreeBytes)/,
-];
-
-const isLive = (subject: string): boolean => /^(one lane|fleet|application): /.test(subject);
-
-describe.each([
-  { part: 'declared', surfaceOf: declaredSurface, live: false },
-  { part: 'live', surfaceOf: liveSurface, live: true },
-])('the $part surface', ({ surfaceOf, live }) => {
-  let today: Surface;
-  beforeAll(async () => {
-    today = await surfaceOf(root);
-  });
-
-  test.each(RELEASES)('of %s → nothing is removed or renamed', (commit) => {
-    const released = Object.entries(recordedSurface(commit)).filter(([subject]) => isLive(subject) === live);
-    expect(released.length).toBeGreaterThan(30);
-    const excuses = commit === FIRST ? [...BY_CHANCE, ...SECOND_STANDS] : BY_CHANCE;
-    const excused = (line: string) => excuses.some((pattern) => pattern.test(line));
-    expect(lost(Object.fromEntries(released), today).filter((line) => !excused(line))).toEqual([]);
-  });
-});
+compareWithReleases('declared', declaredSurface);

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import type { ScriptName } from '../../src/core/protocol/types.js';
 import { scriptText } from '../../src/core/adapters/redis/script-texts.js';
-import { bin, environment, runSeq, type Ran } from './spawn-seq.js';
+import { bin, checkOutput, environment, runSeq, type Ran } from './spawn-seq.js';
 
 const LIMIT_MS = 120_000;
 
@@ -122,6 +122,7 @@ export async function strike(
       ),
     );
     over = true;
+    await checkOutput(args, stdout);
     await afterwards?.(servers);
     return ended;
   } finally {

@@ -5,7 +5,7 @@ import { parseCount, parseDuration, parseSize, formatDuration, formatSize } from
 import { checkUrl, parseNodeFlag, withoutSecrets } from '../../src/cli/support/node-url.js';
 import { commonCluster } from '../../src/core/nodes/cluster-name.js';
 import { pickFields } from '../../src/cli/present/fields.js';
-import { envelope, wire } from '../../src/cli/present/envelope.js';
+import { envelope } from '../../src/cli/present/envelope.js';
 import { setting, type Sources } from '../../src/cli/config/settings.js';
 import { suggest } from '../../src/cli/support/suggest.js';
 import { SeqError } from '../../src/core/base/errors.js';
@@ -261,26 +261,6 @@ describe('shapes', () => {
     });
   });
 
-  test('wire: heights, epochs, floors, heads and bigints → strings, the rest as it is', () => {
-    expect(
-      wire({
-        height: 9,
-        epochFrom: 3,
-        lag: 1,
-        nodes: [{ headEpoch: 2, floor: 0, rttMs: 0.5 }],
-        big: 5n,
-        gone: undefined,
-        bytes: new Uint8Array([1]),
-      }),
-    ).toEqual({
-      height: '9',
-      epochFrom: '3',
-      lag: 1,
-      nodes: [{ headEpoch: '2', floor: '0', rttMs: 0.5 }],
-      big: '5',
-      bytes: 'AQ==',
-    });
-  });
   test('fields: paths are kept through lists, unknown ones are told', () => {
     expect(
       pickFields(

@@ -1,6 +1,6 @@
 // A row of the matrix as a line: what is written straight down is what its data would be, byte for byte.
 import { expect, test } from 'vitest';
-import { wire } from '../../src/cli/present/envelope.js';
+import { wireLine } from '../../src/cli/present/wire.js';
 import { matrixRuns, rowData, rowLine, runCells } from '../../src/cli/present/stream/stream-matrix.js';
 import { narrowed, rowsOf } from '../../src/core/inspect/stream/matrix.js';
 import type { NodeLedger } from '../../src/core/protocol/ledger.js';
@@ -63,7 +63,7 @@ test.each<[string, Entry[], object]>([
     ...rows.map((one) => narrowed(one, new Set(['r1']))),
     ...rowsOf(chunk, nodes, nodes.length, true),
   ]) {
-    expect(rowLine(row, 2000)).toBe(JSON.stringify(wire(rowData(row, 2000))));
+    expect(rowLine(row, 2000)).toBe(JSON.stringify(wireLine('stream.inspect', rowData(row, 2000))));
   }
 });
 

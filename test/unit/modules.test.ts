@@ -59,6 +59,7 @@ test.for<[rule: string, files: Record<string, string>]>([
   ['public:core/lane', { 'core/host/a.ts': "await import('../lane/parts.js');", 'core/lane/parts.ts': TYPE }],
   ['package:ioredis', { 'core/nodes/a.ts': "import 'ioredis';", '../node_modules/ioredis/index.js': '' }],
   ['declared', { 'core/nodes/a.ts': "import 'stray';", '../node_modules/stray/index.js': '' }],
+  ['outputs', { 'cli/present/a.ts': "import '../output/b.js';", 'cli/output/b.ts': TYPE }],
   ['pure', { 'core/protocol/a.ts': "import 'node:fs';" }],
   ['cycle', { 'core/nodes/a.ts': of('./b.js'), 'core/nodes/b.ts': of('./a.js') }],
   ['module', { 'core/attic/a.ts': "import 'node:fs';" }],

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { envelope } from '../../src/cli/present/envelope.js';
 import { renderError } from '../../src/cli/present/error-text.js';
-import type { Meta } from '../../src/cli/present/result.js';
+import type { Meta } from '../../src/cli/output/envelope.js';
 import { renderText } from '../support/render-text.js';
 import { usageError } from '../../src/cli/support/failure.js';
 import { SeqError } from '../../src/core/base/errors.js';
@@ -28,7 +28,7 @@ test('steps: an error keeps their order in text, and always names a command', ()
     '  next:    seq explain USAGE',
     '',
   ]);
-  expect(envelope('k', {} as Meta, { error }).error).toMatchObject({
+  expect(envelope('status', {} as Meta, { error }).error).toMatchObject({
     next: ['seq explain USAGE'],
     advice: ['stop it', 'start it'],
   });
@@ -37,7 +37,7 @@ test('steps: an error keeps their order in text, and always names a command', ()
 test('steps: a result, at any depth of its data', () => {
   const next = [advice('stop it'), seq('status')];
   const result = { data: { findings: [{ next }], next: [seq('status')] }, next };
-  expect(envelope('k', {} as Meta, { result }).data).toEqual({
+  expect(envelope('status', {} as Meta, { result }).data).toEqual({
     findings: [{ next: ['seq status'], advice: ['stop it'] }],
     next: ['seq status'],
   });

@@ -2,7 +2,7 @@
 // never its value.
 import { SeqError } from '../../core/base/errors.js';
 import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
-import { setting, settingText, type Sources } from '../config/settings.js';
+import { setting, settingText, type Setting, type Sources } from '../config/settings.js';
 import { usesTls, withoutSecrets } from '../support/node-url.js';
 import { defaultText, SETTINGS, type DeclaredSetting, type SettingName } from '../support/settings-table.js';
 import type { NodeSettings, Surroundings } from './settings.js';
@@ -10,7 +10,7 @@ import type { NodeSettings, Surroundings } from './settings.js';
 export interface EffectiveSetting {
   name: string;
   value: string | boolean | null;
-  origin: string;
+  origin: Setting<unknown>['origin'];
   from: string;
   /** For people: when a default is not the value in effect. Programs read `value`, so it never holds a sentence. */
   hint?: string;
@@ -36,7 +36,9 @@ export function effectiveSettings(around: Surroundings): { settings: EffectiveSe
     .map(({ name }) => ({ name, ...settingText(sources, name) }))
     .filter(({ origin }) => origin !== 'default');
   const disabled = sources.env['SEQ_DISABLE'];
-  const shortcuts = disabled ? [{ name: 'disable', value: disabled, origin: 'environment', from: 'SEQ_DISABLE' }] : [];
+  const shortcuts = disabled
+    ? [{ name: 'disable', value: disabled, origin: 'environment' as const, from: 'SEQ_DISABLE' }]
+    : [];
   return { settings: [...common, ...[...others, ...shortcuts].map(asWritten)], nodes: nodesOf(around) };
 }
 

@@ -2,11 +2,11 @@
 // happens here, in the same way for all. Parts: which nodes (command-nodes.ts), when it ends early (deadline.ts),
 // `--watch` (watch-loop.ts), how the answer is shown (rendering.ts).
 //
-//   export default class EpochShow extends SeqCommand {
+//   export default class EpochShow extends SeqCommand<'epoch.show'> {
 //     static override summary = 'Show the epoch of every node';
 //     static override flags = { ...READ_FLAGS, all: Flags.boolean({ description: '…' }) };
-//     protected readonly kind = 'epoch.show'; // `kind` of the JSON envelope, and schemas/<kind>.json
-//     protected async perform(): Promise<Result> {
+//     protected readonly kind = 'epoch.show'; // `kind` of the JSON envelope, declared in cli/output
+//     protected async perform(): Promise<ResultOf<'epoch.show'>> {
 //       const { flags } = await this.parse(EpochShow); // typed; bad flags end as 64
 //       const cluster = await this.cluster(); // opens the nodes; they are closed for you
 //       this.step('reading the epochs'); // errors name it when a limit or Ctrl-C ends the command
@@ -37,7 +37,9 @@ import { setting, settingAs, type Setting, type Sources } from '../config/settin
 import { asChoice } from '../support/setting-types.js';
 import { declarationOf, type SettingName, type SettingValue } from '../support/settings-table.js';
 import { unknownVariables } from '../config/variables.js';
-import type { Meta, Result } from '../present/result.js';
+import type { Meta } from '../output/envelope.js';
+import type { Kind } from '../output/outputs.js';
+import { KindedResult, type AnyResult, type Display, type ResultOf } from '../present/result.js';
 import { prose, whole } from '../present/text.js';
 import { StreamProgress } from '../stream/progress.js';
 import { resolveInChildProcesses } from '../support/child-lookup.js';
@@ -55,8 +57,12 @@ import { watchLoop } from './watch-loop.js';
 import type { StartCommands } from '../../core/inspect/view/cluster-view.js';
 
 type AnyFlags = Record<string, unknown>;
+type ShownResult = Pick<KindedResult, 'kind' | 'result'>;
 
-export abstract class SeqCommand extends Command {
+/** A result of the command's own kind, or of one that it has switched to. */
+export type Answer<K extends string> = (K extends Kind ? ResultOf<K> : AnyResult) | KindedResult;
+
+export abstract class SeqCommand<K extends string = string> extends Command {
   static override baseFlags = GLOBAL_FLAGS;
   /** false: no --timeout unless one is given (run, submit, tail --follow, watch, lab, chaos, bench). */
   static deadline = true;
@@ -83,9 +89,9 @@ export abstract class SeqCommand extends Command {
   machine: Machine | undefined;
 
   /** `kind` of the envelope. */
-  protected abstract readonly kind: string;
+  protected abstract readonly kind: K;
   /** One use case. Null: the command has already written everything. */
-  protected abstract perform(): Promise<Result | null>;
+  protected abstract perform(): Promise<Answer<K> | null>;
 
   private readonly startedAt = performance.now();
   /** `run` and `lock` cut the command of their child off `argv`. A corrected command line needs it. */
@@ -99,7 +105,9 @@ export abstract class SeqCommand extends Command {
   /** Set before `perform` runs. */
   private sources: Sources | undefined;
   /** What a failing command knows all the same. */
-  private known: Result | null = null;
+  private known: ShownResult | null = null;
+  /** The kind that a failure has after `switchKind`. */
+  private switchedKind: Kind | undefined;
   private wraps: Wraps = { stdout: whole, stderr: whole };
   private readonly nodes = new CommandNodes({
     id: this.id ?? '',
@@ -146,6 +154,12 @@ export abstract class SeqCommand extends Command {
 
   protected warning(text: string): void {
     this.warnings.add(text);
+  }
+
+  /** From here on, a failure is of another kind. Returns the function that gives a result that kind. */
+  protected switchKind<Other extends Kind>(kind: Other): (result: ResultOf<Other>) => KindedResult {
+    this.switchedKind = kind;
+    return (result) => KindedResult.of(kind, result);
   }
 
   /** Closers run at the end, last first, each with a time limit. */
@@ -211,9 +225,9 @@ export abstract class SeqCommand extends Command {
   /** Runs what the command does for one lane for each lane of `--lanes`. The result is of kind `lanes`. */
   protected async eachLane(
     pattern: string,
-    work: (lane: Cluster) => Promise<Result>,
+    work: (lane: Cluster) => Promise<Display>,
     listing: Listing = 'open',
-  ): Promise<Result> {
+  ): Promise<ResultOf<'lanes'>> {
     const fleet = await this.fleet(pattern, { withUnlisted: true });
     const progress = this.longReading('read', 'lanes');
     const shown = { progress: progress.at, brief: await this.isBrief() };
@@ -349,15 +363,23 @@ export abstract class SeqCommand extends Command {
     }
   }
 
-  private async performAndSync(): Promise<Result | null> {
+  private async performAndSync(): Promise<Answer<K> | null> {
     const result = await this.perform();
     await this.nodes.syncStores();
     return result;
   }
 
   /** Shows a result and sets the exit code. A command calls it only to show a partial answer before it throws. */
-  protected async present(result: Result): Promise<void> {
-    await showResult(result, await this.format(), this.showing(this.colour, await this.aim()));
+  protected async present(answer: Answer<K>): Promise<void> {
+    await this.show(this.withKind(answer));
+  }
+
+  private withKind(answer: Answer<K>): ShownResult {
+    return answer instanceof KindedResult ? answer : { kind: this.switchedKind ?? (this.kind as Kind), result: answer };
+  }
+
+  private async show({ kind, result }: ShownResult): Promise<void> {
+    await showResult(result, await this.format(), this.showing(kind, this.colour, await this.aim()));
     process.exitCode = result.exit ?? EXIT.ok;
   }
 
@@ -365,10 +387,11 @@ export abstract class SeqCommand extends Command {
    * Shows what is known before the command fails. Text formats show it before the error. JSON and YAML are one
    * document, so the error and what is known go into the same one.
    */
-  protected async presentBeforeFailure(result: Result): Promise<void> {
-    this.known = { ...result, warnings: [] };
+  protected async presentBeforeFailure(answer: Answer<K>): Promise<void> {
+    const { kind, result } = this.withKind(answer);
+    this.known = { kind, result: { ...result, warnings: [] } };
     if (!['table', 'wide', 'plain'].includes(await this.format())) return;
-    await this.present(this.known);
+    await this.show(this.known);
     // They have been printed, and the error must not repeat them.
     this.warnings.clear();
   }
@@ -382,7 +405,13 @@ export abstract class SeqCommand extends Command {
     process.exitCode = error.exit;
     // Reads the raw arguments, because parsing may have failed.
     const colour = !this.argv.includes('--no-color') && takesColour(process.env, process.stderr);
-    await showFailure(error, await this.failureFormat(), this.showing(colour, await this.aim()), this.known);
+    const kind = this.known?.kind ?? this.switchedKind ?? (this.kind as Kind);
+    await showFailure(
+      error,
+      await this.failureFormat(),
+      this.showing(kind, colour, await this.aim()),
+      this.known?.result,
+    );
     if (this.argv.includes('--trace'))
       writeErr(`${(error.cause instanceof Error ? error.cause : thrown).stack ?? ''}\n`);
   }
@@ -395,9 +424,9 @@ export abstract class SeqCommand extends Command {
     return format === 'json' || format === 'yaml' || format === 'ndjson' ? format : null;
   }
 
-  private showing(colour: boolean, aim: Aim): Showing {
+  private showing(kind: Kind, colour: boolean, aim: Aim): Showing {
     return {
-      kind: this.kind,
+      kind,
       meta: this.meta(),
       aim,
       warnings: [...this.warnings],
@@ -430,7 +459,7 @@ export abstract class SeqCommand extends Command {
     return (await this.setting('timeout')).value;
   }
 
-  private async answer(result: Result | null): Promise<void> {
+  private async answer(result: Answer<K> | null): Promise<void> {
     if (result) return this.present(result);
     for (const warning of this.warnings) this.note(`warning: ${printable(warning)}`);
     process.exitCode ??= EXIT.ok;
@@ -444,7 +473,7 @@ export abstract class SeqCommand extends Command {
   private async watch(): Promise<void> {
     const screen =
       process.stdout.isTTY && ['table', 'wide'].includes(await this.format()) && process.env['TERM'] !== 'dumb';
-    await watchLoop<Result | null>({
+    await watchLoop<Answer<K> | null>({
       intervalMs: (await this.setting('interval')).value,
       count: (this.given['count'] as number | undefined) ?? Infinity,
       signal: this.signal,

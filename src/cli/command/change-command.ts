@@ -26,9 +26,7 @@ interface LanesFlags {
   'leave-lanes'?: boolean | undefined;
 }
 
-export abstract class ChangeCommand extends SeqCommand {
-  protected abstract override kind: string;
-
+export abstract class ChangeCommand<K extends string = string> extends SeqCommand<K> {
   /** The command as it was given. A refusal repeats it with one flag more. */
   protected get asGiven(): GivenStep {
     return givenCommand(this.id ?? '', this.argv);
@@ -52,7 +50,7 @@ export abstract class ChangeCommand extends SeqCommand {
 
   /** With --lanes, the cluster is opened in its default lane, and the answer is of another kind. */
   protected lanesCluster({ lanes }: LanesFlags): Promise<Cluster> {
-    if (lanes !== undefined) this.kind = 'lanes.change';
+    if (lanes !== undefined) this.switchKind('lanes.change');
     return this.cluster(lanes === undefined ? {} : { lane: DEFAULT_LANE });
   }
 

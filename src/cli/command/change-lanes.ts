@@ -11,8 +11,8 @@ import {
 import type { LaneOutcome } from '../../core/change/members/every-lane.js';
 import type { SharedOptions } from '../../core/change/members/lane-changes.js';
 import type { NodeAt } from '../../core/nodes/find-lane.js';
-import { everyLaneLines, everyLaneResult, withLanes } from '../present/cluster/every-lane.js';
-import type { Result } from '../present/result.js';
+import { everyLaneLines, everyLaneResult, withLanes, type WithLanes } from '../present/cluster/every-lane.js';
+import { KindedResult, type Result } from '../present/result.js';
 import type { Change } from '../support/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
 
@@ -21,18 +21,21 @@ export interface LanesRequest extends LaneFlags, Omit<SharedOptions, 'openLaneNo
   confirm(change: Change): Promise<void>;
 }
 
-export interface PresentedChange<Done> extends ClusterChange<Done> {
+export interface PresentedChange<Done, HomeData> extends ClusterChange<Done> {
   /** The question for the home lane alone. Null: nothing needs to be asked. */
   question(planned: Done): Change | null;
   /** The answer for the home lane. `isLast`: no other lane counts a server that it leaves. */
-  answer(done: Done, around: { isLast: boolean; nodes: readonly NodeAt[]; digest: string | null }): Result;
+  answer(
+    done: Done,
+    around: { isLast: boolean; nodes: readonly NodeAt[]; digest: string | null },
+  ): Result<HomeData, never>;
 }
 
-export async function changeInLanes<Done extends { warnings: string[] }>(
+export async function changeInLanes<Done extends { warnings: string[] }, HomeData>(
   cluster: Cluster,
-  change: PresentedChange<Done>,
+  change: PresentedChange<Done, HomeData>,
   request: LanesRequest,
-): Promise<Result> {
+): Promise<Result<WithLanes<HomeData>, never> | KindedResult> {
   const { pattern, command, dryRun } = request;
   const { what, node } = change;
   const confirm = async (plan: readonly LaneOutcome<Done>[], digest: string | null): Promise<void> => {
@@ -56,5 +59,8 @@ export async function changeInLanes<Done extends { warnings: string[] }>(
   const confirmed = withFlags(unconfirmed(command), digest === null ? { yes: true } : { confirm: digest.slice(0, 8) });
   const isPlanned = dryRun && done.lanes.some(({ state }) => state === 'planned');
   const next = isPlanned ? [confirmed] : nextAfter(cluster.settings.context, node, done.lanes, nodes);
-  return everyLaneResult(done, { change: what, digest: digest?.slice(0, 16) ?? null, dryRun, next });
+  return KindedResult.of(
+    'lanes.change',
+    everyLaneResult(done, { change: what, digest: digest?.slice(0, 16) ?? null, dryRun, next }),
+  );
 }

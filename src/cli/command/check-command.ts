@@ -14,7 +14,7 @@ import { countFlag, FUEL_FLAGS, LANES_FLAG, READ_FLAGS, outputFlag, positiveFlag
 import { Interrupted } from '../support/interrupt.js';
 import { writeOut } from '../support/output.js';
 import { checkResult, nagiosFailure, type CheckDisplay } from '../present/cluster/check.js';
-import type { Result } from '../present/result.js';
+import type { ResultOf } from '../present/result.js';
 import { onlyDefaultLane, type Scope } from '../../core/inspect/survey/scope.js';
 
 export const CHECK_DESCRIPTION = [
@@ -60,12 +60,12 @@ type Given = Partial<
   >
 > & { lanes?: string; problems?: boolean };
 
-export abstract class CheckCommand extends SeqCommand {
+export abstract class CheckCommand extends SeqCommand<'check'> {
   static override readsFuel = true;
   protected readonly kind = 'check';
   protected abstract readonly what: CheckName | 'all';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'check'>> {
     const { flags } = await this.parse(this.ctor as typeof CheckCommand);
     const given = flags as unknown as Given;
     const checks = this.what === 'all' ? CHECKS : [this.what];
@@ -92,7 +92,12 @@ export abstract class CheckCommand extends SeqCommand {
     }
   }
 
-  private async check({ cluster }: Scope, lanes: LaneSet, asked: CheckRequest, shown: CheckDisplay): Promise<Result> {
+  private async check(
+    { cluster }: Scope,
+    lanes: LaneSet,
+    asked: CheckRequest,
+    shown: CheckDisplay,
+  ): Promise<ResultOf<'check'>> {
     const { only, silent, answers, report, whole, troubled, outside, unreported } = await runChecks(lanes, asked);
     const { reasonCode, next } = report.headline;
     const ranked = this.what === 'all' && { reasonCode, report, lane: cluster.identity.lane };
@@ -105,7 +110,7 @@ export abstract class CheckCommand extends SeqCommand {
     const of = { ...counts, cluster: identity.cluster, reasonCode: whole.reasonCode, ...ranked };
     const { data, tables = [], ...result } = checkResult(this.what, of, answers, shown);
     if (troubled.length > 0) tables.push(verdictTable(troubled, shown.brief === true));
-    return { ...result, tables, data: { ...(data as object), counts: whole.counts, lanes: troubled } };
+    return { ...result, tables, data: { ...data, counts: whole.counts, lanes: troubled } };
   }
 
   override async catch(thrown: Error & { exitCode?: number }): Promise<void> {

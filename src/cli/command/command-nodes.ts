@@ -9,7 +9,7 @@ import type { Surroundings } from '../cluster/settings.js';
 import type { Machine } from '../compose/machine.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { setting } from '../config/settings.js';
-import type { Meta } from '../present/result.js';
+import type { Meta } from '../output/envelope.js';
 import { usageError } from '../support/failure.js';
 
 export interface OpenRequest {

@@ -5,7 +5,7 @@ import type { ListedLane } from '../../core/inspect/survey/reader.js';
 import { whichLanes } from '../../core/inspect/survey/whole.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { eachLaneResult, type LaneAnswer } from '../present/cluster/each-lane.js';
-import type { Result } from '../present/result.js';
+import type { Display, ResultOf } from '../present/result.js';
 
 /** Whole streams are read. */
 const STREAMS_AT_ONCE = 8;
@@ -14,9 +14,9 @@ const STREAMS_AT_ONCE = 8;
 export async function runEach(
   fleet: Fleet<Cluster>,
   listing: Listing,
-  work: (lane: Cluster) => Promise<Result>,
+  work: (lane: Cluster) => Promise<Display>,
   { progress, brief }: { progress: (done: number, total: number) => void; brief: boolean },
-): Promise<Result> {
+): Promise<ResultOf<'lanes'>> {
   let done = 0;
   const warned = new Map<string, { name: string; lanes: number }>();
   const answer = async (lane: ListedLane, total: number): Promise<LaneAnswer> => {

@@ -5,12 +5,15 @@ import { printable, printableDocument, printableLines } from '../../core/base/pr
 import { advice, type NextStep } from '../../core/base/steps.js';
 import { stepLine, type Aim } from '../../core/base/step-lines.js';
 import type { SeqError } from '../../core/base/errors.js';
-import { itemWithOldFields, newFieldName } from '../../core/format/old-names.js';
-import { envelope } from '../present/envelope.js';
+import { newFieldName } from '../../core/format/old-names.js';
+import type { Envelope, Meta } from '../output/envelope.js';
+import type { Kind } from '../output/outputs.js';
+import { envelope, type Outcome } from '../present/envelope.js';
 import { renderError } from '../present/error-text.js';
 import { pickFields } from '../present/fields.js';
-import type { Meta, Result } from '../present/result.js';
+import type { AnyResult } from '../present/result.js';
 import { whole } from '../present/text.js';
+import { wireLine } from '../present/wire.js';
 import { usageError } from '../support/failure.js';
 import type { OutputFormat } from '../support/flags.js';
 import { ReaderGone, writeErr, writeOut } from '../support/output.js';
@@ -21,8 +24,14 @@ const PART_LENGTH = 256 * 1024;
 /** The recovery rehearsal subscribes to this channel, so that it follows typed answers and not their wording. */
 const ANSWERS = channel('seq:answer');
 
-function publish(steps: readonly NextStep[], data: unknown, { aim }: Showing): void {
-  if (ANSWERS.hasSubscribers) ANSWERS.publish({ steps: steps.map((step) => ({ ...stepLine(step, aim), step })), data });
+function publish(steps: readonly NextStep[], { kind, meta, aim }: Showing, outcome: Outcome): void {
+  if (!ANSWERS.hasSubscribers) return;
+  const document = envelope(kind, meta, { ...outcome, aim });
+  ANSWERS.publish({
+    steps: steps.map((step) => ({ ...stepLine(step, aim), step })),
+    data: outcome.result?.data,
+    document,
+  });
 }
 
 /** Breaks lines at words where the output is a terminal. */
@@ -32,7 +41,7 @@ export interface Wraps {
 }
 
 export interface Showing {
-  kind: string;
+  kind: Kind;
   meta: Meta;
   /** How the next steps name the cluster. */
   aim: Aim;
@@ -48,8 +57,8 @@ export interface Showing {
   wraps: Wraps;
 }
 
-export async function showResult(result: Result, format: OutputFormat, showing: Showing): Promise<void> {
-  publish(result.next ?? [], result.data, showing);
+export async function showResult(result: AnyResult, format: OutputFormat, showing: Showing): Promise<void> {
+  publish(result.next ?? [], showing, { result });
   const own = result.texts?.[format];
   if (own !== undefined) await writeOut(printableLines(own));
   else if (format === 'json' || format === 'yaml' || format === 'ndjson') await showData(result, format, showing);
@@ -61,9 +70,9 @@ export async function showFailure(
   error: SeqError,
   format: MachineFormat | null,
   showing: Showing,
-  result: Result | null = null,
+  result: AnyResult | null = null,
 ): Promise<void> {
-  publish(error.steps, null, showing);
+  publish(error.steps, showing, { error });
   if (format === null) {
     writeWarnings(showing.warnings, showing.wraps);
     writeErr(renderError(error, showing.colour, showing.wraps.stderr, showing.aim));
@@ -76,12 +85,12 @@ export async function showFailure(
   }
 }
 
-function failureDocument(error: SeqError, { kind, meta, warnings, aim }: Showing, result: Result | null) {
+function failureDocument(error: SeqError, { kind, meta, warnings, aim }: Showing, result: AnyResult | null): Envelope {
   return envelope(kind, meta, { error, aim, warnings: [...warnings], ...(result === null ? {} : { result }) });
 }
 
 async function showText(
-  result: Result,
+  result: AnyResult,
   format: 'table' | 'wide' | 'plain' | 'csv',
   { kind, fields: asked, mayChange, warnings, wraps, colour, quiet, aim }: Showing,
 ): Promise<void> {
@@ -115,7 +124,7 @@ function writeWarnings(warnings: readonly string[], wraps: Wraps): void {
   for (const warning of warnings) writeErr(`${wraps.stderr('warning: ', printable(warning)).join('\n')}\n`);
 }
 
-async function showData(result: Result, format: MachineFormat, showing: Showing): Promise<void> {
+async function showData(result: AnyResult, format: MachineFormat, showing: Showing): Promise<void> {
   const { kind, meta, warnings, fields, mayChange, watched, aim } = showing;
   const document = envelope(kind, meta, { result, aim, warnings: [...warnings] });
   if (fields.length > 0) {
@@ -132,8 +141,7 @@ async function showData(result: Result, format: MachineFormat, showing: Showing)
   if (format === 'ndjson' && result.items) {
     // Each line of stdout is one item. What else there is to say goes where a table says it.
     writeWarnings([...warnings, ...(result.warnings ?? [])], showing.wraps);
-    const { wire } = await import('../present/envelope.js');
-    const items = result.items.map((item) => itemWithOldFields(kind, wire(item, aim)));
+    const items = result.items.map((item) => wireLine(kind, item, aim));
     const kept = fields.length > 0 ? items.map((item) => pickFields(item, fields).data) : items;
     await writeOut(printableDocument(kept.map((item) => `${JSON.stringify(item)}\n`).join('')));
   } else {

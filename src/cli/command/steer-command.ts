@@ -12,7 +12,7 @@ export const ACROSS_GROUPS_FLAG = {
   'across-groups': Flags.boolean({ description: 'allow lanes to change their group, which copies their history' }),
 };
 
-export abstract class SteerCommand extends ChangeCommand {
+export abstract class SteerCommand<K extends string = string> extends ChangeCommand<K> {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
   static override baseFlags = ChangeCommand.baseFlags;
   static override ownTimeoutMs = 60_000;

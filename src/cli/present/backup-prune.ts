@@ -7,7 +7,8 @@ import { namesText } from '../../core/base/names-text.js';
 import { seq, type NextStep } from '../../core/base/steps.js';
 import { formatSize } from '../../core/base/units.js';
 import { FIRST, LANE, count, named, number, ok, sum } from './backup.js';
-import type { Result } from './result.js';
+import type { ResultOf } from './result.js';
+import { allKeys } from './all-keys.js';
 
 const KEPT_FOR: Record<KeptFor, string> = {
   age: 'the retention period',
@@ -58,7 +59,11 @@ export function pruneQuestion(plan: PrunePlan): { level: 'undoable' | 'disruptiv
 }
 
 /** `apply`: the command that carries out a dry run. */
-export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, apply?: NextStep): Result {
+export function presentPruned(
+  plan: PrunePlan,
+  { damages, ...counts }: Pruned,
+  apply?: NextStep,
+): ResultOf<'backup.prune'> {
   const { lanes, missing } = plan;
   const target = plan.catalog.target.name;
   const expired = expiredText(plan);
@@ -79,7 +84,7 @@ export function presentPruned(plan: PrunePlan, { damages, ...counts }: Pruned, a
     { key: 'keptFor', label: 'KEPT FOR', prose: true },
   ];
   return {
-    data: { target, dryRun: apply !== undefined, ...counts, lanes },
+    data: { target, dryRun: apply !== undefined, ...allKeys(counts), lanes },
     verdict: ok(counts.purgedLanes ? `${done}; ${count(counts.purgedLanes, 'purged lane')} deleted` : done),
     tables: [
       { columns, rows: lanes.map((lane) => named({ ...lane, keptFor: lane.keptFor && KEPT_FOR[lane.keptFor] })) },

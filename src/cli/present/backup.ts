@@ -20,16 +20,18 @@ import { surplusOf } from '../../core/backup/surplus.js';
 import { advice, blank, seq } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import { formatSize } from '../../core/base/units.js';
-import type { Column, Result } from './result.js';
+import type { Data } from '../output/outputs.js';
+import { allKeys } from './all-keys.js';
+import type { Column, Display, ResultOf } from './result.js';
 
 export const LANE: Column = { key: 'lane' };
 export const number = (key: string, label?: string): Column => ({ key, align: 'right', ...(label && { label }) });
 export const named = <Row extends { lane: string }>(row: Row): Row => ({ ...row, lane: row.lane || 'default' });
 export const sum = (numbers: number[]): number => numbers.reduce((all, one) => all + one, 0);
 export const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
-export const ok = (reason: string): Result['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
+export const ok = (reason: string): Display['verdict'] => ({ verdict: 'OK', reason, reasonCode: 'OK' });
 
-export function presentSaved(target: string, round: SavedRound): Result {
+export function presentSaved(target: string, round: SavedRound): ResultOf<'backup.create'> {
   const { lanes, snapshots, missing, asOfMs } = round;
   const failures = round.failures.map(({ lane, error }) => ({
     lane,
@@ -42,7 +44,7 @@ export function presentSaved(target: string, round: SavedRound): Result {
   const held = `${target} has ${count(lanes.length, 'lane')} from the source; ${added} added`;
   const lacks = missing.length === 0 ? [] : [`neither the backup nor the source has ${describeDamages(missing)}`];
   const result = {
-    data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures, missing: missing.map(damageData) },
+    data: { target, asOf: new Date(asOfMs), lanes, snapshots, failures, missing: allKeys(missing.map(damageData)) },
     warnings: [...round.warnings, ...failures.slice(1).map(({ why }) => why), ...lacks],
     verdict: ok(held),
     tables: [{ columns, rows: lanes.map((lane) => named({ ...lane })) }],
@@ -97,7 +99,7 @@ const lanesOf = ({ chains }: Catalog) =>
   }));
 
 /** The lanes share the files of rounds, so these are counted apart. */
-function wholeOf({ log }: Catalog): { data: object; facts: [string, string][] } {
+function wholeOf({ log }: Catalog): { data: Pick<Data<'backup.ls'>, 'layout' | 'rounds'>; facts: [string, string][] } {
   const { files = 0, bytes = 0 } = log?.surveyed ?? {};
   return {
     data: { layout: log ? 2 : 1, rounds: { files, bytes } },
@@ -153,7 +155,7 @@ const HELD = [
   SNAPSHOT,
 ];
 
-export function presentCatalog(target: string, catalog: Catalog): Result {
+export function presentCatalog(target: string, catalog: Catalog): ResultOf<'backup.ls'> {
   const lanes = lanesOf(catalog);
   const { data, facts } = wholeOf(catalog);
   const absent = catalog.chains.flatMap(absencesOf);
@@ -186,11 +188,11 @@ function untilOf({ chains }: Catalog, damages: readonly Damage[]): string {
   return `${why}; to get a complete backup, use a new target`;
 }
 
-export function presentVerified(target: string, catalog: Catalog, found: Damage[]): Result {
+export function presentVerified(target: string, catalog: Catalog, found: Damage[]): ResultOf<'backup.verify'> {
   const lanes = lanesOf(catalog);
   const whole = wholeOf(catalog);
   const damages = found.map(damageData);
-  const data = { target, ...whole.data, lanes, damages };
+  const data = { target, ...whole.data, lanes, damages: allKeys(damages) };
   const warnings = warningsOf(catalog);
   if (found.length === 0) {
     const saved = sum(catalog.chains.map(({ snapshots }) => snapshots.length));
@@ -236,7 +238,7 @@ export function presentVerified(target: string, catalog: Catalog, found: Damage[
   };
 }
 
-export function presentRestored(target: string, store: string, restored: PlannedLane[]): Result {
+export function presentRestored(target: string, store: string, restored: PlannedLane[]): ResultOf<'backup.restore'> {
   const lanes = restored.map(({ chain: { lane, note }, first, height, snapshot }) => ({
     lane,
     cluster: `${note.cluster}.${note.generation}`,

@@ -2,7 +2,7 @@
 import type { GivenStep } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { BenchReport, Timing } from '../../core/bench/bench.js';
-import type { Result } from './result.js';
+import type { ResultOf } from './result.js';
 
 const ms = (value: number): string => value.toFixed(value < 10 ? 2 : 1);
 const cells = ({ n, p50, p95, p99, max }: Timing) => ({ n, p50: ms(p50), p95: ms(p95), p99: ms(p99), max: ms(max) });
@@ -31,7 +31,7 @@ export function benchEffect(asked: BenchAsked, lane: string, nodes: number): str
   ];
 }
 
-export function benchPlan(asked: BenchAsked, lane: string, nodes: number, command: GivenStep): Result {
+export function benchPlan(asked: BenchAsked, lane: string, nodes: number, command: GivenStep): ResultOf<'bench'> {
   return {
     data: { dryRun: true, lane, asked, report: null },
     facts: benchEffect(asked, lane, nodes).map((text, at) => [at === 0 ? 'would do' : 'meanwhile', text]),
@@ -39,7 +39,7 @@ export function benchPlan(asked: BenchAsked, lane: string, nodes: number, comman
   };
 }
 
-export function benchResult(report: BenchReport, asked: BenchAsked): Result {
+export function benchResult(report: BenchReport, asked: BenchAsked): ResultOf<'bench'> {
   const { lane, ratio, set, commit, nodes, perSecond, seconds, left } = report;
   return {
     data: { dryRun: false, lane, asked, report },

@@ -2,13 +2,13 @@
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 import { advice, isBlank, isSeq, type NextStep } from '../../core/base/steps.js';
 import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
-import type { Result } from './result.js';
+import type { Display } from './result.js';
 
 /** IF_IT_RUNS on one line, in front of the restart. */
 const UNLESS_RUNNING = advice('if it still runs, it is frozen or cut off and fails callers; otherwise:');
 
 /** A fork has no best step, because only the operator can choose a chain. */
-export function asSummary(result: Result): Result {
+export function asSummary<Shown extends Display>(result: Shown): Shown {
   return { ...result, isSummary: result.verdict?.reasonCode !== 'FORKED' };
 }
 

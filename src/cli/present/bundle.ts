@@ -2,13 +2,13 @@
 import { seq } from '../../core/base/steps.js';
 import type { Exported } from '../../core/adapters/bundle/export.js';
 import type { BundleFile } from '../../core/adapters/bundle/file.js';
-import type { Result } from './result.js';
+import type { ResultOf } from './result.js';
 import { rangeData } from './range.js';
 
 export function exportResult(
   { view, range, nodes }: Exported,
   file: { path: string; bytes: number; sha256: string; payloads: boolean },
-): Result {
+): ResultOf<'stream.export'> {
   const next = ['status', 'stream verify'].map((command) => seq(command, { 'from-bundle': file.path }));
   const silent = nodes.filter((node) => !node.answered);
   return {

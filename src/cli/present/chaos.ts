@@ -2,11 +2,20 @@
 import { program, seq, type NextStep } from '../../core/base/steps.js';
 import { defaultFaults } from '../../lab/chaos/faults/index.js';
 import type { ChaosReport } from '../../lab/chaos/report.js';
-import type { Cell, Result } from './result.js';
+import type { Cell, ResultOf } from './result.js';
 
 const MOST_SHOWN = 20;
 
-export function chaosResult(report: ChaosReport, kept: string | null): Result {
+const HEIGHT_OR_EPOCH = /^(height|epoch|floor|head)(From|To)?$|(Height|Epoch|Floor|Head)$/;
+
+/** A witness has no declared shape. Its heights and epochs are strings all the same, as everywhere in `data`. */
+function witnessData(witness: unknown[]): unknown[] {
+  const asDeclared = (name: string, value: unknown): unknown =>
+    typeof value === 'number' && HEIGHT_OR_EPOCH.test(name) ? String(value) : value;
+  return JSON.parse(JSON.stringify(witness, asDeclared)) as unknown[];
+}
+
+export function chaosResult(report: ChaosReport, kept: string | null): ResultOf<'chaos'> {
   const { anomalies, counts, faults, healing } = report;
   const placement = report.groups > 0 ? `in ${report.groups} groups` : `${counts.moves} moves by placement`;
   const injected = faults.reduce((sum, fault) => sum + fault.injected, 0);
@@ -14,14 +23,14 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
     anomalies.length === 0
       ? {
           verdict: 'OK' as const,
-          reasonCode: 'NO_ANOMALY',
+          reasonCode: 'NO_ANOMALY' as const,
           reason:
             `passed: ${injected} faults in ${report.rounds} rounds, ${counts.acknowledged} items acknowledged, ` +
             '0 anomalies',
         }
       : {
           verdict: 'CRIT' as const,
-          reasonCode: 'ANOMALIES',
+          reasonCode: 'ANOMALIES' as const,
           reason: `${anomalies.length} anomalies: ${anomalies[0]!.what}`,
         };
   const application = `${counts.results} results, ${counts.resultsUnknown} unknown, ${counts.answers} answers`;
@@ -69,7 +78,7 @@ export function chaosResult(report: ChaosReport, kept: string | null): Result {
       reason: verdict.reason,
       reasonCode: verdict.reasonCode,
       ...report,
-      anomalies: anomalies.slice(0, MOST_SHOWN),
+      anomalies: anomalies.slice(0, MOST_SHOWN).map((one) => ({ ...one, witness: witnessData(one.witness) })),
       anomalyCount: anomalies.length,
       keptIn: kept,
     },

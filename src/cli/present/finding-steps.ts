@@ -2,11 +2,11 @@
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 import { isSeq } from '../../core/base/steps.js';
 import { bestStep } from './best-step.js';
-import type { ListedFinding, Result } from './result.js';
+import type { AnyResult, ListedFinding } from './result.js';
 
 /** No line appears twice. With `all`, a finding gets every step instead of its best one. */
 export function stepsOfFindings(
-  { findings = [], next = [], isSummary }: Result,
+  { findings = [], next = [], isSummary }: AnyResult,
   { aim, all }: { aim: Aim | undefined; all: boolean },
 ): { finding: ListedFinding; lines: StepLine[] }[] {
   const printed = new Set((isSummary ? bestStep(next, aim).lines : stepLines(next, aim)).map(({ text }) => text));

@@ -8,7 +8,7 @@ import type { FleetDemoReport } from '../../lab/fleet/demo.js';
 import { LAB_LANES } from '../../lab/plan.js';
 import type { Staged } from '../../lab/scenario/catalog.js';
 import type { ProcessRow } from '../../lab/status.js';
-import type { Result, Table } from './result.js';
+import type { ResultOf, Table } from './result.js';
 
 export function processTable(rows: readonly ProcessRow[]): Table {
   return {
@@ -49,7 +49,12 @@ export function nextForLab(rows: readonly ProcessRow[]): NextStep[] {
     : nextForProcesses(rows);
 }
 
-export function actResult(did: string, already: string, act: ActResult, next: readonly NextStep[]): Result {
+export function actResult(
+  did: string,
+  already: string,
+  act: ActResult,
+  next: readonly NextStep[],
+): ResultOf<'lab.start'> {
   return {
     data: act,
     text: act.changed ? `${did} ${act.name} (pid ${act.pid})` : `${act.name} is ${already} (pid ${act.pid})`,
@@ -57,7 +62,7 @@ export function actResult(did: string, already: string, act: ActResult, next: re
   };
 }
 
-export function scenarioList(scenarios: { name: string; summary: string }[]): Result {
+export function scenarioList(scenarios: { name: string; summary: string }[]): ResultOf<'lab.scenario'> {
   return {
     data: { scenarios },
     tables: [{ columns: [{ key: 'name' }, { key: 'summary', prose: true }], rows: scenarios }],
@@ -66,7 +71,7 @@ export function scenarioList(scenarios: { name: string; summary: string }[]): Re
   };
 }
 
-export function stagedResult(name: string, { headline, story, affected, next }: Staged): Result {
+export function stagedResult(name: string, { headline, story, affected, next }: Staged): ResultOf<'lab.scenario'> {
   return {
     data: { name, affected, headline, story, next },
     text: [headline, ...(story.length > 0 ? ['', ...story] : [])].join('\n'),
@@ -97,7 +102,7 @@ export function demoText(report: DemoReport, holds: boolean): string {
 }
 
 /** The same for many lanes (schemas/lab.demo.lanes.json). */
-export function fleetDemoResult(report: FleetDemoReport): Result {
+export function fleetDemoResult(report: FleetDemoReport): ResultOf<'lab.demo.lanes'> {
   const { file, lanes, killed, successors, gap, differing } = report;
   const holds = differing.length === 0;
   return {

@@ -2,7 +2,8 @@
 import type { FleetReplay, LaneReplay, ReplayOutcome } from '../../core/base/replayed.js';
 import { ok } from '../../core/base/verdicts.js';
 import { agreementText, blocksOf, comparedText, count, NO_ITEM_AFTER_SNAPSHOT, presentReplay } from './replay.js';
-import type { Result, Table } from './result.js';
+import type { Data } from '../output/outputs.js';
+import type { ResultOf, Table } from './result.js';
 
 const COLUMNS: Table['columns'] = [
   { key: 'lane' },
@@ -19,7 +20,7 @@ const WHY_SKIPPED = {
   'not-run': 'skipped, because the child process does not start',
 };
 
-export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): Result {
+export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): ResultOf<'replay'> {
   const outcomes = lanes.flatMap((one) => ('outcome' in one ? one.outcome : []));
   const passed = outcomes.filter(({ end }) => end === 'through');
   const sum = (part: (outcome: ReplayOutcome) => number): number =>
@@ -35,7 +36,7 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
     const tried = lanes.filter(({ result }) => result !== 'removed').length;
     return {
       ...first,
-      data: { ...(first.data as object), ...shared },
+      data: { ...first.data, ...shared },
       verdict: { ...first.verdict!, reason: `lane ${bad.lane}: ${first.verdict!.reason}` },
       facts: [...first.facts!, ['lanes', `${passed.length} of ${tried} passed`]],
       tables,
@@ -50,7 +51,15 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
   const { version } = outcomes.at(-1) ?? {};
   const ofOneLane = { lane: null, snapshotHeight: null, heightFrom: null, heightTo: null };
   return {
-    data: { ...ofOneLane, version: version ?? null, compared, blocks, ...shared },
+    data: {
+      ...ofOneLane,
+      version: version ?? null,
+      compared,
+      blocks,
+      firstDifferent: undefined,
+      failedAt: undefined,
+      ...shared,
+    },
     facts: [
       ['version', version ?? 'not named'],
       ['compared', comparedText(compared)],
@@ -58,10 +67,11 @@ export function presentFleetReplay(lanes: FleetReplay, fromSnapshot: boolean): R
     tables,
     warnings,
     verdict: ok(`the build passed in ${count(passed.length, 'lane')}: ${agreementText(compared, blocks.retained)}`),
+    next: [],
   };
 }
 
-function rowOf(one: LaneReplay, fromSnapshot: boolean): Table['rows'][number] {
+function rowOf(one: LaneReplay, fromSnapshot: boolean): NonNullable<Data<'replay'>['lanes']>[number] {
   const { lane, result } = one;
   if (!('outcome' in one)) {
     const reason = 'error' in one ? one.error.message : WHY_SKIPPED[one.result];

@@ -9,13 +9,13 @@ import { NOT_DETERMINISTIC } from '../../core/format/child-report.js';
 import { decodeBlockData } from '../../core/format/items.js';
 import { differences } from '../../core/format/state-history.js';
 import type { Applied } from '../../core/base/state-history.js';
-import type { Result } from './result.js';
+import type { Display, ResultOf } from './result.js';
 
 const KEYS_IN_JSON = 1000;
 const KEYS_SHOWN = 20;
 export const count = (number: number, what: string): string => `${number} ${what}${number === 1 ? '' : 's'}`;
 
-export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): Result {
+export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): ResultOf<'replay'> {
   const { lane, version, openedAt, applied, compared, snapshot } = replayed;
   const hasBlocks = openedAt !== undefined && applied > openedAt;
   const data = {
@@ -26,8 +26,12 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     heightTo: hasBlocks ? applied : null,
     compared,
     blocks: blocksOf(replayed),
+    firstDifferent: undefined,
+    failedAt: undefined,
+    lanesPassed: undefined,
+    lanes: undefined,
   };
-  const facts: Result['facts'] = [
+  const facts: Display['facts'] = [
     ['lane', lane === DEFAULT_LANE ? 'default' : lane],
     ['version', version ?? 'not named'],
     ['snapshot', snapshot === undefined ? 'none' : `at block ${snapshot}`],
@@ -46,7 +50,7 @@ export function presentReplay(replayed: ReplayOutcome, fromSnapshot: boolean): R
     return { data, facts, warnings, verdict, next: forOtherLanes ? [forOtherLanes] : [] };
   }
   const items = itemsOf(replayed.block);
-  const keys: NonNullable<Result['facts']> = replayed.block ? [['keys', keysText(items)]] : [];
+  const keys: NonNullable<Display['facts']> = replayed.block ? [['keys', keysText(items)]] : [];
   const shared = { warnings, exit: EXIT.no };
   if (replayed.end === 'different') {
     const { height, block } = replayed;

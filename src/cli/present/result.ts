@@ -3,6 +3,8 @@
 import type { NextStep } from '../../core/base/steps.js';
 import type { ExitCode } from '../../core/base/errors.js';
 import type { Judgement, Verdict } from '../../core/base/verdicts.js';
+import type { Meta } from '../output/envelope.js';
+import type { Data, Kind, Line } from '../output/outputs.js';
 
 export type Cell = string | number | bigint | boolean | null | undefined;
 
@@ -49,13 +51,9 @@ export interface ListedFinding {
   isPinned?: boolean;
 }
 
-export interface Result {
-  /**
-   * JSON `data`. Numbers named height, epoch, floor or head (also …Height, epochFrom, epochTo etc.) and every bigint
-   * become strings.
-   */
-  data: unknown;
-  /** First line. */
+/** What a result has besides its data. */
+export interface Display {
+  /** The first line. The envelope copies its three fields, and `next` with them, to the start of `data`. */
   verdict?: Omit<Judgement, 'next'>;
   /** `plain` prints the verdict below the facts, because a release printed the facts first. */
   isVerdictAfterFacts?: boolean;
@@ -65,7 +63,7 @@ export interface Result {
   /** `name: value` lines below the verdict. */
   facts?: [name: string, value: Cell][];
   /** Further facts, which only `-o wide` shows. */
-  wideFacts?: Result['facts'];
+  wideFacts?: Display['facts'];
   /** What a terminal shows in the place of a fact; null leaves it out. `plain` and csv keep the released name. */
   terminalFacts?: Record<string, [name: string, value: Cell] | null>;
   /** The first table is the main one: csv prints only that one, and --fields picks its columns. */
@@ -80,8 +78,6 @@ export interface Result {
   isSummary?: boolean;
   /** They go to stderr for people and into the envelope for machines. */
   warnings?: string[];
-  /** What `-o ndjson` prints, one line each. Without it, ndjson is the envelope on one line. */
-  items?: unknown[];
   /** Finished output for formats that only this command has (nagios, prometheus), or that it formats itself. */
   texts?: Partial<Record<string, string>>;
   meta?: Partial<Pick<Meta, 'nodesAsked' | 'nodesAnswered' | 'quorum'>>;
@@ -89,35 +85,32 @@ export interface Result {
   exit?: ExitCode;
 }
 
-export interface Meta {
-  context: string | null;
-  /** ISO time at which the answer was complete. */
-  at: string;
-  durationMs: number;
-  nodesAsked: number;
-  nodesAnswered: number;
-  quorum: number;
+export interface Result<Data = unknown, Line = unknown> extends Display {
+  /** `data` of the JSON document. */
+  data: Data;
+  /** What `-o ndjson` prints, one line each. Without it, ndjson is the envelope on one line. */
+  items?: readonly Line[];
 }
 
-export interface ErrorBody {
-  code: string;
-  exit: number;
-  message: string;
-  why: string;
-  changed: 'nothing' | 'some' | 'unknown';
-  changedNodes: string[];
-  next: string[];
-  advice?: string[];
-  retryable: boolean;
-}
+/** The result of a kind that is declared in cli/output. */
+export type ResultOf<K extends Kind> = Result<Data<K>, Line<K>>;
 
-/** The JSON document, on success and on failure. `ok` is false exactly when `error` is not null. */
-export interface Envelope {
-  apiVersion: 'seq/v1';
-  kind: string;
-  ok: boolean;
-  data: unknown;
-  warnings: string[];
-  error: ErrorBody | null;
-  meta: Meta;
+/** For code that shows a result of any kind. */
+export type AnyResult = Result<unknown, unknown>;
+
+/** A result with its own kind, for a command whose flags or cluster decide among several. */
+export class KindedResult {
+  /** Keeps an object literal from passing as an instance. */
+  declare private readonly isChecked: true;
+  /** For the commands that are not typed by their kind yet. */
+  declare readonly data: unknown;
+
+  private constructor(
+    readonly kind: Kind,
+    readonly result: AnyResult,
+  ) {}
+
+  static of<K extends Kind>(kind: K, result: NoInfer<ResultOf<K>>): KindedResult {
+    return new KindedResult(kind, result);
+  }
 }

@@ -3,7 +3,8 @@ import { isErrorCode } from '../../core/base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../../core/base/errors.js';
 import { advice, seq } from '../../core/base/steps.js';
 import type { SnapshotOutcome } from '../../core/change/take-snapshots.js';
-import type { Column, Result } from './result.js';
+import { allKeys } from './all-keys.js';
+import type { Column, ResultOf } from './result.js';
 
 const COLUMNS: Column[] = [
   { key: 'sequencer' },
@@ -24,7 +25,7 @@ const EXITS: Partial<Record<string, ExitCode>> = {
 };
 
 /** Throws when nobody has taken one. */
-export function presentSnapshots(outcomes: SnapshotOutcome[]): Result {
+export function presentSnapshots(outcomes: SnapshotOutcome[]): ResultOf<'snapshot'> {
   const taken = outcomes.filter(({ snapshot }) => snapshot !== null);
   const failures = outcomes.flatMap(({ url, sequencer, lane, error }) =>
     error === null
@@ -41,7 +42,7 @@ export function presentSnapshots(outcomes: SnapshotOutcome[]): Result {
   }));
   const reason = `${taken.length} of ${outcomes.length} snapshots taken`;
   return {
-    data: { outcomes },
+    data: { outcomes: allKeys(outcomes) },
     verdict: { verdict: first ? 'WARN' : 'OK', reason, reasonCode: first?.code ?? 'OK' },
     tables: [{ columns: rows.some(({ version }) => version) ? [...COLUMNS, { key: 'version' }] : COLUMNS, rows }],
     warnings: failures.map(({ text }) => text),

@@ -2,6 +2,7 @@
 // before are never counted as sent anew.
 import { advice, type NextStep } from '../../core/base/steps.js';
 import type { SubmitSummary } from '../../core/submit/submit.js';
+import { allKeys } from './all-keys.js';
 import type { Result } from './result.js';
 
 /** `read`: the command that shows what was sequenced between two heights. */
@@ -10,7 +11,7 @@ export function submitResult(
   keyPrefix: string,
   warnings: string[],
   read: (from: number, to: number) => NextStep,
-): Result {
+): Result<unknown> {
   const { items, resumed, duplicates, resent, refused, bytes, first, last, retries, elapsedMs } = summary;
   const fresh = sequencedNow(summary);
   const perSecond = Math.round((items - resumed) / Math.max(0.001, elapsedMs / 1000));
@@ -37,12 +38,13 @@ export function submitResult(
       resent,
       refused,
       bytes,
-      first,
-      last,
+      first: allKeys(first),
+      last: allKeys(last),
       retries,
       elapsedMs: Math.round(elapsedMs),
       itemsPerSecond: perSecond,
       keyPrefix,
+      results: undefined,
     },
     verdict:
       refused > 0

@@ -5,7 +5,7 @@ import { bestStep } from './best-step.js';
 import { stepsOfFindings } from './finding-steps.js';
 import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/base/printable.js';
-import type { Cell, Column, Result, Table } from './result.js';
+import type { AnyResult, Cell, Column, Display, Table } from './result.js';
 import type { Wrap } from './wrap.js';
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 
@@ -232,7 +232,7 @@ interface Parts<Text> {
 /** A second and a third fault matter more than fitting the screen. */
 const MIN_WARNINGS = 2;
 
-function people(result: Result, style: TextStyle, allWarnings: readonly string[]): Parts<string[]> {
+function people(result: AnyResult, style: TextStyle, allWarnings: readonly string[]): Parts<string[]> {
   const { wrap = whole, height = Infinity } = style;
   if (!result.verdict || style.fields.length > 0 || style.quiet)
     return { head: [], warnings: allWarnings, body: bodyLines(result, style, false) };
@@ -266,7 +266,7 @@ function people(result: Result, style: TextStyle, allWarnings: readonly string[]
 }
 
 /** For a screen that the findings fill. The least urgent ones are reduced to their codes. */
-function findingsOnly(result: Result, style: TextStyle, verdict: string[], all: readonly string[]): Parts<string[]> {
+function findingsOnly(result: AnyResult, style: TextStyle, verdict: string[], all: readonly string[]): Parts<string[]> {
   const { wrap = whole, height = Infinity, width } = style;
   const { findings: listed = [] } = result;
   const warnings = all.slice(0, MIN_WARNINGS);
@@ -280,14 +280,14 @@ function findingsOnly(result: Result, style: TextStyle, verdict: string[], all: 
   }
 }
 
-function findingLines(result: Result, { wrap = whole, aim, format, colour }: TextStyle): string[] {
+function findingLines(result: AnyResult, { wrap = whole, aim, format, colour }: TextStyle): string[] {
   return stepsOfFindings(result, { aim, all: format === 'wide' }).flatMap(({ finding: { verdict, text }, lines }) => [
     ...wrap(verdict === 'NOTICE' ? 'notice: ' : `${paint(verdict, COLOURS[verdict], colour)}  `, flat(text)),
     ...lines.flatMap((line) => wrap(`${line.label}: `, line.text)),
   ]);
 }
 
-function bestStepLines({ next = [] }: Result, { wrap = whole, aim }: TextStyle): string[] {
+function bestStepLines({ next = [] }: AnyResult, { wrap = whole, aim }: TextStyle): string[] {
   const { lines, omitted } = bestStep(next, aim);
   return [
     ...lines.flatMap(({ label, text }) => wrap(`${label}: `, text)),
@@ -295,7 +295,7 @@ function bestStepLines({ next = [] }: Result, { wrap = whole, aim }: TextStyle):
   ];
 }
 
-function bodyLines(result: Result, style: TextStyle, hasHead: boolean): string[] {
+function bodyLines(result: AnyResult, style: TextStyle, hasHead: boolean): string[] {
   const { wrap = whole } = style;
   const lines: string[] = [];
   const gap = (): string[] => (hasHead || lines.length > 0 ? [''] : []);
@@ -325,7 +325,7 @@ function bodyLines(result: Result, style: TextStyle, hasHead: boolean): string[]
   return lines;
 }
 
-function verdictLines({ verdict, reason }: NonNullable<Result['verdict']>, style: TextStyle): string[] {
+function verdictLines({ verdict, reason }: NonNullable<Display['verdict']>, style: TextStyle): string[] {
   const { wrap = whole } = style;
   const label = `${paint(verdict, COLOURS[verdict], style.colour)}  `;
   const text = flat(reason);
@@ -341,7 +341,7 @@ function rowsOf(lines: readonly string[], width: number): number {
   return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(stripVTControlCharacters(line).length / width)), 0);
 }
 
-function plain(result: Result, style: TextStyle): string[] {
+function plain(result: AnyResult, style: TextStyle): string[] {
   const lines: string[] = [];
   const only = style.fields.length > 0 || style.quiet;
   const main = result.tables?.[0];
@@ -369,7 +369,7 @@ function plain(result: Result, style: TextStyle): string[] {
   return lines;
 }
 
-function csv(result: Result, style: TextStyle): string[] {
+function csv(result: AnyResult, style: TextStyle): string[] {
   const main = result.tables?.[0];
   if (main) {
     const columns = chosen(main, style);
@@ -383,12 +383,12 @@ function csv(result: Result, style: TextStyle): string[] {
 }
 
 /** The names --fields may pick in this result's text forms. */
-export function textFields(result: Result): string[] {
+export function textFields(result: AnyResult): string[] {
   return result.tables?.[0]?.columns.map((column) => column.key) ?? (result.facts ?? []).map(([name]) => name);
 }
 
 /** For people, the verdict comes before the warnings. */
-export function renderParts(result: Result, style: TextStyle, warnings: readonly string[]): Parts<string> {
+export function renderParts(result: AnyResult, style: TextStyle, warnings: readonly string[]): Parts<string> {
   const parts =
     style.format === 'csv' || style.format === 'plain'
       ? { head: [], warnings, body: { csv, plain }[style.format](result, style) }

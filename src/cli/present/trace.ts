@@ -2,7 +2,7 @@
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { EXIT } from '../../core/base/errors.js';
 import type { ItemTrace, TraceStep, TraceSource } from '../../core/inspect/report/trace.js';
-import type { Result } from './result.js';
+import type { Display, ResultOf } from './result.js';
 import { isoTime } from './text.js';
 import type { WantedItem } from '../../core/format/trace.js';
 import { count } from '../../core/inspect/view/words.js';
@@ -10,7 +10,7 @@ import { count } from '../../core/inspect/view/words.js';
 /** A difference of clocks that is worth a warning: the order of the steps may be wrong by that much. */
 const CLOCK_WARNING_MS = 50;
 
-export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
+export function traceResult(trace: ItemTrace, wanted: WantedItem): ResultOf<'trace'> {
   const { item, key, steps, sources, silent } = trace;
   const { exit, ...verdict } = judge(trace, wanted);
   const first = steps[0]?.atMs;
@@ -54,9 +54,14 @@ export function traceResult(trace: ItemTrace, wanted: WantedItem): Result {
   };
 }
 
-const STATES = { ITEM_FOUND: 'committed', ITEM_WAITS: 'queued', ITEM_NOT_SEEN: 'absent', ITEM_UNKNOWN: 'unknown' };
+const STATES = {
+  ITEM_FOUND: 'committed',
+  ITEM_WAITS: 'queued',
+  ITEM_NOT_SEEN: 'absent',
+  ITEM_UNKNOWN: 'unknown',
+} as const;
 
-type Judged = NonNullable<Result['verdict']> & { reasonCode: keyof typeof STATES; exit: NonNullable<Result['exit']> };
+type Judged = NonNullable<Display['verdict']> & { reasonCode: keyof typeof STATES; exit: NonNullable<Display['exit']> };
 
 function judge({ item, waits, leads, damaged, steps, sources, silent }: ItemTrace, wanted: WantedItem): Judged {
   const name = 'key' in wanted ? wanted.key : `item ${wanted.index} of block ${wanted.height}`;

@@ -5,8 +5,9 @@ import { advice } from '../../core/base/steps.js';
 import { SeqError } from '../../core/base/errors.js';
 import type { OutputFormat } from '../support/flags.js';
 import { usageError } from '../support/failure.js';
-import { wire } from '../present/envelope.js';
 import { pickFields } from '../present/fields.js';
+import type { Kind, Line } from '../output/outputs.js';
+import { wireLine } from '../present/wire.js';
 import type { Cell } from '../present/result.js';
 
 /** Above this many heights, lines are written as they arrive. */
@@ -14,28 +15,29 @@ const STREAM_ABOVE = 5000;
 const MOST_ROWS = 100_000;
 const PIECE = 64 * 1024;
 
-export interface MatrixWriterOptions<Row> {
+export interface MatrixWriterOptions<Row, K extends Kind> {
+  kind: K;
   format: OutputFormat;
   fields: string[];
   quiet: boolean;
   /** Names of all columns. */
   columns: readonly string[];
   cells: (row: Row) => Record<string, Cell>;
-  data: (row: Row) => Record<string, unknown>;
+  data: (row: Row) => Line<K>;
   /** The output line of a row, made directly. Equal to the line that `data` gives. */
   line?: (row: Row) => string;
   heights: number;
   write: (text: string) => Promise<void>;
 }
 
-export class MatrixWriter<Row> {
+export class MatrixWriter<Row, K extends Kind> {
   readonly streams: boolean;
   readonly heights: number;
   private text = '';
   private held = 0;
   private readonly keys: string[];
 
-  constructor(private readonly options: MatrixWriterOptions<Row>) {
+  constructor(private readonly options: MatrixWriterOptions<Row, K>) {
     const { format, heights, fields, quiet } = options;
     this.heights = heights;
     this.streams = heights > STREAM_ABOVE && (format === 'ndjson' || format === 'plain' || format === 'csv');
@@ -56,7 +58,7 @@ export class MatrixWriter<Row> {
     if (format === 'ndjson' && fields.length === 0 && line !== undefined) {
       this.text += `${line(row)}\n`;
     } else if (format === 'ndjson') {
-      const data = wire(this.options.data(row));
+      const data = wireLine(this.options.kind, this.options.data(row));
       this.text += `${JSON.stringify(fields.length > 0 ? pickFields(data, fields).data : data)}\n`;
     } else {
       const cells = this.options.cells(row);

@@ -16,6 +16,8 @@ import {
   itemLine,
   itemsOf,
   itemText,
+  type BlockData,
+  type ItemData,
   type ShownItem,
 } from '../present/stream/tail-lines.js';
 import type { Column } from '../present/result.js';
@@ -38,7 +40,7 @@ export class TailWriter {
   /** Lines (blocks or items) so far. */
   count = 0;
   /** What a document will hold; empty for streams. */
-  readonly collected: unknown[] = [];
+  readonly collected = { blocks: [] as BlockData[], items: [] as ItemData[] };
   private collectedBytes = 0;
   private text = '';
   private pieces: Buffer[] = [];
@@ -103,14 +105,14 @@ export class TailWriter {
     if (raw) {
       this.pieces.push(item.bytes, NEWLINE);
       this.pieceBytes += item.bytes.length + 1;
-    } else if (this.document) this.collect(itemWithCursor(block, item), item.bytes.length);
+    } else if (this.document) this.collect(this.collected.items, itemWithCursor(block, item), item.bytes.length);
     else if (format === 'ndjson') this.text += this.json(itemWithCursor(block, item));
     else if (format === 'plain' && fields.length === 0) this.text += itemLine(height, item);
     else this.text += this.row({ height, index: item.index, item: itemText(item.bytes) });
   }
 
   private takeBlock(block: CommittedBlock): void {
-    if (this.document) this.collect(blockData(block), block.data.length);
+    if (this.document) this.collect(this.collected.blocks, blockData(block), block.data.length);
     else if (this.options.format === 'ndjson') this.text += this.json(blockData(block));
     else this.text += this.row(blockCells(block));
   }
@@ -122,12 +124,12 @@ export class TailWriter {
     return `${values.map((v, at) => v.padEnd((this.columns[at] as Column).key.length)).join('  ')}\n`;
   }
 
-  private json(data: Record<string, unknown>): string {
+  private json(data: BlockData | ItemData): string {
     const { fields } = this.options;
     return `${JSON.stringify(fields.length > 0 ? pickFields(data, fields).data : data)}\n`;
   }
 
-  private collect(data: unknown, bytes: number): void {
+  private collect<Entry>(list: Entry[], data: Entry, bytes: number): void {
     this.collectedBytes += bytes + 300;
     if (this.collectedBytes > MOST_DOCUMENT_BYTES) {
       throw new SeqError({
@@ -143,14 +145,12 @@ export class TailWriter {
         ],
       });
     }
-    this.collected.push(data);
+    list.push(data);
   }
 }
 
-function itemWithCursor(block: CommittedBlock, item: ShownItem): Record<string, unknown> {
-  const data = itemData(block.height, item);
-  data['cursor'] = cursorText(block, item.index);
-  return data;
+function itemWithCursor(block: CommittedBlock, item: ShownItem): ItemData {
+  return itemData(block.height, item, cursorText(block, item.index));
 }
 
 const NEWLINE = Buffer.from('\n');

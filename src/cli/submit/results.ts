@@ -5,16 +5,18 @@ import { printable, printableDocument } from '../../core/base/printable.js';
 import { advice } from '../../core/base/steps.js';
 import { fieldOf } from '../../core/format/json-text.js';
 import type { Outgoing, Settled } from '../../core/submit/call.js';
-import { Verbatim, wire } from '../present/envelope.js';
 import type { OutputFormat } from '../support/flags.js';
 import { ReaderGone, writeOut } from '../support/output.js';
+import type { Line } from '../output/outputs.js';
+import { allKeys } from '../present/all-keys.js';
+import { wireLine } from '../present/wire.js';
 
 /** A document is held in memory. */
 const MOST_GATHERED_BYTES = 64 * 1024 * 1024;
 const MOST_NAMED = 10;
 
 export class ItemOutcomes {
-  readonly gathered: object[] = [];
+  readonly gathered: Line<'submit'>[] = [];
   private gatheredBytes = 0;
   private leftOut = 0;
   private readonly refused = { count: 0, named: [] as string[] };
@@ -40,7 +42,8 @@ export class ItemOutcomes {
         if (++this.refused.count <= MOST_NAMED) this.refused.named.push(`${this.noun} ${number}: ${outcome.refused}`);
       } else if (outcome.resultUnknown !== undefined && ++this.unknown.count === 1)
         this.unknown.first = `${this.noun} ${number}: ${outcome.resultUnknown}`;
-      if (this.format === 'ndjson') text += `${printableDocument(JSON.stringify(wire(rowOf(number, key, outcome))))}\n`;
+      if (this.format === 'ndjson')
+        text += `${printableDocument(JSON.stringify(wireLine('submit', rowOf(number, key, outcome))))}\n`;
       else if (this.streams) text += `${printable(textOf(outcome))}\n`;
       else if (this.format !== null) this.gather(number, key, outcome);
     }
@@ -85,10 +88,10 @@ export class ItemOutcomes {
   }
 }
 
-function rowOf(number: number, key: string, outcome: Settled): object {
-  if ('refused' in outcome) return { number, key, ...outcome };
-  const { line: _line, result, ...receipt } = outcome;
-  return { number, key, ...receipt, ...(result !== undefined && { result: new Verbatim(result) }) };
+function rowOf(number: number, key: string, outcome: Settled): Line<'submit'> {
+  // The result is last, because it may be long.
+  const { result, ...receipt } = allKeys(outcome);
+  return { number, key, ...receipt, result };
 }
 
 /** The result as the child wrote it. The other two begin with a word, as no JSON value does. */

@@ -2,9 +2,10 @@ import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { allCodes } from '../../cli/codes/codes.js';
 import { alertRules } from '../../cli/deploy/alerts.js';
-import type { Result } from '../../cli/present/result.js';
+import { allKeys } from '../../cli/present/all-keys.js';
+import type { ResultOf } from '../../cli/present/result.js';
 
-export default class AlertsPrint extends SeqCommand {
+export default class AlertsPrint extends SeqCommand<'alerts.print'> {
   static override summary = 'Print Prometheus alerting rules';
   static override description = [
     'Each alert has a code, a link to its runbook and a suggested command. The suggested commands use the ' +
@@ -26,7 +27,7 @@ export default class AlertsPrint extends SeqCommand {
   };
   protected readonly kind = 'alerts.print';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'alerts.print'>> {
     const { flags } = await this.parse(AlertsPrint);
     const { sources } = await this.surroundings();
     const context = sources.context?.name;
@@ -36,6 +37,11 @@ export default class AlertsPrint extends SeqCommand {
     );
     const groups = [{ name: 'seq', rules }];
     const { stringify } = await import('../../cli/config/yaml.js');
-    return { data: { groups }, items: rules, text: stringify({ groups }, { lineWidth: 0 }), asIs: true };
+    return {
+      data: { groups: allKeys(groups) },
+      items: allKeys(rules),
+      text: stringify({ groups }, { lineWidth: 0 }),
+      asIs: true,
+    };
   }
 }

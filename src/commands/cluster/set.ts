@@ -7,13 +7,13 @@ import { agreedGiven, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { switchAutoRecover } from '../../core/change/auto-recover.js';
 import { changeText, membersChange } from '../../cli/present/cluster/members.js';
-import type { Result } from '../../cli/present/result.js';
+import { KindedResult, type ResultOf } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { changingSettings } from '../../core/change/members/lane-changes.js';
 import { NUMERIC_SETTINGS } from '../../core/protocol/lane-settings.js';
 
-export default class ClusterSet extends ChangeCommand {
+export default class ClusterSet extends ChangeCommand<'cluster.set'> {
   static override summary = 'Change shared settings: automatic recovery, de-duplication, block size, producer';
   static override description = [
     'Each lane has its own settings. The command changes one lane, or the lanes that match --lanes.',
@@ -53,9 +53,9 @@ export default class ClusterSet extends ChangeCommand {
       description: 'what builds the blocks of this lane from now on',
     }),
   };
-  protected kind = 'cluster.set';
+  protected readonly kind = 'cluster.set';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cluster.set'> | KindedResult> {
     const { flags } = await this.parse(ClusterSet);
     const around = await this.surroundings();
     const given = agreedGiven('cluster set', around.sources);
@@ -83,7 +83,9 @@ export default class ClusterSet extends ChangeCommand {
     const { result, effect, warnings } = await switchAutoRecover(cluster, on, options, () =>
       changeInLanes(cluster, change, inAllLanes),
     );
-    const { lanes = [] } = result.data as { lanes?: { lane: string; state: string }[] };
+    // The parser does not accept --lanes together with --auto-recover.
+    if (result instanceof KindedResult) return result;
+    const { lanes = [] } = result.data;
     const uncovered = lanes.flatMap(({ lane, state }) => (on && state === 'left' ? lane : []));
     if (uncovered.length > 0)
       warnings.push(

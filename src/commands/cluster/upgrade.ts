@@ -1,14 +1,14 @@
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf, laneAccess } from '../../core/fleet/lane-access.js';
 import { upgradeQuestion, upgradeResult } from '../../cli/present/cluster/upgrade.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { upgradeCluster } from '../../core/change/upgrade.js';
 import { lanesHeld } from '../../core/fleet/lanes-held.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { unconfirmed, withFlags } from '../../core/base/given-step.js';
 
-export default class ClusterUpgrade extends ChangeCommand {
+export default class ClusterUpgrade extends ChangeCommand<'cluster.upgrade'> {
   static override summary = 'Raise the format level, once every sequencer runs this release';
   static override description = [
     'Enables the features of the new format level, and permanently locks out sequencers and commands ' +
@@ -25,7 +25,7 @@ export default class ClusterUpgrade extends ChangeCommand {
   static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
   protected readonly kind = 'cluster.upgrade';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cluster.upgrade'>> {
     const { flags } = await this.parse(ClusterUpgrade);
     const timeoutMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster();

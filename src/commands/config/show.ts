@@ -1,14 +1,15 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import { allKeys } from '../../cli/present/all-keys.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { effectiveSettings } from '../../cli/cluster/effective-settings.js';
 
-export default class ConfigShow extends SeqCommand {
+export default class ConfigShow extends SeqCommand<'config.show'> {
   static override summary = 'Show the settings in effect, and with --origin where each comes from';
   static override flags = { origin: Flags.boolean({ description: 'say where each setting comes from' }) };
   protected readonly kind = 'config.show';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'config.show'>> {
     const { flags } = await this.parse(ConfigShow);
     const around = await this.surroundings();
     const { settings, nodes } = effectiveSettings(around);
@@ -19,8 +20,13 @@ export default class ConfigShow extends SeqCommand {
       { key: 'from', wide: !flags.origin },
     ];
     return {
-      data: { path: around.sources.configPath, context: around.sources.context?.name ?? null, settings, nodes },
-      items: settings,
+      data: {
+        path: around.sources.configPath,
+        context: around.sources.context?.name ?? null,
+        settings: allKeys(settings),
+        nodes,
+      },
+      items: allKeys(settings),
       facts: [
         ['config file', around.sources.configPath],
         ['context', around.sources.context?.name ?? null],

@@ -1,15 +1,15 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, readConfig } from '../../cli/config/file.js';
 import { configFileWarnings } from '../../cli/run/flags.js';
 import { surroundings } from '../../cli/cluster/settings.js';
 
-export default class ConfigValidate extends SeqCommand {
+export default class ConfigValidate extends SeqCommand<'config.validate'> {
   static override summary = 'Check the config file and every context in it';
   static override needsConfig = false;
   protected readonly kind = 'config.validate';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'config.validate'>> {
     await this.parse(ConfigValidate);
     const path = configPath();
     this.step(`reading ${path}`);

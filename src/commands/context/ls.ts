@@ -2,14 +2,14 @@ import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { configPath } from '../../cli/config/file.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 
-export default class ContextLs extends SeqCommand {
+export default class ContextLs extends SeqCommand<'context.ls'> {
   static override summary = 'List the contexts of the config file';
   static override needsConfig = false;
   protected readonly kind = 'context.ls';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'context.ls'>> {
     await this.parse(ContextLs);
     const { sources } = await this.surroundings();
     const rows = Object.entries(sources.config?.contexts ?? {}).map(([name, entry]) => ({

@@ -1,9 +1,9 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { dashboard } from '../../cli/deploy/dashboard.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 
-export default class DashboardPrint extends SeqCommand {
+export default class DashboardPrint extends SeqCommand<'dashboard.print'> {
   static override summary = "Print a Grafana dashboard for the sequencers' metrics";
   static override description =
     'Import the JSON in Grafana (Dashboards, New, Import), or add the file to a provisioning directory.';
@@ -14,7 +14,7 @@ export default class DashboardPrint extends SeqCommand {
   };
   protected readonly kind = 'dashboard.print';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'dashboard.print'>> {
     const { flags } = await this.parse(DashboardPrint);
     const made = dashboard(flags.job);
     return { data: { dashboard: made }, text: JSON.stringify(made, null, 2), asIs: true };

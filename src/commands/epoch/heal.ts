@@ -2,10 +2,10 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { ACT_FLAGS, epochFlag } from '../../cli/support/flags.js';
 import { healEffect, healResult } from '../../cli/present/cluster/epoch.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { healEpochs } from '../../core/change/operate/epoch.js';
 
-export default class EpochHeal extends ChangeCommand {
+export default class EpochHeal extends ChangeCommand<'epoch.heal'> {
   static override summary = 'Raise the epoch on nodes where it is behind';
   static override description =
     "Raises each node's epoch (its fencing token) to the leader's epoch, or to the highest epoch if there is no " +
@@ -24,7 +24,7 @@ export default class EpochHeal extends ChangeCommand {
   };
   protected readonly kind = 'epoch.heal';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'epoch.heal'>> {
     const { flags } = await this.parse(EpochHeal);
     const cluster = await this.cluster();
     const command = this.asGiven;

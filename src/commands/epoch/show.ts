@@ -1,11 +1,11 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { READ_FLAGS } from '../../cli/support/flags.js';
 import { epochResult } from '../../cli/present/cluster/epoch.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { readEpochs } from '../../core/change/operate/epoch.js';
 
-export default class EpochShow extends SeqCommand {
+export default class EpochShow extends SeqCommand<'epoch.show'> {
   static override summary = "Show each node's epoch and compare it with the leader's";
   static override description =
     'The epoch is the fencing token. It rises with every term, and a node rejects writes from a lower epoch. ' +
@@ -18,7 +18,7 @@ export default class EpochShow extends SeqCommand {
   static override flags = { ...READ_FLAGS };
   protected readonly kind = 'epoch.show';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'epoch.show'>> {
     await this.parse(EpochShow);
     const cluster = await this.cluster();
     this.step('reading the epoch of every node');

@@ -2,11 +2,11 @@ import { Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { removeLabContext } from '../../cli/config/lab-context.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { labDown } from '../../lab/down.js';
 import { labDirectory } from '../../lab/state.js';
 
-export default class LabDown extends SeqCommand {
+export default class LabDown extends SeqCommand<'lab.down'> {
   static override summary = 'Stop the lab and delete its data, or keep the data for the next lab up';
   static override examples = ['<%= config.bin %> lab down', '<%= config.bin %> lab down --keep'];
   static override flags = {
@@ -16,7 +16,7 @@ export default class LabDown extends SeqCommand {
   static override graceMs = 12_000;
   protected readonly kind = 'lab.down';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lab.down'>> {
     const { flags } = await this.parse(LabDown);
     this.step('taking the lab down');
     this.changing('some');

@@ -2,12 +2,12 @@ import { Args } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { connectToLab } from '../../cli/compose/lab.js';
 import { scenarioList, stagedResult } from '../../cli/present/lab.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { SCENARIO_NAMES, SCENARIOS, type ScenarioName } from '../../lab/scenario/catalog.js';
 import { stageScenario } from '../../lab/scenario/stage.js';
 import { labDirectory } from '../../lab/state.js';
 
-export default class LabScenario extends SeqCommand {
+export default class LabScenario extends SeqCommand<'lab.scenario'> {
   static override summary = 'Put the lab into a real failure, to practise diagnosis and repair';
   static override description = [
     'First makes the lab healthy, then stages the failure and leaves it in place. Sequencers that would repair it ' +
@@ -25,7 +25,7 @@ export default class LabScenario extends SeqCommand {
   static override graceMs = 6000;
   protected readonly kind = 'lab.scenario';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lab.scenario'>> {
     const name = (await this.parse(LabScenario)).args.name as ScenarioName | undefined;
     if (name === undefined)
       return scenarioList(SCENARIO_NAMES.map((one) => ({ name: one, summary: SCENARIOS[one].summary })));

@@ -8,14 +8,15 @@ import { labOutside } from '../../cli/compose/lab.js';
 import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
 import { operatorOf } from '../../cli/support/operator.js';
 import { nextForLab, processTable } from '../../cli/present/lab.js';
-import type { Result } from '../../cli/present/result.js';
+import { allKeys } from '../../cli/present/all-keys.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { EXIT } from '../../core/base/errors.js';
 import { LAB_LANES, type LabSettings } from '../../lab/plan.js';
 import { attachSelf } from '../../lab/self.js';
 import { labDirectory } from '../../lab/state.js';
 import { labUp } from '../../lab/up.js';
 
-export default class LabUp extends SeqCommand {
+export default class LabUp extends SeqCommand<'lab.up'> {
   static override summary = 'Start a real cluster on this machine';
   static override description = [
     'Starts Redis servers and sequencers, creates a context named lab, and returns after the first commit. With ' +
@@ -70,7 +71,7 @@ export default class LabUp extends SeqCommand {
   static override graceMs = 3000;
   protected readonly kind = 'lab.up';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'lab.up'> | null> {
     const { flags } = await this.parse(LabUp);
     const directory = labDirectory();
     this.step('bringing the lab up');
@@ -95,7 +96,7 @@ export default class LabUp extends SeqCommand {
       signal: this.signal,
     });
     const result = {
-      data: { directory, context: LAB_CONTEXT, settings, started, recovered, processes },
+      data: { directory, context: LAB_CONTEXT, settings: allKeys(settings), started, recovered, processes },
       warnings: recovered?.warnings ?? [],
       text:
         recovered !== null

@@ -5,11 +5,11 @@ import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { acceptedViews } from '../../core/nodes/found-cluster.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { addedResult } from '../../cli/present/cluster/lanes.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { addLanes, newLaneDefaults } from '../../core/change/members/add-lanes.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
-export default class LaneAdd extends ChangeCommand {
+export default class LaneAdd extends ChangeCommand<'lane.add'> {
   static override summary = 'Add lanes (independent chains) to the cluster';
   static override description = [
     'Creates each lane on the nodes, then records it in the lane registry on a quorum of them. An unreachable ' +
@@ -49,7 +49,7 @@ export default class LaneAdd extends ChangeCommand {
   };
   protected readonly kind = 'lane.add';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.add'>> {
     const { flags, argv } = await this.parse(LaneAdd);
     refuseLaneFlag(flags);
     const names = laneNames(argv as string[], flags['from-file']);

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { ACROSS_GROUPS_FLAG, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/cluster/steer.js';
 import { advice } from '../../core/base/steps.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
@@ -10,7 +10,7 @@ const RETIRE_GROUP = advice(
     'a dead one with seq store forget if automatic recovery is on',
 );
 
-export default class LaneBalance extends SteerCommand {
+export default class LaneBalance extends SteerCommand<'lane.balance'> {
   static override summary = 'Rebalance the lanes across the seq run --lanes processes';
   static override description = [
     'The processes (a fleet) rebalance automatically when one joins or leaves. This command also ' +
@@ -37,7 +37,7 @@ export default class LaneBalance extends SteerCommand {
   };
   protected readonly kind = 'lane.balance';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.balance'>> {
     const { flags } = await this.parse(LaneBalance);
     const options = await this.steering(flags);
     const empty = flags.empty?.split(',').map((group) => group.trim()) ?? [];

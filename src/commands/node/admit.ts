@@ -5,16 +5,16 @@ import { blank, seq } from '../../core/base/steps.js';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { usageError } from '../../cli/support/failure.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { scopeOf } from '../../core/change/members/cluster-change.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
-import { withLanes } from '../../cli/present/cluster/every-lane.js';
+import { withLanes, type HomeResult } from '../../cli/present/cluster/every-lane.js';
 import { admittedInLanes } from '../../core/change/members/admitted-lanes.js';
 import { askReplacement } from '../../core/change/operate/readmit-damaged.js';
 import { awaitAdmission } from '../../core/change/operate/await-admission.js';
 
-export default class NodeAdmit extends ChangeCommand {
+export default class NodeAdmit extends ChangeCommand<'node.admit'> {
   static override summary = 'Wait for nodes to be re-admitted, or rebuild a damaged one';
   static override description = [
     'A node that restarted or lost data has no vote until it is re-admitted. The leader does this ' +
@@ -42,7 +42,7 @@ export default class NodeAdmit extends ChangeCommand {
   };
   protected readonly kind = 'node.admit';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'node.admit'>> {
     const { flags } = await this.parse(NodeAdmit);
     const limitMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster(flags.lanes === undefined ? {} : { lane: DEFAULT_LANE });
@@ -72,7 +72,7 @@ export default class NodeAdmit extends ChangeCommand {
       });
       if (flags['dry-run'])
         return {
-          data: { nodes: [], leader: plan.leader, margin: plan.margin },
+          data: { nodes: [], leader: plan.leader, margin: plan.margin, lanes: undefined },
           facts: [
             ['would set aside', plan.nodes.map((node) => `${node.id} (incarnation ${node.incarnation})`).join(', ')],
             ['leader', plan.leader],
@@ -97,7 +97,7 @@ export default class NodeAdmit extends ChangeCommand {
       leavesLanes: Boolean(flags['leave-lanes'] || flags.damaged),
     });
     const lanes = await admittedInLanes({ ...waiting, endAt }, scope, await laneAccess(cluster));
-    const answer: Result = {
+    const answer: HomeResult<'node.admit'> = {
       data: { nodes, leader, margin },
       facts: [
         ['admitted', nodes.map((node) => node.id).join(', ')],

@@ -2,14 +2,14 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { replaceChange } from '../../cli/present/cluster/replace.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { parseNodeFlag } from '../../cli/support/node-url.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { replacing } from '../../core/change/members/lane-changes.js';
 
-export default class NodeReplace extends ChangeCommand {
+export default class NodeReplace extends ChangeCommand<'node.replace'> {
   static override summary = 'Move a node to a new, empty Redis server';
   static override description = [
     'Checks that this host and the leader can reach the new server, and permanently retires the old one, so ' +
@@ -38,9 +38,9 @@ export default class NodeReplace extends ChangeCommand {
       description: 'confirm that the unreachable old server is permanently stopped',
     }),
   };
-  protected kind = 'node.replace';
+  protected readonly kind = 'node.replace';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'node.replace'> | KindedResult> {
     const { flags } = await this.parse(NodeReplace);
     const cluster = await this.lanesCluster(flags);
     const [asked, more] = cluster.asked;

@@ -1,7 +1,7 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { downgradeStore } from '../../cli/compose/stores.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
 const REASONS = {
@@ -11,7 +11,7 @@ const REASONS = {
   settled: 'release 0.2.0 can open the store now, with all its lanes',
 };
 
-export default class StoreDowngrade extends SeqCommand {
+export default class StoreDowngrade extends SeqCommand<'store.downgrade'> {
   static override summary = 'Prepare a store for an earlier release';
   static override description = [
     'Moves the chain of one lane (--lane; the default lane without it) into the file that release 0.1.0 reads when ' +
@@ -36,7 +36,7 @@ export default class StoreDowngrade extends SeqCommand {
   static override deadline = false;
   protected readonly kind = 'store.downgrade';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'store.downgrade'>> {
     const { flags } = await this.parse(StoreDowngrade);
     const lane = (await this.setting('lane')).value;
     const progress = this.longReading('moved', 'blocks');

@@ -4,12 +4,12 @@ import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { FUEL_FLAGS, READ_FLAGS, positiveFlag, RANGE_FLAGS } from '../../cli/support/flags.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { diffStreams } from '../../core/inspect/stream/matrix-diff.js';
 import { EXIT } from '../../core/base/errors.js';
 
-export default class StreamDiff extends SeqCommand {
+export default class StreamDiff extends SeqCommand<'stream.diff'> {
   static override summary = 'Compare one node with the committed chain, or two nodes with each other';
   static override description =
     '--on selects one node or two. A block that is still being ' +
@@ -28,9 +28,9 @@ export default class StreamDiff extends SeqCommand {
     limit: positiveFlag({ default: 1000, description: 'maximum number of differences to list' }),
     'exit-code': Flags.boolean({ description: 'exit 1 when there is a difference' }),
   };
-  protected kind = 'stream.diff';
+  protected readonly kind = 'stream.diff';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'stream.diff'> | KindedResult> {
     const { flags } = await this.parse(StreamDiff);
     const on = flags.on ?? [];
     if (on.length < 1 || on.length > 2)
@@ -42,7 +42,7 @@ export default class StreamDiff extends SeqCommand {
     if (on[0] === on[1]) throw usageError(`--on names ${on[0]} twice`, [advice('--on ID,ID with two nodes')]);
     const fuel = await this.fuel();
     if (fuel !== null) {
-      this.kind = 'fuel.diff';
+      const asFuel = this.switchKind('fuel.diff');
       const [{ diffFuel }, { fuelDiffResult }] = await Promise.all([
         import('../../core/fuel/diff.js'),
         import('../../cli/present/stream/fuel.js'),
@@ -56,7 +56,7 @@ export default class StreamDiff extends SeqCommand {
       });
       reading.end();
       const told = fuelDiffResult(found, on, fuel);
-      return flags['exit-code'] && found.total > 0 ? { ...told, exit: EXIT.no } : told;
+      return asFuel(flags['exit-code'] && found.total > 0 ? { ...told, exit: EXIT.no } : told);
     }
     const cluster = await this.cluster();
     const options = askOptions(cluster);

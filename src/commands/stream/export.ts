@@ -6,7 +6,7 @@ import { usageError } from '../../cli/support/failure.js';
 import { LANES_FLAG, RANGE_FLAGS } from '../../cli/support/flags.js';
 import { secretsOf } from '../../cli/support/operator.js';
 import { exportResult } from '../../cli/present/bundle.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { exportBundle, type ExportOptions } from '../../core/adapters/bundle/export.js';
 import { FORMAT, VERSION } from '../../core/adapters/bundle/format.js';
@@ -15,7 +15,7 @@ import { makeFolder } from '../../core/base/home.js';
 
 type Wanted = Record<'from' | 'to', number | undefined> & { 'no-payloads': boolean };
 
-export default class StreamExport extends SeqCommand {
+export default class StreamExport extends SeqCommand<'stream.export'> {
   static override summary = 'Save the state of all nodes to a file, for offline analysis with --from-bundle';
   static override description = [
     "The bundle holds each node's state, stream and orphan blocks, the audit records, the " +
@@ -42,9 +42,9 @@ export default class StreamExport extends SeqCommand {
     ...LANES_FLAG,
     'no-payloads': Flags.boolean({ description: 'leave the content of the blocks out' }),
   };
-  protected kind = 'stream.export';
+  protected readonly kind = 'stream.export';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'stream.export'> | KindedResult> {
     const { flags } = await this.parse(StreamExport);
     if (flags.from !== undefined && flags.to !== undefined && flags.to < flags.from)
       throw usageError(`--to ${flags.to} is below --from ${flags.from}`, [advice('give the lower height as --from')]);
@@ -57,9 +57,9 @@ export default class StreamExport extends SeqCommand {
   }
 
   /** The verdict of a lane is that of its export, not of its state. */
-  private async exportLanes(pattern: string, folder: string, flags: Wanted): Promise<Result> {
-    this.kind = 'lanes';
-    const exportLane = async (lane: Cluster): Promise<Result> => {
+  private async exportLanes(pattern: string, folder: string, flags: Wanted): Promise<KindedResult> {
+    const asLanes = this.switchKind('lanes');
+    const exportLane = async (lane: Cluster): Promise<ResultOf<'stream.export'>> => {
       makeFolder(folder, 0o700);
       const path = join(folder, `${lane.identity.lane}.bundle`);
       const { warnings = [], ...result } = await this.export(lane, path, flags, () => undefined);
@@ -68,7 +68,7 @@ export default class StreamExport extends SeqCommand {
       return { ...result, verdict: { verdict: 'OK', reasonCode: 'OK', reason } };
     };
     const result = await this.eachLane(pattern, exportLane, 'closed too');
-    return { ...result, data: { folder, ...(result.data as object) }, facts: [['folder', folder]] };
+    return asLanes({ ...result, data: { ...result.data, folder }, facts: [['folder', folder]] });
   }
 
   private async export(
@@ -76,7 +76,7 @@ export default class StreamExport extends SeqCommand {
     path: string,
     flags: Wanted,
     progress: ExportOptions['progress'],
-  ): Promise<Result> {
+  ): Promise<ResultOf<'stream.export'>> {
     const { settings, identity, nodes, nodeTimeoutMs, clock } = cluster;
     const madeAtMs = clock.wall();
     const payloads = !flags['no-payloads'];

@@ -7,12 +7,12 @@ import type { FuelRow } from '../../core/fuel/matrix.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
 import { MatrixWriter } from '../../cli/stream/matrix-writer.js';
 import { matrixCells, matrixColumns, matrixResult, rowData, rowLine } from '../../cli/present/stream/stream-matrix.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { strayText } from '../../core/inspect/stream/strays.js';
 import { MatrixSummary, openMatrix, type MatrixRow } from '../../core/inspect/stream/matrix.js';
 
-export default class StreamInspect extends SeqCommand {
+export default class StreamInspect extends SeqCommand<'stream.inspect'> {
   static override summary = 'Show which block each node holds at each height, and where the nodes diverge';
   static override description = [
     'Shows the newest 20 heights, and the first divergent height even if it is much older. Within a ' +
@@ -39,9 +39,9 @@ export default class StreamInspect extends SeqCommand {
     differing: Flags.boolean({ description: 'only heights at which the nodes differ' }),
     data: Flags.boolean({ description: 'show the items in the blocks' }),
   };
-  protected kind = 'stream.inspect';
+  protected readonly kind = 'stream.inspect';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'stream.inspect'> | KindedResult | null> {
     const { flags } = await this.parse(StreamInspect);
     const [from, to] = flags.height === undefined ? [flags.from, flags.to] : [flags.height, flags.height];
     if (from !== undefined && to !== undefined && to < from)
@@ -68,7 +68,8 @@ export default class StreamInspect extends SeqCommand {
     const now = cluster.clock.wall();
     const { strays } = matrix;
     const format = await this.format();
-    const writer = new MatrixWriter<MatrixRow>({
+    const writer = new MatrixWriter<MatrixRow, 'stream.inspect'>({
+      kind: 'stream.inspect',
       format,
       fields: flags.fields ?? [],
       quiet: Boolean(flags.quiet),
@@ -116,8 +117,8 @@ export default class StreamInspect extends SeqCommand {
     cluster: FuelCluster,
     wish: { from?: number | undefined; to?: number | undefined; limit: number },
     differing: boolean,
-  ): Promise<Result | null> {
-    this.kind = 'fuel.inspect';
+  ): Promise<KindedResult | null> {
+    const asFuel = this.switchKind('fuel.inspect');
     const [{ FuelSummary, openFuelMatrix }, { fuelCells, fuelColumns, fuelMatrixResult, fuelRowData }] =
       await Promise.all([import('../../core/fuel/matrix.js'), import('../../cli/present/stream/fuel.js')]);
     const { flags } = await this.parse(StreamInspect);
@@ -128,7 +129,8 @@ export default class StreamInspect extends SeqCommand {
     const summary = new FuelSummary();
     const now = cluster.clock.wall();
     const ids = cluster.settings.on ?? matrix.nodes.map((node) => node.id);
-    const writer = new MatrixWriter<FuelRow>({
+    const writer = new MatrixWriter<FuelRow, 'fuel.inspect'>({
+      kind: 'fuel.inspect',
       format: await this.format(),
       fields: flags.fields ?? [],
       quiet: Boolean(flags.quiet),
@@ -147,6 +149,6 @@ export default class StreamInspect extends SeqCommand {
     }
     this.signal.throwIfAborted();
     await writer.flush();
-    return writer.streams ? null : fuelMatrixResult({ matrix, rows, summary }, cluster, { now, ids });
+    return writer.streams ? null : asFuel(fuelMatrixResult({ matrix, rows, summary }, cluster, { now, ids }));
   }
 }

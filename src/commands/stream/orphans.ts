@@ -1,10 +1,10 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { READ_FLAGS, positiveFlag } from '../../cli/support/flags.js';
 import { orphansResult } from '../../cli/present/stream/orphans.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { readOrphans } from '../../core/read/orphans.js';
 
-export default class StreamOrphans extends SeqCommand {
+export default class StreamOrphans extends SeqCommand<'stream.orphans'> {
   static override summary =
     'List the uncommitted blocks that were replaced on each node, and the old streams that were kept ' +
     'when a node was rebuilt';
@@ -21,7 +21,7 @@ export default class StreamOrphans extends SeqCommand {
   };
   protected readonly kind = 'stream.orphans';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'stream.orphans'>> {
     const { flags } = await this.parse(StreamOrphans);
     const cluster = await this.cluster();
     this.step('reading the orphan blocks of every node');

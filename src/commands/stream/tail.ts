@@ -5,7 +5,7 @@ import type { CommittedBlock } from '../../core/base/ports.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { usageError } from '../../cli/support/failure.js';
 import { BUNDLE_FLAG, heightFlag, positiveFlag } from '../../cli/support/flags.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { parseTimeWindow } from '../../cli/support/time-window.js';
 import { parseCount } from '../../cli/support/units.js';
 import { openArchives, readOffline } from '../../cli/compose/archives.js';
@@ -16,7 +16,7 @@ import { parseCursor } from '../../core/format/cursor.js';
 import { tailBlocks, tailFromCursor, tailSince, type TailOptions } from '../../core/read/tail.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
-export default class StreamTail extends SeqCommand {
+export default class StreamTail extends SeqCommand<'stream.tail'> {
   static override summary = 'Print committed blocks, or their items, in order';
   static override description = [
     'Blocks are read from a quorum of nodes, so nothing is printed before it is committed. Blocks ' +
@@ -76,7 +76,7 @@ export default class StreamTail extends SeqCommand {
   };
   protected readonly kind = 'stream.tail';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'stream.tail'> | null> {
     const { flags, metadata } = await this.parse(StreamTail);
     const cursor = flags.after === undefined ? undefined : parseCursor(flags.after);
     if (typeof cursor === 'string')
@@ -175,7 +175,7 @@ export default class StreamTail extends SeqCommand {
     await writer.flush();
     this.signal.throwIfAborted();
     if (!asDocument) return null;
-    return { data: items ? { items: writer.collected } : { blocks: writer.collected } };
+    return { data: items ? { items: writer.collected.items } : { blocks: writer.collected.blocks } };
   }
 }
 

@@ -3,13 +3,13 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { verifyResult } from '../../cli/present/stream/stream-verify.js';
 import { FUEL_FLAGS, LANES_FLAG, READ_FLAGS, RANGE_FLAGS } from '../../cli/support/flags.js';
 import type { FuelCluster } from '../../cli/compose/fuel-nodes.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { askOptions } from '../../cli/compose/target.js';
 import { verifyStreams, type VerifyOptions } from '../../core/inspect/stream/verify.js';
 import { EXIT } from '../../core/base/errors.js';
 
-export default class StreamVerify extends SeqCommand {
+export default class StreamVerify extends SeqCommand<'stream.verify'> {
   static override summary = 'Verify every block on every node, and that no two nodes contradict each other';
   static override description = [
     'Checks hashes, parent links, gaps, epochs, timestamps and admission, and lists each violation with its ' +
@@ -35,13 +35,13 @@ export default class StreamVerify extends SeqCommand {
         'could be read',
     }),
   };
-  protected kind = 'stream.verify';
+  protected readonly kind = 'stream.verify';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'stream.verify'> | KindedResult> {
     const { flags } = await this.parse(StreamVerify);
     if (flags.lanes !== undefined) {
-      this.kind = 'lanes';
-      return this.eachLane(flags.lanes, (lane) => this.verify(lane, flags, () => undefined));
+      const asLanes = this.switchKind('lanes');
+      return asLanes(await this.eachLane(flags.lanes, (lane) => this.verify(lane, flags, () => undefined)));
     }
     const fuel = await this.fuel();
     if (fuel !== null) return this.performFuel(fuel);
@@ -55,7 +55,7 @@ export default class StreamVerify extends SeqCommand {
     cluster: Cluster,
     flags: Record<'from' | 'to', number | undefined>,
     progress: VerifyOptions['progress'],
-  ): Promise<Result> {
+  ): Promise<ResultOf<'stream.verify'>> {
     const options = askOptions(cluster);
     const only = cluster.settings.on === null ? {} : { only: new Set(cluster.asked.map((node) => node.id)) };
     const verified = await verifyStreams({
@@ -71,8 +71,8 @@ export default class StreamVerify extends SeqCommand {
     return { ...result, exit };
   }
 
-  private async performFuel(cluster: FuelCluster): Promise<Result> {
-    this.kind = 'fuel.verify';
+  private async performFuel(cluster: FuelCluster): Promise<KindedResult> {
+    const asFuel = this.switchKind('fuel.verify');
     const [{ verifyFuel }, { fuelVerifyResult }] = await Promise.all([
       import('../../core/fuel/verify.js'),
       import('../../cli/present/stream/fuel.js'),
@@ -87,6 +87,6 @@ export default class StreamVerify extends SeqCommand {
     progress.end();
     const result = fuelVerifyResult(verified, cluster);
     const exit = verified.total > 0 ? EXIT.no : result.verdict?.verdict === 'UNKNOWN' ? EXIT.noQuorum : EXIT.ok;
-    return { ...result, exit };
+    return asFuel({ ...result, exit });
   }
 }

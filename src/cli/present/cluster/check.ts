@@ -7,7 +7,8 @@ import type { CheckAnswer, Metric } from '../../../core/inspect/view/check-answe
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
-import type { ListedFinding, Result } from '../result.js';
+import type { Data } from '../../output/outputs.js';
+import type { ListedFinding, ResultOf } from '../result.js';
 import { listFindings, reportData } from './report.js';
 
 const CHECK_EXIT = { OK: EXIT.ok, WARN: EXIT.no, CRIT: EXIT.critical, UNKNOWN: EXIT.unknown } as const;
@@ -23,7 +24,7 @@ export interface CheckDisplay {
 const NO_TEXT = { table: '', wide: '', plain: '', csv: '' };
 
 export function checkResult(
-  name: string,
+  name: Data<'check'>['check'],
   view: Pick<ClusterView, 'cluster' | 'configured' | 'answered' | 'quorum'> & {
     reasonCode?: string;
     next?: readonly NextStep[];
@@ -33,7 +34,7 @@ export function checkResult(
   },
   answers: readonly CheckAnswer[],
   { onlyProblems = false, brief = false }: CheckDisplay = {},
-): Result {
+): ResultOf<'check'> {
   const listed = answers.filter(({ verdict }) => !onlyProblems || verdict !== 'OK');
   const worst = worstOf(answers, view.reasonCode);
   const { verdict, reasonCode } = worst;
@@ -50,11 +51,13 @@ export function checkResult(
     data: {
       cluster: view.cluster,
       check: name,
-      result: verdict === 'OK' ? 'ok' : verdict.toLowerCase(),
+      result: verdict.toLowerCase() as Lowercase<typeof verdict>,
       exit: CHECK_EXIT[verdict],
       checks: listed,
       next,
-      ...(view.report && { report: reportData(view.report) }),
+      report: view.report && reportData(view.report),
+      counts: undefined,
+      lanes: undefined,
     },
     findings: view.report && verdict !== 'OK' ? hiddenFindings(view.report, view.lane ?? '', answers) : [],
     verdict: { verdict, reason, reasonCode },

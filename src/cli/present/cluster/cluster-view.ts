@@ -1,5 +1,4 @@
-// One lane's details in `seq status`: facts, nodes, sequencers. Pure. The names in `data` are a contract
-// (schemas/status.json).
+// One lane's details in `seq status`: facts, nodes, sequencers. Pure.
 import { remarksOn } from '../../../core/format/child-report.js';
 import { FORMAT_LEVEL } from '../../../core/format/level.js';
 import { formatText } from '../../../core/format/skew.js';
@@ -12,7 +11,9 @@ import { laneLoad } from '../../../core/inspect/view/lane-load.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { marginText, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
 import type { SequencerRow } from '../../../core/inspect/view/presence.js';
-import type { Column, Result, Table } from '../result.js';
+import type { Data, Line } from '../../output/outputs.js';
+import { allKeys } from '../all-keys.js';
+import type { Column, Display, Result, ResultOf, Table } from '../result.js';
 import { settingsText } from './lane-settings.js';
 import { lastSeen } from '../../../core/inspect/view/why-unable.js';
 
@@ -24,8 +25,21 @@ export interface ClusterFacts {
   delays: Delay[];
 }
 
+/** The fields of `seq status` that need only the view of its lane. */
+type LaneData = Omit<Data<'status'>, keyof ClusterData | 'findings' | 'lanes'>;
+
+/** The fields that `seq status` has with and without `--lanes`. */
+export type ClusterData = Pick<
+  Data<'status'>,
+  'callers' | 'consumers' | 'groups' | 'report' | 'locks' | 'locksPausedMs'
+>;
+
 /** `only`: the nodes that are shown (`--on`). */
-export function laneDetails(view: ClusterView, cluster: ClusterFacts, only: readonly string[] | null): Result {
+export function laneDetails(
+  view: ClusterView,
+  cluster: ClusterFacts,
+  only: readonly string[] | null,
+): Result<LaneData, never> {
   const { restart, powerCut } = cluster;
   const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
   const { leader, committed, pending, hold, format } = view;
@@ -33,28 +47,34 @@ export function laneDetails(view: ClusterView, cluster: ClusterFacts, only: read
   const bound = view.nodes.some((node) => isUsedByLeaderOnly(view, node)) ? 'at least ' : '';
   return {
     data: {
+      serviceFindings: allKeys(view.serviceFindings),
+      notices: allKeys(view.notices),
+      untoldFailures: allKeys(view.untoldFailures),
       cluster: view.cluster,
+      configured: view.configured,
+      answered: view.answered,
       quorum: view.quorum,
       margin: view.margin,
       leader,
       leaderKnown: view.leaderKnown,
+      locksOnly: view.locksOnly,
       committed,
       pending,
       conflicts: view.conflicts,
       hold,
-      ...(view.freeze && { freeze: view.freeze }),
-      handover: view.handover,
-      notices: view.notices,
-      nodes: nodes.map(nodeData),
-      sequencers: view.sequencers,
-      absent: view.absent,
-      restart,
-      powerCut,
       format: format ?? null,
+      heldOn: view.heldOn,
+      handover: view.handover,
+      nodes: nodes.map(nodeData),
+      sequencers: allKeys(view.sequencers),
+      absent: allKeys(view.absent),
       settings: view.settings,
-      load,
+      freeze: view.freeze,
+      autoRecover: view.autoRecover,
+      powerCut,
+      restart,
+      load: allKeys(load),
     },
-    verdict: view,
     facts: [
       ['cluster', view.cluster],
       [
@@ -115,7 +135,7 @@ function describeMargin(view: ClusterView): string {
 }
 
 /** On a terminal, a line named `power cut` would read as if one had happened. */
-export function recoveryFact({ recovers, why }: PowerCut): NonNullable<Result['terminalFacts']> {
+export function recoveryFact({ recovers, why }: PowerCut): NonNullable<Display['terminalFacts']> {
   const state = recovers === null ? 'unknown' : recovers ? 'ready' : 'unavailable';
   return { 'power cut': ['automatic recovery', `${state} (${why})`] };
 }
@@ -123,7 +143,11 @@ export function recoveryFact({ recovers, why }: PowerCut): NonNullable<Result['t
 /**
  * For a terminal: leaves out the facts and the column that need no attention. `-o wide` and `-o plain` have them all.
  */
-export function briefDetails(result: Result, view: ClusterView, { restart, powerCut }: ClusterFacts): Result {
+export function briefDetails<Shown extends Display>(
+  result: Shown,
+  view: ClusterView,
+  { restart, powerCut }: ClusterFacts,
+): Shown {
   const releases = view.format?.sequencers ?? [];
   const isQuiet: Record<string, boolean> = {
     // A critical verdict and a margin of zero already say that no node may be stopped.
@@ -180,7 +204,7 @@ function aboutChildren({ sequencers }: ClusterView): string[] {
 }
 
 /** The same view, nodes only (`seq node list`). */
-export function nodeListResult(view: ClusterView, only: ReadonlySet<string>): Result {
+export function nodeListResult(view: ClusterView, only: ReadonlySet<string>): ResultOf<'node.list'> {
   const rows = view.nodes.filter((n) => only.has(n.id));
   return {
     data: { cluster: view.cluster, quorum: view.quorum, margin: view.margin, nodes: rows.map(nodeData) },
@@ -190,10 +214,10 @@ export function nodeListResult(view: ClusterView, only: ReadonlySet<string>): Re
   };
 }
 
-function nodeData(n: NodeRow) {
-  const { info, hangs: _hangs, strayConfig: _stray, ...row } = n;
+function nodeData(row: NodeRow): Line<'node.list'> {
+  const { info } = row;
   return {
-    ...row,
+    ...allKeys(row),
     redisVersion: info['redis_version'] ?? '',
     uptimeSeconds: info['uptime_in_seconds'] === undefined ? null : Number(info['uptime_in_seconds']),
   };

@@ -2,7 +2,7 @@
 import { namesText } from '../../../core/base/names-text.js';
 import { seq, type GivenStep } from '../../../core/base/steps.js';
 import type { CordonResult } from '../../../core/change/cordon/cordon.js';
-import type { Result } from '../result.js';
+import type { ResultOf } from '../result.js';
 
 export function cordonEffect(plan: CordonResult): string[] {
   return [
@@ -12,7 +12,7 @@ export function cordonEffect(plan: CordonResult): string[] {
   ];
 }
 
-export function cordonResult(result: CordonResult, command: GivenStep): Result {
+export function cordonResult(result: CordonResult, command: GivenStep): ResultOf<'cordon'> {
   const { warnings, ...data } = result;
   const { id, cordoned, changed, dryRun } = result;
   const verb = cordoned ? 'cordon' : 'uncordon';

@@ -8,7 +8,7 @@ import {
   type LaneVerdict,
   type Whole,
 } from '../../../core/inspect/survey/whole.js';
-import type { Result, Table } from '../result.js';
+import type { Result, ResultOf, Table } from '../result.js';
 
 export interface LaneAnswer extends LaneVerdict {
   /** What the command exits with for this lane alone. */
@@ -19,12 +19,16 @@ export interface LaneAnswer extends LaneVerdict {
 const BRIEF_ROWS = 10;
 const MIN_ROWS = 2;
 
-export function eachLaneResult(answers: readonly LaneAnswer[], doubt: SeqError | null, brief: boolean): Result {
+export function eachLaneResult(
+  answers: readonly LaneAnswer[],
+  doubt: SeqError | null,
+  brief: boolean,
+): ResultOf<'lanes'> {
   const lanes = [...answers].sort(worstFirst);
   const whole = judgeWhole(lanes, doubt);
   const exits = [...lanes.map(({ exit }) => exit), doubt?.exit ?? EXIT.ok];
   return {
-    ...wholeResult(whole, { lanes }),
+    ...wholeResult(whole, { folder: undefined, lanes }),
     items: lanes,
     tables: [verdictTable(lanes, brief)],
     // A "no" is certain, whatever could not be read besides.
@@ -32,7 +36,10 @@ export function eachLaneResult(answers: readonly LaneAnswer[], doubt: SeqError |
   };
 }
 
-export function wholeResult({ verdict, reason, reasonCode, next, counts, troubles }: Whole, data: object): Result {
+export function wholeResult<Details>(
+  { verdict, reason, reasonCode, next, counts, troubles }: Whole,
+  data: Details,
+): Result<Pick<Whole, 'counts' | 'troubles'> & Details, never> {
   return { data: { counts, troubles, ...data }, verdict: { verdict, reason, reasonCode }, next };
 }
 

@@ -7,7 +7,7 @@ import { judgementOf, ok, type Judgement } from '../../../core/base/verdicts.js'
 import type { HealDone, HealPlan } from '../../../core/change/operate/epoch.js';
 import { MAX_EPOCH_LEAP } from '../../../core/protocol/types.js';
 import { deleteEpoch, type EpochView } from '../../../core/inspect/view/epochs.js';
-import type { Result, Table } from '../result.js';
+import type { ResultOf, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 
 function evaluateEpochs({ leader, reference, rows, view }: EpochView, lane: string): Judgement {
@@ -51,7 +51,7 @@ function evaluateEpochs({ leader, reference, rows, view }: EpochView, lane: stri
   return ok(`${known} of ${view.configured} nodes are at epoch ${reference}${whose}`);
 }
 
-export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): Result {
+export function epochResult(epochs: EpochView, lane = DEFAULT_LANE): ResultOf<'epoch.show'> {
   const { leader, reference, rows, view } = epochs;
   const { next, ...verdict } = evaluateEpochs(epochs, lane);
   return {
@@ -106,7 +106,7 @@ interface HealRequest {
   lane: string;
 }
 
-export function healResult(done: HealDone, request: HealRequest): Result {
+export function healResult(done: HealDone, request: HealRequest): ResultOf<'epoch.heal'> {
   const { plan, nodes, warnings } = done;
   const { dryRun } = request;
   const nothing = plan.steps.length === 0;

@@ -1,19 +1,21 @@
 // The events of `seq events` as a table, and as lines that follow each other.
 import { printable } from '../../../core/base/printable.js';
 import { pickFields } from '../fields.js';
-import type { Result } from '../result.js';
+import type { Line } from '../../output/outputs.js';
+import { wireLine } from '../wire.js';
+import type { ResultOf } from '../result.js';
 
 const COLUMNS = ['at', 'lane', 'kind', 'level', 'subject', 'text'] as const;
 
-type Event = Record<(typeof COLUMNS)[number], string | null> & { epoch: number | null };
+type Event = Line<'events'>;
 
-export function eventsResult(events: readonly Event[]): Result {
+export function eventsResult(events: readonly Event[]): ResultOf<'events'> {
   const columns = COLUMNS.map((key) => ({ key, prose: key === 'text' }));
-  return { data: { events }, items: [...events], tables: [{ columns, rows: events.map((event) => ({ ...event })) }] };
+  return { data: { events }, items: events, tables: [{ columns, rows: events.map((event) => ({ ...event })) }] };
 }
 
 export function eventLine(event: Event, asJson: boolean, fields: string[]): string {
-  const all = { ...event, epoch: event.epoch === null ? null : String(event.epoch) };
+  const all = wireLine('events', event);
   const shown = (fields.length > 0 ? pickFields(all, fields).data : all) as Record<string, string | null>;
   if (asJson) return `${JSON.stringify(shown)}\n`;
   // No cell is empty, because the `read` of a shell takes two tabs in a row for one.

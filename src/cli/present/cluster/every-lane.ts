@@ -2,7 +2,8 @@
 // `data` are a contract (schemas/lanes.change.json).
 import { laneNamesText, type EveryLaneDone, type LaneOutcome } from '../../../core/change/members/every-lane.js';
 import type { NextStep } from '../../../core/base/steps.js';
-import type { Result, Table } from '../result.js';
+import type { Data, Kind } from '../../output/outputs.js';
+import type { Result, ResultOf, Table } from '../result.js';
 
 const WORST_FIRST: readonly LaneOutcome['state'][] = ['refused', 'left', 'planned', 'changed', 'not-needed'];
 
@@ -26,9 +27,9 @@ export function everyLaneLines(plan: readonly LaneOutcome[]): string[] {
 export function everyLaneResult(
   { lanes, warnings }: EveryLaneDone,
   { change, digest, dryRun, next }: { change: string; digest: string | null; dryRun: boolean; next: NextStep[] },
-): Result {
+): ResultOf<'lanes.change'> {
   return {
-    data: { change, digest, dryRun, lanes: itemsOf(lanes), next },
+    data: { dataLoss: undefined, change, digest, dryRun, lanes: itemsOf(lanes), next },
     facts: [['change', change], ...(dryRun && digest !== null ? [['digest', digest] as [string, string]] : [])],
     tables: [tableOf(lanes)],
     warnings,
@@ -36,18 +37,28 @@ export function everyLaneResult(
   };
 }
 
+type LaneItems = Data<'lanes.change'>['lanes'];
+
+export type WithLanes<HomeData> = HomeData & { lanes: LaneItems | undefined };
+
+/** The result of a change for the home lane alone, to which `withLanes` adds the other lanes. */
+export type HomeResult<K extends Kind> = Result<Omit<Data<K>, 'lanes'>, never>;
+
 /** The answer without `--lanes`: that of the home lane, and the other lanes where there are any. */
-export function withLanes(home: Result, { lanes, warnings }: EveryLaneDone): Result {
-  if (lanes.length === 1) return { ...home, warnings };
+export function withLanes<HomeData>(
+  home: Result<HomeData, never>,
+  { lanes, warnings }: EveryLaneDone,
+): Result<WithLanes<HomeData>, never> {
+  if (lanes.length === 1) return { ...home, data: { ...home.data, lanes: undefined }, warnings };
   return {
     ...home,
-    data: { ...(home.data as object), lanes: itemsOf(lanes) },
+    data: { ...home.data, lanes: itemsOf(lanes) },
     tables: [...(home.tables ?? []), { title: 'lanes', ...tableOf(lanes) }],
     warnings,
   };
 }
 
-export function itemsOf(lanes: readonly LaneOutcome[]): object[] {
+export function itemsOf(lanes: readonly LaneOutcome[]): LaneItems {
   return lanes.map(({ lane, state, text, doubts = [], error }) => {
     return { lane, state, text, doubts, code: state === 'refused' ? error!.code : null };
   });

@@ -6,7 +6,7 @@ import type { FreezeOutcome, LanesFrozen } from '../../../core/change/freeze-lan
 import { laneNamesText } from '../../../core/change/members/every-lane.js';
 import type { FrozenLane } from '../../../core/change/operate/frozen-lanes.js';
 import { describeFreeze, formatFreezeEnd } from '../../../core/format/describe-freeze.js';
-import type { Column, Result } from '../result.js';
+import type { Column, ResultOf } from '../result.js';
 import { everyLaneLines } from './every-lane.js';
 
 interface FreezeRequest {
@@ -33,7 +33,7 @@ export function freezeQuestion(plan: readonly FreezeOutcome[], forMs: number): {
   };
 }
 
-export function freezeResult({ lanes, warnings }: LanesFrozen, request: FreezeRequest): Result {
+export function freezeResult({ lanes, warnings }: LanesFrozen, request: FreezeRequest): ResultOf<'lane.freeze'> {
   const { forMs, dryRun } = request;
   const items = lanes.map(({ lane, state, result }) => {
     const { before = null, after = null } = result ?? {};
@@ -62,7 +62,7 @@ export function freezeResult({ lanes, warnings }: LanesFrozen, request: FreezeRe
 }
 
 /** Adds to the result of `seq resume` that it has left these freezes in place. */
-export function withFreezeHint(result: Result, frozen: readonly FrozenLane[]): Result {
+export function withFreezeHint(result: ResultOf<'resume'>, frozen: readonly FrozenLane[]): ResultOf<'resume'> {
   const [first] = frozen;
   if (first === undefined) return result;
   const isOne = frozen.length === 1;

@@ -2,12 +2,13 @@
 import type { History } from '../../../core/inspect/report/history.js';
 import { groupAcrossLanes, outcomeText } from '../../../core/inspect/report/timeline.js';
 import { seconds } from './cluster-view.js';
-import type { Result, Table } from '../result.js';
+import { allKeys } from '../all-keys.js';
+import type { ResultOf, Table } from '../result.js';
 import { isoTime } from '../text.js';
 import { rangeData } from '../range.js';
 
 /** With --since or --until. The data is the same, and the table is the timeline. */
-export function timelineResult(history: History, { byLane = false } = {}): Result {
+export function timelineResult(history: History, { byLane = false } = {}): ResultOf<'history'> {
   const { timeline, ongoing, completeSince } = history;
   const entries = [...timeline, ...ongoing.map((one) => ({ ...one, text: `${one.text} (began before this period)` }))];
   const result = historyResult(history, { byLane });
@@ -35,10 +36,16 @@ export function timelineResult(history: History, { byLane = false } = {}): Resul
     })),
     legend: entries.length === 0 ? ['Nothing was recorded in this period.'] : [],
   };
-  return { ...result, data: { ...(result.data as object), ongoing }, warnings, items: timeline, tables: [table] };
+  return {
+    ...result,
+    data: { ...result.data, ongoing: allKeys(ongoing) },
+    warnings,
+    items: allKeys(timeline),
+    tables: [table],
+  };
 }
 
-export function historyResult(history: History, { byLane = false } = {}): Result {
+export function historyResult(history: History, { byLane = false } = {}): ResultOf<'history'> {
   const { view, range, terms, changes, timeline, lacksOlder } = history;
   const laneColumn = byLane ? [{ key: 'lane' }] : [];
   const rows = terms.map((term) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
@@ -59,9 +66,10 @@ export function historyResult(history: History, { byLane = false } = {}): Result
     data: {
       cluster: view.cluster,
       range: rangeData(range),
-      terms: rows,
-      changes: shown,
-      timeline,
+      terms: allKeys(rows),
+      changes: allKeys(shown),
+      timeline: allKeys(timeline),
+      ongoing: undefined,
     },
     // The verdict of `seq status`, so that nobody takes an old row for the present state.
     verdict: { verdict: view.verdict, reason: view.reason, reasonCode: view.reasonCode },
@@ -70,7 +78,7 @@ export function historyResult(history: History, { byLane = false } = {}): Result
     warnings: lacksOlder
       ? ['some older terms are not shown; they are only in the stores, and no sequencer responded over HTTP']
       : [],
-    items: rows,
+    items: allKeys(rows),
     tables: [
       {
         columns: [

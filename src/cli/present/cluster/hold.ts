@@ -2,9 +2,9 @@
 import { advice, seq, type GivenStep } from '../../../core/base/steps.js';
 import type { HoldDone } from '../../../core/change/operate/hold.js';
 import { seconds } from './cluster-view.js';
-import type { Result } from '../result.js';
+import type { ResultOf } from '../result.js';
 
-export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, forMs: number): Result {
+export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, forMs: number): ResultOf<'hold'> {
   const { before, after, leader, nodes, warnings } = done;
   const undo = seq('resume');
   return {
@@ -31,7 +31,7 @@ export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, 
   };
 }
 
-export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep): Result {
+export function resumeResult(done: HoldDone, dryRun: boolean, command: GivenStep): ResultOf<'resume'> {
   const { before, after, leader, nodes, warnings } = done;
   const rest = `a failover pause (seq hold) that reached only ${done.heldOn.join(', ')}`;
   const none = done.heldOn.length === 0 ? 'there was none' : dryRun ? rest : `ended (${rest})`;

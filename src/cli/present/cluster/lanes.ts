@@ -5,7 +5,8 @@ import { seq, type GivenStep } from '../../../core/base/steps.js';
 import { type Added, type AddLanesDone } from '../../../core/change/members/add-lanes.js';
 import { countText, namesText } from '../../../core/base/names-text.js';
 import type { RemoveLanesDone, RemovePlan } from '../../../core/change/members/remove-lanes.js';
-import type { Result } from '../result.js';
+import { allKeys } from '../all-keys.js';
+import type { ResultOf } from '../result.js';
 
 const HOW: Record<Added, string> = {
   made: 'made and listed',
@@ -13,11 +14,11 @@ const HOW: Record<Added, string> = {
   listed: 'was listed before',
 };
 
-export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, around: Around): Result {
+export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, around: Around): ResultOf<'lane.add'> {
   const count = (how: Added): number => lanes.filter((lane) => lane.how === how).length;
   const would = dryRun ? 'would be ' : '';
   return {
-    data: { lanes: lanes, dryRun },
+    data: { lanes: allKeys(lanes), dryRun },
     warnings,
     facts: [
       ['made', `${would}${count('made')} of ${lanes.length} lanes`],
@@ -30,7 +31,7 @@ export function addedResult({ lanes, warnings }: AddLanesDone, dryRun: boolean, 
         rows: lanes.map(({ name, how }) => ({ lane: name, how: HOW[how] })),
       },
     ],
-    items: lanes,
+    items: allKeys(lanes),
     next: [dryRun ? around.command : seq(around.command.words.includes('--anew') ? 'status' : 'lane ls')],
   };
 }
@@ -74,7 +75,10 @@ function purgeFacts(pendingStores: readonly string[]): [string, string][] {
   ];
 }
 
-export function removedResult({ plan, removed, pendingStores, warnings }: RemoveLanesDone, around: Around): Result {
+export function removedResult(
+  { plan, removed, pendingStores, warnings }: RemoveLanesDone,
+  around: Around,
+): ResultOf<'lane.rm'> {
   const { lanes, digest, purge } = plan;
   return {
     data: {
@@ -82,8 +86,8 @@ export function removedResult({ plan, removed, pendingStores, warnings }: Remove
       digest,
       removed: removed?.length ?? 0,
       dryRun: removed === null,
-      ...(purge && { purge }),
-      ...(pendingStores && { pendingStores }),
+      purge: purge || undefined,
+      pendingStores,
     },
     warnings: purge && removed === null ? PURGE_EFFECTS : warnings,
     facts: [

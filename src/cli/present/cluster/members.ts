@@ -5,7 +5,8 @@ import { advice, seq, type GivenStep, type NextStep } from '../../../core/base/s
 import { describeSettings } from '../../../core/base/setting-text.js';
 import type { ChangeDone, ChangePlan, Retired } from '../../../core/change/operate/change-members.js';
 import type { MembersChange } from '../../../core/protocol/configuration.js';
-import type { Result } from '../result.js';
+import type { HomeResult } from './every-lane.js';
+import { allKeys } from '../all-keys.js';
 
 const RETIRED: Record<Retired, string> = {
   none: '',
@@ -35,7 +36,7 @@ export function membersChange(command: GivenStep, context: string | null) {
   return {
     question: ({ plan }: ChangeDone) =>
       plan.done ? null : { level: 'disruptive' as const, what: changeText(plan.change), effect: changeEffect(plan) },
-    answer: (done: ChangeDone, around: Pick<Around, 'isLast' | 'nodes'>): Result =>
+    answer: (done: ChangeDone, around: Pick<Around, 'isLast' | 'nodes'>): HomeResult<'cluster.set'> =>
       membersResult(done, { ...around, command, context }),
   };
 }
@@ -71,7 +72,7 @@ interface Around {
   nodes: readonly { id: string; url: string }[];
 }
 
-function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Result {
+function membersResult({ plan, made, warnings }: ChangeDone, around: Around): HomeResult<'cluster.set'> {
   const { change, before, after, leader, done } = plan;
   const facts: [string, string][] = [
     ['change', `${changeText(change)}${done ? ` (${ALREADY[change.kind]})` : ''}`],
@@ -96,7 +97,7 @@ function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Re
     data: {
       change: change.kind,
       node: change.kind === 'set' ? null : change.id,
-      settings: change.kind === 'set' ? { ...change.settings } : null,
+      settings: change.kind === 'set' ? allKeys(change.settings) : null,
       alreadyDone: done,
       leader,
       version: { before: before.version, after: made?.version ?? null },

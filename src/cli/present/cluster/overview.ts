@@ -10,16 +10,22 @@ import {
   type LaneRow,
 } from '../../../core/inspect/survey/overview.js';
 import { worstFirst } from '../../../core/inspect/survey/whole.js';
-import type { ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
 import { powerCutText } from '../../../core/inspect/view/power-cut.js';
 import { count } from '../../../core/inspect/view/words.js';
-import type { Result, Table } from '../result.js';
+import type { Data, Line } from '../../output/outputs.js';
+import { allKeys } from '../all-keys.js';
+import type { Result, ResultOf, Table } from '../result.js';
 import { fleetSettingsFacts } from './lane-settings.js';
-import { delayFacts, recoveryFact, type ClusterFacts } from './cluster-view.js';
+import { delayFacts, recoveryFact, type ClusterData, type ClusterFacts } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
-export function listResult(survey: Overview, order: LaneOrder, leader: string | undefined, isBrief = false): Result {
+export function listResult(
+  survey: Overview,
+  order: LaneOrder,
+  leader: string | undefined,
+  isBrief = false,
+): ResultOf<'lane.ls'> {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
   const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes, isBrief)] };
   // No row shows what belongs to no lane, such as a sequencer that cannot start.
@@ -40,7 +46,7 @@ export function fleetDetails(
   survey: Overview,
   { powerCut, load, delays }: ClusterFacts,
   { isBrief: brief, autoRecover }: { isBrief: boolean; autoRecover: boolean },
-): Result {
+): Result<Omit<Data<'lane.ls'>, keyof ClusterData>, Line<'lane.ls'>> {
   const powerCutFact: [string, string] = ['power cut', powerCutText(powerCut)];
   const { whole, report, margin, nodes, sequencers } = survey;
   const lanes = [...survey.lanes].sort(worstFirst);
@@ -65,9 +71,9 @@ export function fleetDetails(
   return {
     ...result,
     data: {
-      ...(result.data as object),
-      findings: report.findings.flatMap(withLaneCount).map((one) => ({ ...one, reasonCode: one.code })),
-      notices: report.notices.flatMap(withLaneCount),
+      ...result.data,
+      findings: withLaneCounts(allKeys(report.findings)).map((one) => ({ ...one, reasonCode: one.code })),
+      notices: withLaneCounts(allKeys(report.notices)),
       powerCut,
     },
     facts: [
@@ -91,8 +97,12 @@ export function fleetDetails(
 }
 
 /** The released form, in which `lanes` is a number. */
-function withLaneCount({ key: _, lane, lanes, ...found }: ClusterNotice) {
-  return lane === null ? [] : { ...found, name: lane, lanes: lanes.length };
+function withLaneCounts<Found extends { lane: string | null; lanes: readonly string[] }>(
+  all: readonly Found[],
+): (Omit<Found, 'lane' | 'lanes'> & { name: string; lanes: number })[] {
+  return all.flatMap(({ lane, lanes, ...found }) =>
+    lane === null ? [] : { ...found, name: lane, lanes: lanes.length },
+  );
 }
 
 export function groupTable(groups: readonly GroupSummary[]): Table {
@@ -106,12 +116,25 @@ export function groupTable(groups: readonly GroupSummary[]): Table {
   };
 }
 
-function surveyResult(survey: Overview, lanes: LaneRow[]): Result {
+/** `seq status --lanes` has the same kind as `seq lane ls`, and adds these fields. */
+const ONLY_IN_STATUS = {
+  findings: undefined,
+  notices: undefined,
+  powerCut: undefined,
+  callers: undefined,
+  consumers: undefined,
+  groups: undefined,
+  report: undefined,
+  locks: undefined,
+  locksPausedMs: undefined,
+};
+
+function surveyResult(survey: Overview, lanes: LaneRow[]): ResultOf<'lane.ls'> {
   const { whole, sequencers, nodes, margin, silent } = survey;
   const [worst] = whole.troubles;
   return {
-    ...wholeResult(whole, { margin, sequencers, nodes, lanes }),
-    items: lanes,
+    ...wholeResult(whole, { ...allKeys({ margin, sequencers, nodes, lanes }), ...ONLY_IN_STATUS }),
+    items: allKeys(lanes),
     warnings: silent.map(({ node, why }) => `${node} did not return the list of lanes (${why})`),
     next: [...whole.next, ...(worst === undefined ? [] : [seq('status', { lane: worst.name })])],
   };

@@ -8,7 +8,8 @@ import { everyLaneLines, everyLaneResult, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
 import { fenceOf } from '../../../core/protocol/fence.js';
-import type { Result, Table } from '../result.js';
+import type { Data } from '../../output/outputs.js';
+import type { Display, Result, ResultOf, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
 
@@ -22,6 +23,9 @@ interface Showing {
 }
 
 /** What is shown before the question: the details of a single lane, or a row for each kind of lane. */
+/** The fields that describe the default lane. */
+type HomeData = Omit<Data<'cluster.recover'>, 'dataLoss' | 'lanes' | 'next'>;
+
 export function recoveryLines(recovery: Recovery): string[] {
   const { lanes, warnings } = withoutDoubts(recovery);
   const only = lanes.length === 1 ? lanes[0]!.result : undefined;
@@ -33,7 +37,11 @@ export function recoveryLines(recovery: Recovery): string[] {
 }
 
 /** The answer without `--lanes`: the home lane in detail, and the other lanes in rows. */
-export function recoveryResult(recovery: Recovery, view: ClusterView | null, showing: Showing): Result {
+export function recoveryResult(
+  recovery: Recovery,
+  view: ClusterView | null,
+  showing: Showing,
+): ResultOf<'cluster.recover'> {
   const { lanes, recovers, digest, doubts, warnings, dataLoss } = recovery;
   const { dryRun, isBrief, next } = showing;
   const home = lanes.at(-1)!.result!;
@@ -41,24 +49,24 @@ export function recoveryResult(recovery: Recovery, view: ClusterView | null, sho
     home.outcome === 'plan'
       ? planResult(home.plan, recovery, showing)
       : notNeededResult(home, dryRun ? [] : home.rejoin.map(({ id }) => id), view!, next);
-  const ofAllLanes = recovers.length > 0 && { result: dryRun ? 'planned' : 'recovered', digest, doubts };
-  const data = { dataLoss, ...(own.data as object), warnings, next: own.next, ...ofAllLanes };
+  const ofAllLanes = recovers.length > 0 && { result: resultOf(dryRun), digest, doubts };
+  const data = { dataLoss, ...own.data, warnings, next: own.next, ...ofAllLanes };
   const shown = withLanes({ ...own, data }, isBrief ? withoutDoubts(recovery) : recovery);
   if (recovers.length === 0) return shown;
-  const facts: Result['facts'] =
+  const facts: Display['facts'] =
     home.outcome === 'plan'
       ? own.facts!
       : [
           [dryRun ? 'would recover' : 'recovered', laneNamesText(recovers)],
           ['plan', digest],
         ];
-  const storesRead: Result['facts'] =
+  const storesRead: Display['facts'] =
     lanes.length > 1 ? [['stores read', dataLoss.storesRead.join(', ') || 'none']] : [];
   return { ...shown, facts: [dataLossFact(recovery), ...facts, ...storesRead] };
 }
 
 /** The answer of `--lanes`. */
-export function lanesRecoveryResult(recovery: Recovery, { dryRun, isBrief, next }: Showing): Result {
+export function lanesRecoveryResult(recovery: Recovery, { dryRun, isBrief, next }: Showing): ResultOf<'lanes.change'> {
   const { digest, dataLoss } = recovery;
   const shown = everyLaneResult(isBrief ? withoutDoubts(recovery) : recovery, {
     change: 'recover',
@@ -66,7 +74,11 @@ export function lanesRecoveryResult(recovery: Recovery, { dryRun, isBrief, next 
     dryRun,
     next: next.length > 0 ? next : [seq('status')],
   });
-  return { ...shown, data: { dataLoss, ...(shown.data as object) }, facts: [dataLossFact(recovery), ...shown.facts!] };
+  return { ...shown, data: { ...shown.data, dataLoss }, facts: [dataLossFact(recovery), ...shown.facts!] };
+}
+
+function resultOf(dryRun: boolean): HomeData['result'] {
+  return dryRun ? 'planned' : 'recovered';
 }
 
 function dataLossFact({ dataLoss }: Recovery): [string, string] {
@@ -91,10 +103,14 @@ function planLines(plan: RecoveryPlan): string[] {
   ];
 }
 
-function planResult(plan: RecoveryPlan, { digest, doubts }: Recovery, { dryRun, isBrief, next }: Showing): Result {
+function planResult(
+  plan: RecoveryPlan,
+  { digest, doubts, warnings }: Recovery,
+  { dryRun, isBrief, next }: Showing,
+): Result<HomeData, never> {
   const { chain, top, cluster, epoch, stores } = plan;
   const nodes = plan.nodes.map(({ id, url, action, finding }) => ({ id, url, action, finding }));
-  const evidence: Result['facts'] = [
+  const evidence: Display['facts'] = [
     ['evidence', doubts.length === 0 ? 'no doubts' : countText(doubts.length, 'doubt')],
   ];
   const tables: Table[] = [
@@ -115,7 +131,23 @@ function planResult(plan: RecoveryPlan, { digest, doubts }: Recovery, { dryRun, 
     },
   ];
   return {
-    data: { cluster, epoch, fence: fenceOf(plan), head: top.height, hash: top.hash, floor: chain.floor, nodes, stores },
+    data: {
+      cluster,
+      epoch,
+      fence: fenceOf(plan),
+      head: top.height,
+      hash: top.hash,
+      floor: chain.floor,
+      nodes,
+      stores,
+      warnings,
+      result: resultOf(dryRun),
+      digest,
+      doubts,
+      admitted: undefined,
+      rejoined: undefined,
+      standstill: undefined,
+    },
     facts: [
       [dryRun ? 'would become' : 'recovered', `cluster ${cluster}, with epochs continuing above ${epoch}`],
       ['chain', chainText(plan)],
@@ -129,7 +161,12 @@ function planResult(plan: RecoveryPlan, { digest, doubts }: Recovery, { dryRun, 
 }
 
 /** `view`: a quorum is admitted, and still nothing may be committed. Then that is said, with what helps. */
-export function notNeededResult(decision: NotNeeded, rejoined: string[], view: ClusterView, steps: NextStep[]): Result {
+export function notNeededResult(
+  decision: NotNeeded,
+  rejoined: string[],
+  view: ClusterView,
+  steps: NextStep[],
+): Result<HomeData, never> {
   const { cluster, admitted } = decision;
   const waiting = decision.rejoin.map(({ id }) => id).filter((id) => !rejoined.includes(id));
   const stands = saidByAll(view);
@@ -146,6 +183,11 @@ export function notNeededResult(decision: NotNeeded, rejoined: string[], view: C
       stores: [],
       warnings: [],
       standstill: stands === null ? null : { reason: stands.reason, code: stands.code },
+      epoch: undefined,
+      fence: undefined,
+      head: undefined,
+      hash: undefined,
+      floor: undefined,
     },
     facts: [
       ['nothing to recover', `a quorum of nodes (${admitted.join(', ')}) can vote in ${cluster}`],

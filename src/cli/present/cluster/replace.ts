@@ -3,8 +3,8 @@
 import { withFlags } from '../../../core/base/given-step.js';
 import { advice, type GivenStep } from '../../../core/base/steps.js';
 import type { ReplaceDone, ReplacePlan } from '../../../core/change/operate/replace-node.js';
-import type { Result } from '../result.js';
 import { KEEP_SERVER } from './members.js';
+import type { HomeResult } from './every-lane.js';
 
 const OLD = {
   retire: 'reachable; it will be retired, and will then reject every request',
@@ -21,7 +21,10 @@ export function replaceChange(command: GivenStep, context: string | null) {
       effect: replaceEffect(plan),
       digest: plan.digest,
     }),
-    answer: (done: ReplaceDone, { isLast, digest }: { isLast: boolean; digest: string | null }): Result =>
+    answer: (
+      done: ReplaceDone,
+      { isLast, digest }: { isLast: boolean; digest: string | null },
+    ): HomeResult<'node.replace'> =>
       replaceResult({ ...done, plan: { ...done.plan, digest: digest ?? done.plan.digest } }, command, context, isLast),
   };
 }
@@ -43,7 +46,7 @@ function replaceResult(
   command: GivenStep,
   context: string | null,
   isLast: boolean,
-): Result {
+): HomeResult<'node.replace'> {
   const { digest, id, from, to, old, successor, version, leader, margin, marginMeanwhile } = plan;
   const facts: [string, string | number][] = [
     ['node', id],

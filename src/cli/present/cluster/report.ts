@@ -5,6 +5,8 @@ import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/
 import type { ClusterFinding, ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
 import { findingText } from '../../../core/inspect/view/report-text.js';
 import { count } from '../../../core/inspect/view/words.js';
+import type { Data } from '../../output/outputs.js';
+import { allKeys } from '../all-keys.js';
 import type { ListedFinding } from '../result.js';
 
 /** These may be the only sign of a second chain, so no screen is too small for them. */
@@ -57,11 +59,6 @@ export function findingFacts({ findings }: ScopedReport): [string, string][] {
 }
 
 /** The field `report` of a JSON document. */
-export function reportData(report: ScopedReport): object {
-  const { findings, notices } = report;
-  return { verdict: overallVerdict(report), findings: findings.map(findingData), notices: notices.map(findingData) };
-}
-
-export function findingData({ key: _, ...found }: ClusterNotice): object {
-  return found;
+export function reportData(report: ScopedReport): Data<'status'>['report'] {
+  return { verdict: overallVerdict(report), findings: allKeys(report.findings), notices: allKeys(report.notices) };
 }

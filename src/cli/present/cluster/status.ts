@@ -1,5 +1,4 @@
-// The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure. The
-// names in `data` are a contract (schemas/status.json, and schemas/lane.ls.json with `--lanes`).
+// The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
 import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import type { Status } from '../../../core/inspect/report/status.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
@@ -10,12 +9,14 @@ import { fleetLoadText, laneLoad, loadText } from '../../../core/inspect/view/la
 import { powerCutOfAll } from '../../../core/inspect/view/power-cut.js';
 import { restartSafety, unsafeRestart } from '../../../core/inspect/view/restart-safety.js';
 import { asSummary } from '../best-step.js';
-import type { Result } from '../result.js';
+import type { Data } from '../../output/outputs.js';
+import { allKeys } from '../all-keys.js';
+import type { Result, ResultOf } from '../result.js';
 import { callerFacts } from './callers.js';
-import { briefDetails, isShownInDetails, laneDetails, type ClusterFacts } from './cluster-view.js';
-import { withLocks } from './locks.js';
+import { briefDetails, isShownInDetails, laneDetails, type ClusterData, type ClusterFacts } from './cluster-view.js';
+import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { findingData, findingFacts, listFindings, reportData, withAge } from './report.js';
+import { findingFacts, listFindings, reportData, withAge } from './report.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -24,12 +25,23 @@ interface StatusDisplay {
   on?: readonly string[] | null;
 }
 
-export function statusResult(status: Status, { isBrief = false, on = null }: StatusDisplay = {}): Result {
+export function statusResult(status: Status, display: StatusDisplay = {}): ResultOf<'status'> {
+  return withReport(ownLaneDetails(status, clusterFacts(status), display), status, display);
+}
+
+/** For `--lanes`. */
+export function fleetStatusResult(status: Status, { isBrief = false }: StatusDisplay = {}): ResultOf<'lane.ls'> {
+  const { own, others } = status;
+  const details = fleetDetails(others!.survey!, clusterFacts(status), { isBrief, autoRecover: own.view.autoRecover });
+  return withReport(details, status, { isBrief });
+}
+
+function withReport<Details, Row>(
+  details: Result<Details, Row>,
+  status: Status,
+  { isBrief = false }: StatusDisplay,
+): Result<Details & ClusterData, Row> {
   const { own, others, isPattern, report } = status;
-  const facts = clusterFacts(status);
-  const details = isPattern
-    ? fleetDetails(others!.survey!, facts, { isBrief, autoRecover: own.view.autoRecover })
-    : ownLaneDetails(status, facts, { isBrief, on });
   const findings = report.findings.filter((one) => !isBrief || isPattern || !isShownInDetails(one, own.view));
   const notices = isBrief ? briefNotices(report) : report.notices;
   const listed = listFindings({ ...report, findings, notices }, own.name);
@@ -40,16 +52,16 @@ export function statusResult(status: Status, { isBrief = false, on = null }: Sta
   // A full screen loses its last tables first, and the groups name their sequencers.
   if (groups.length > 0) tables.splice(isBrief ? 1 : tables.length, 0, groupTable(groups));
   const { next, ...headline } = report.headline;
-  const result: Result = {
+  const clusterData: ClusterData = {
+    ...callers,
+    groups: groups.length > 0 ? groups : undefined,
+    report: reportData(report),
+    ...locksData(status.locks),
+  };
+  const result: Result<Details & ClusterData, Row> = {
     ...details,
-    data: {
-      ...(details.data as object),
-      ...callers,
-      ...(groups.length > 0 && { groups }),
-      report: reportData(report),
-    },
+    data: { ...details.data, ...clusterData },
     verdict: {
-      ...details.verdict,
       ...headline,
       ...(isBrief && { reason: withAge(headline.reason, report.counted[0]) }),
     },
@@ -95,12 +107,16 @@ function clusterFacts({ own: { name, view }, others, isPattern }: Status): Clust
   };
 }
 
-const UNREAD = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null };
+const UNREAD = { verdict: 'UNKNOWN', reason: 'reading the lanes timed out', counts: null } as const;
 
-function ownLaneDetails({ own, others, report }: Status, facts: ClusterFacts, display: StatusDisplay): Result {
+function ownLaneDetails(
+  { own, others, report }: Status,
+  facts: ClusterFacts,
+  display: StatusDisplay,
+): Result<Omit<Data<'status'>, keyof ClusterData>, never> {
   const full = laneDetails(own.view, facts, display.on ?? null);
   const details = display.isBrief ? briefDetails(full, own.view, facts) : full;
-  const data = { ...(details.data as object), findings: report.counted.map(findingData) };
+  const data = { findings: allKeys(report.counted), ...details.data, lanes: undefined };
   if (others === null) return { ...details, data };
   const { verdict, reason, counts } = others.survey?.whole ?? UNREAD;
   return {

@@ -3,7 +3,8 @@ import { seq, type GivenStep } from '../../../core/base/steps.js';
 import { remainingText } from '../../../core/fleet/processes.js';
 import type { Drained } from '../../../core/change/steer/drain-process.js';
 import type { Placed, PlacedLane } from '../../../core/change/steer/place-lanes.js';
-import type { Result, Table } from '../result.js';
+import { allKeys } from '../all-keys.js';
+import type { ResultOf, Table } from '../result.js';
 
 interface Around {
   command: GivenStep;
@@ -11,10 +12,10 @@ interface Around {
 
 const moves = ({ from, to, fromGroup }: PlacedLane): boolean => fromGroup !== undefined || (to !== null && to !== from);
 
-export function placedResult({ lanes, changed, dryRun, warnings }: Placed, around: Around): Result {
+export function placedResult({ lanes, changed, dryRun, warnings }: Placed, around: Around): ResultOf<'lane.move'> {
   const moved = lanes.filter(moves).length;
   return {
-    data: { lanes, moved, changed, dryRun },
+    data: { lanes: allKeys(lanes), moved, changed, dryRun },
     warnings,
     facts: [[dryRun ? 'would move' : 'moved', `${moved} of ${lanes.length} lanes`]],
     tables: [laneTable(lanes)],
@@ -23,7 +24,7 @@ export function placedResult({ lanes, changed, dryRun, warnings }: Placed, aroun
 }
 
 /** The share of each process, and only the lanes that move. */
-export function balancedResult(placed: Placed, around: Around): Result {
+export function balancedResult(placed: Placed, around: Around): ResultOf<'lane.balance'> {
   const { lanes, changed, dryRun } = placed;
   const moving = lanes.filter(moves);
   const processes = placed.processes.map(({ id, group, capacity }) => ({
@@ -37,7 +38,7 @@ export function balancedResult(placed: Placed, around: Around): Result {
   const counts = ['capacity', 'before', 'after'].map((key) => ({ key, align: 'right' as const }));
   return {
     ...placedResult(placed, around),
-    data: { lanes: moving, moved: moving.length, changed, dryRun, processes },
+    data: { lanes: allKeys(moving), moved: moving.length, changed, dryRun, processes: allKeys(processes) },
     tables: [
       {
         columns: [{ key: 'id', label: 'PROCESS' }, ...(hasGroups ? [{ key: 'group' }] : []), ...counts],
@@ -76,7 +77,11 @@ export function drainEffect({ id, led, successors, warnings }: Drained): string[
   ];
 }
 
-export function drainedResult({ warnings, ...drained }: Drained, around: Around, isUndone = false): Result {
+export function drainedResult(
+  { warnings, ...drained }: Drained,
+  around: Around,
+  isUndone = false,
+): ResultOf<'lane.drain'> {
   const { id, state, remaining, successors } = drained;
   const next = {
     running: around.command,

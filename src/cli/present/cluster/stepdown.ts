@@ -3,7 +3,7 @@
 import type { GivenStep } from '../../../core/base/steps.js';
 import type { StepdownDone } from '../../../core/change/operate/stepdown.js';
 import type { StepdownPlan } from '../../../core/change/operate/stepdown-plan.js';
-import type { Result, Table } from '../result.js';
+import type { ResultOf, Table } from '../result.js';
 import type { FreedLocks, FreeLocksPlan } from '../../../core/change/operate/free-locks.js';
 
 export function stepdownEffect(plan: StepdownPlan): string[] {
@@ -18,7 +18,7 @@ export function stepdownEffect(plan: StepdownPlan): string[] {
   ];
 }
 
-export function stepdownResult({ plan, done, warnings }: StepdownDone, command: GivenStep): Result {
+export function stepdownResult({ plan, done, warnings }: StepdownDone, command: GivenStep): ResultOf<'stepdown'> {
   const { leader, candidates } = plan;
   const data = {
     from: leader.id,
@@ -104,7 +104,7 @@ export function freedLocksResult(
   { plan, nodes, warnings, next }: FreedLocks,
   dryRun: boolean,
   command: GivenStep,
-): Result {
+): ResultOf<'stepdown.revoke'> {
   return {
     data: { ...plan, nodes, dryRun },
     warnings,

@@ -5,7 +5,7 @@ import { seq, type NextStep } from '../../../core/base/steps.js';
 import type { UpgradePlan } from '../../../core/change/upgrade.js';
 import { releasesFor } from '../../../core/format/level.js';
 import { releasesText } from '../../../core/format/skew.js';
-import type { Result } from '../result.js';
+import type { ResultOf } from '../result.js';
 import { everyLaneLines, itemsOf, tableOf } from './every-lane.js';
 
 const whoRuns = ({ sequencers }: UpgradePlan): string => releasesText(sequencers) || 'none running';
@@ -27,7 +27,7 @@ export function upgradeQuestion(plan: UpgradePlan): { what: string; effect: stri
 export function upgradeResult(
   plan: UpgradePlan,
   { dryRun, home, apply }: { dryRun: boolean; home: string; apply: NextStep },
-): Result {
+): ResultOf<'cluster.upgrade'> {
   const { level, sequencers, lanes } = plan;
   const has = (wanted: string): boolean => lanes.some(({ state }) => state === wanted);
   const state = has('planned') ? 'would be raised to' : has('changed') ? 'raised to' : 'is already';

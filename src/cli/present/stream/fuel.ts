@@ -9,7 +9,8 @@ import { short } from '../../../core/fuel/describe.js';
 import type { FuelView } from '../../../core/fuel/view.js';
 import { marginText } from '../../../core/inspect/view/restart-safety.js';
 import { seconds } from '../cluster/cluster-view.js';
-import type { Cell, Column, Result } from '../result.js';
+import type { Line } from '../../output/outputs.js';
+import type { Cell, Column, ResultOf } from '../result.js';
 import { rangeData } from '../range.js';
 import { DIFFERENCE_COLUMNS } from './stream-diff.js';
 import { stepTo, verifyTables } from './stream-verify.js';
@@ -19,23 +20,29 @@ const FUEL_LEGEND =
   'A B … entries (the same letter means the same bytes; two letters mean two entries)   . not ' +
   'there   - trimmed   * stream and index disagree   ? no answer';
 
-export function fuelStatusResult(view: FuelView, budget: number, on: readonly string[] | null): Result {
+export function fuelStatusResult(
+  view: FuelView,
+  budget: number,
+  on: readonly string[] | null,
+): ResultOf<'fuel.status'> {
   const { leader, committed, open } = view;
   const nodes = view.nodes.filter((row) => on === null || on.includes(row.id));
   return {
     data: {
-      dialect: DIALECT,
+      findings: view.findings,
+      next: view.next,
       leaseKey: view.leaseKey,
+      configured: view.configured,
+      answered: view.answered,
       quorum: view.quorum,
-      quorumBudget: budget,
       margin: view.margin,
       leader,
       leaderKnown: view.leaderKnown,
       committed,
       open: open.map((one) => ({ height: one.height, class: one.class, blocks: one.blocks })),
-      findings: view.findings,
-      next: view.next,
       nodes,
+      dialect: DIALECT,
+      quorumBudget: budget,
     },
     verdict: view,
     next: view.next,
@@ -139,7 +146,7 @@ export function fuelCells(row: FuelRow, now: number): Record<string, Cell> {
   };
 }
 
-export function fuelRowData(row: FuelRow, now: number): Record<string, unknown> {
+export function fuelRowData(row: FuelRow, now: number): Line<'fuel.inspect'> {
   return { ...row, ageMs: row.timestamp === null ? null : Math.max(0, now - row.timestamp) };
 }
 
@@ -148,7 +155,7 @@ export function fuelMatrixResult(
   { matrix, rows, summary }: { matrix: FuelMatrix; rows: readonly FuelRow[]; summary: FuelSummary },
   options: Pick<FuelOptions, 'leaseKey' | 'quorum'>,
   { now, ids }: { now: number; ids: readonly string[] },
-): Result {
+): ResultOf<'fuel.inspect'> {
   const { next, ...verdict } = summary.verdict();
   const data = rows.map((row) => fuelRowData(row, now));
   const unread = matrix.nodes.filter((node) => !node.answered).map((node) => node.id);
@@ -199,7 +206,10 @@ export function fuelMatrixResult(
   };
 }
 
-export function fuelVerifyResult(verified: FuelVerified, options: Pick<FuelOptions, 'leaseKey' | 'quorum'>): Result {
+export function fuelVerifyResult(
+  verified: FuelVerified,
+  options: Pick<FuelOptions, 'leaseKey' | 'quorum'>,
+): ResultOf<'fuel.verify'> {
   const { nodes, violations, total, range, heights, normal, undetermined } = verified;
   const unread = nodes.filter((node) => !node.verified).map((node) => node.id);
   const read = nodes.length - unread.length;
@@ -273,7 +283,7 @@ export function fuelDiffResult(
   diff: FuelDiff,
   on: readonly string[],
   options: Pick<FuelOptions, 'leaseKey' | 'quorum'>,
-): Result {
+): ResultOf<'fuel.diff'> {
   const { differences, total, compared, range } = diff;
   const what = on.length === 1 ? `${on[0]} and the committed chain` : `${on[0]} and ${on[1]}`;
   const [first] = differences;
@@ -310,7 +320,7 @@ export function fuelDiffResult(
       dialect: DIALECT,
       leaseKey: options.leaseKey,
       on,
-      against: on.length === 1 ? 'committed' : on[1],
+      against: on[1] ?? 'committed',
       range: rangeData(range),
       compared,
       total,

@@ -1,10 +1,10 @@
 // Orphans of the nodes → Result. Pure. The names in `data` are a contract (schemas/stream.orphans.json).
 import type { NodeOrphans } from '../../../core/read/orphans.js';
 import { sequencerOf } from '../../../core/protocol/types.js';
-import type { Result } from '../result.js';
+import type { ResultOf } from '../result.js';
 import { seconds } from '../cluster/cluster-view.js';
 
-export function orphansResult(nodes: readonly NodeOrphans[], now: number): Result {
+export function orphansResult(nodes: readonly NodeOrphans[], now: number): ResultOf<'stream.orphans'> {
   const orphans = nodes.flatMap(({ id, read }) =>
     (read?.superseded ?? []).map(({ id: entry, ...one }) => ({
       node: id,

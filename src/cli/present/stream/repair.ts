@@ -10,7 +10,7 @@ import type { Repaired } from '../../../core/change/repair/repair.js';
 import type { Undone } from '../../../core/change/repair/undo.js';
 import { withStandstill } from '../../../core/inspect/view/standstill.js';
 import { count, verb } from '../../../core/inspect/view/words.js';
-import type { Result } from '../result.js';
+import type { ResultOf } from '../result.js';
 
 const SHORT = 8;
 
@@ -108,7 +108,7 @@ function planData(plan: RepairPlan) {
   };
 }
 
-export function planResult(plan: RepairPlan, apply: GivenStep): Result {
+export function planResult(plan: RepairPlan, apply: GivenStep): ResultOf<'repair.plan'> {
   const own = judgeStreams(plan, [withFlags(apply, { confirm: plan.digest.slice(0, SHORT) })]);
   const { next, ...verdict } = withStandstill(own, plan.standstill);
   return {
@@ -192,13 +192,13 @@ function openTables(undecidable: readonly Undecidable[]) {
   ];
 }
 
-export function repairedResult(repaired: Repaired, dryRun: boolean, command: GivenStep): Result {
+export function repairedResult(repaired: Repaired, dryRun: boolean, command: GivenStep): ResultOf<'repair'> {
   const { plan, done, after, warnings } = repaired;
   if (done === null) {
     const shown = planResult(plan, command);
     return {
       ...shown,
-      data: { ...planData(plan), ...shown.verdict, dryRun, done: null, left: null, warnings },
+      data: { ...planData(plan), ...shown.verdict!, dryRun, done: null, left: null, warnings },
       warnings,
     };
   }
@@ -250,7 +250,10 @@ export function repairedResult(repaired: Repaired, dryRun: boolean, command: Giv
 }
 
 /** Exit code 0 when nothing is left to repair, 1 otherwise. */
-export function provenResult(plan: RepairPlan, violations: { total: number; first: string }): Result {
+export function provenResult(
+  plan: RepairPlan,
+  violations: { total: number; first: string },
+): ResultOf<'repair.verify'> {
   // Whether the streams are repaired is one question, and the exit code answers it. The verdict is the same as in every
   // other command.
   const planned = judgeStreams(plan, [seq('repair')]);
@@ -282,7 +285,7 @@ export function provenResult(plan: RepairPlan, violations: { total: number; firs
   };
 }
 
-export function undoneResult(undone: Undone, dryRun: boolean, command: GivenStep): Result {
+export function undoneResult(undone: Undone, dryRun: boolean, command: GivenStep): ResultOf<'repair.undo'> {
   const { last, plan, why, done, warnings } = undone;
   const said =
     plan === null

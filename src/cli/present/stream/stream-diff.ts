@@ -3,7 +3,7 @@ import { distinct, seq } from '../../../core/base/steps.js';
 import { ok, type Judgement } from '../../../core/base/verdicts.js';
 import { straysText } from '../../../core/inspect/stream/strays.js';
 import type { Diff } from '../../../core/inspect/stream/matrix-diff.js';
-import type { Result, Table } from '../result.js';
+import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
@@ -63,14 +63,14 @@ function judgeDiff(
   return { verdict: isConflict ? 'CRIT' : 'WARN', reason, reasonCode: 'DIFFERENT', next };
 }
 
-export function diffResult(diff: Diff, on: readonly string[]): Result {
+export function diffResult(diff: Diff, on: readonly string[]): ResultOf<'stream.diff'> {
   const { view, range, compared, differences, total, strays } = diff;
   const { next, ...verdict } = withStandstill(judgeDiff(diff, on), saidByAll(view));
   return {
     data: {
       cluster: view.cluster,
       on,
-      against: on.length === 1 ? 'committed' : on[1],
+      against: on[1] ?? 'committed',
       range: rangeData(range),
       compared,
       total,

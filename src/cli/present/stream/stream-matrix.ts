@@ -5,8 +5,9 @@ import type { Stray } from '../../../core/inspect/stream/strays.js';
 import type { Divergence } from '../../../core/inspect/stream/stream-findings.js';
 import { span, verb } from '../../../core/inspect/view/words.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
-import { wire } from '../envelope.js';
-import type { Column, Result, Table } from '../result.js';
+import type { Line } from '../../output/outputs.js';
+import { wireLine } from '../wire.js';
+import type { Column, ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 import { itemData, itemsOf, itemText } from './tail-lines.js';
 import { seconds } from '../cluster/cluster-view.js';
@@ -46,13 +47,13 @@ function markOf({ mark, epoch }: MatrixCell, row: MatrixRow): string {
   return epoch !== null && epoch !== row.epoch ? `${mark}@${epoch}` : mark;
 }
 
-export function rowData(row: MatrixRow, now: number): Record<string, unknown> {
+export function rowData(row: MatrixRow, now: number): Line<'stream.inspect'> {
   const { data, timestamp, ...rest } = row;
   return {
     ...rest,
     timestamp,
     ageMs: timestamp === null ? null : Math.max(0, now - timestamp),
-    ...(data === undefined ? {} : { items: itemsData(row.height, data) }),
+    items: data && itemsData(row.height, data),
   };
 }
 
@@ -61,7 +62,7 @@ export function rowData(row: MatrixRow, now: number): Record<string, unknown> {
  * than reading the rows.
  */
 export function rowLine(row: MatrixRow, now: number): string {
-  if (row.data !== undefined) return JSON.stringify(wire(rowData(row, now)));
+  if (row.data !== undefined) return JSON.stringify(wireLine('stream.inspect', rowData(row, now)));
   const hash = JSON.stringify(row.hash);
   let cells = '';
   for (const cell of row.cells) {
@@ -178,7 +179,7 @@ export function matrixResult(
   summary: MatrixSummary,
   now: number,
   { withData, only, asText, runs, listsDivergence = false }: MatrixDisplay,
-): Result {
+): ResultOf<'stream.inspect'> {
   const { view, range, strays, firstDivergence, divergentRows } = matrix;
   const own = withTrimmed(summary.verdict(view, strays.found, only), matrix);
   const { next, ...verdict } = withStandstill(own, saidByAll(view));
@@ -274,7 +275,7 @@ export function strayTables(strays: readonly Stray[]): Table[] {
   ];
 }
 
-function itemsData(height: number, data: Uint8Array): Record<string, unknown>[] | string {
+function itemsData(height: number, data: Uint8Array): Line<'stream.inspect'>['items'] {
   const shown = shownItems(height, data);
   return typeof shown === 'string' ? shown : shown.map((item) => itemData(height, item));
 }

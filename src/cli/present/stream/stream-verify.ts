@@ -5,7 +5,7 @@ import type { Verified } from '../../../core/inspect/stream/verify.js';
 import { streamFindings } from '../../../core/inspect/stream/stream-findings.js';
 import { saidByAll, withStandstill } from '../../../core/inspect/view/standstill.js';
 import { count, span } from '../../../core/inspect/view/words.js';
-import type { Result, Table } from '../result.js';
+import type { ResultOf, Table } from '../result.js';
 import { rangeData } from '../range.js';
 
 /** A node that answers and shows no stream of this chain is not silent. */
@@ -54,7 +54,7 @@ function judgeVerified(verified: Verified, unread: readonly string[]): Judgement
   return { verdict: 'WARN', reason: [...unread, valid].join('; '), reasonCode: 'NODE_DOWN', next: [seq('status')] };
 }
 
-export function verifyResult(verified: Verified): Result {
+export function verifyResult(verified: Verified): ResultOf<'stream.verify'> {
   const { view, range, violations, total, nodes } = verified;
   const unread = nodes.filter((n) => !n.verified).map(({ id }) => `${id} ${whyUnread(verified, id)}`);
   const read = nodes.length - unread.length;

@@ -5,6 +5,7 @@ import { seq } from '../../../core/base/steps.js';
 import { asBuffer, decodeBlockData } from '../../../core/format/items.js';
 import { SeqError } from '../../../core/base/errors.js';
 import type { CommittedBlock } from '../../../core/base/ports.js';
+import type { Line } from '../../output/outputs.js';
 import type { Column } from '../result.js';
 
 export interface ShownItem {
@@ -70,13 +71,20 @@ export function itemLine(height: number, item: ShownItem): string {
   return `${height}\t${item.index}\t${itemText(item.bytes)}\n`;
 }
 
-export function itemData(height: number, item: ShownItem): Record<string, unknown> {
-  const text = printable(item.bytes);
-  const value = text === null ? { base64: item.bytes.toString('base64') } : { data: text };
-  return { height: String(height), index: item.index, ...(item.key === undefined ? {} : { key: item.key }), ...value };
+type TailLine = Line<'stream.tail'>;
+export type ItemData = Extract<TailLine, { index: number }>;
+export type BlockData = Exclude<TailLine, ItemData>;
+
+/** This and `blockData` have the printed form already, so that a long stream needs no conversion. */
+export function itemData(height: number, { index, key, bytes }: ShownItem, cursor?: string): ItemData {
+  const data = printable(bytes) ?? undefined;
+  const base64 = data === undefined ? bytes.toString('base64') : undefined;
+  return { height: String(height), index, key, data, base64, cursor };
 }
 
-export function blockCells(block: CommittedBlock): Record<string, string | number> {
+export function blockCells(
+  block: CommittedBlock,
+): Omit<BlockData, 'height' | 'epoch' | 'data'> & Record<'height' | 'epoch', number> {
   const content = decodeBlockData(block.data);
   const items =
     content.format === 'items' ? content.items.length : content.format === 'exec' ? content.taken.length : 0;
@@ -91,7 +99,7 @@ export function blockCells(block: CommittedBlock): Record<string, string | numbe
   };
 }
 
-export function blockData(block: CommittedBlock): Record<string, unknown> {
+export function blockData(block: CommittedBlock): BlockData {
   const { height, epoch, ...rest } = blockCells(block);
   return { height: String(height), epoch: String(epoch), ...rest, data: asBuffer(block.data).toString('base64') };
 }
