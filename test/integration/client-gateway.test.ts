@@ -121,6 +121,8 @@ test('only the probes beside a request are throttled → the request is not aban
 test.each([
   [429, '2', 2000],
   [429, 'Thu, 01 Jan 2015 00:00:05 GMT', 5000],
+  [429, 'Thursday, 01-Jan-15 00:00:05 GMT', 5000],
+  [429, 'Thu Jan  1 00:00:05 2015', 5000],
   [429, '86400', 600_000],
   [429, 'soon', 0],
   [429, undefined, 0],

@@ -65,6 +65,11 @@ test.each([
   [`${CHUNKED}1\r\nab\r\n`, 'malformed'],
   [`${OK}Content-Length: -1\r\n\r\nab`, 'malformed'],
   [`${OK}Content-Length: 1\r\nContent-Length: 2\r\n\r\nab`, 'malformed'],
+  [`${OK}Content-Length: 9\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n`, '"ab" closed'],
+  [`${OK}Transfer-Encoding: gzip, chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n`, 'malformed'],
+  ['HTTP/1.1 204 No Content\r\nContent-Length: 2\r\n\r\n', '"" kept'],
+  ['HTTP/1.1 304 Not Modified\r\nTransfer-Encoding: chunked\r\n\r\n', '"" kept'],
+  [`HTTP/1.1 102 Processing\r\nContent-Length: 7\r\nConnection: close\r\n\r\n${SIZED}`, '"ab" kept'],
   ['-ERR unknown command\r\n', 'malformed'],
 ])('parser: %j, split anywhere → %s', (text, expected) => {
   expect(parse([...text])).toBe(expected);
@@ -111,7 +116,7 @@ test('request: a base path and credentials are sent, a path is escaped, and an i
   expect(await call({ token: 'two\r\nlines' })).toBe('not-sent');
   await call({ url: `${url.replace('//', '//me:p%40ss@')}/base/`, path: '/a ü\n' });
   const authorization = `authorization: Basic ${btoa('me:p@ss')}`;
-  const userAgent = `user-agent: seqctl node/${process.versions.node}`;
+  const userAgent = `accept-encoding: identity\r\nuser-agent: seqctl node/${process.versions.node}`;
   expect(requests).toEqual([
     `GET /base/a%20%C3%BC%0A HTTP/1.1\r\nhost: ${new URL(url).host}\r\n${userAgent}\r\n${authorization}\r\n\r\n`,
   ]);

@@ -2,6 +2,7 @@
 // until a 429's Retry-After has passed. The transport applies both, so they hold for every kind of call.
 import { SeqError } from './errors.js';
 import type { Answered } from './http-answer.js';
+import { parseRetryAfterMs } from './http-dates.js';
 
 export const TOO_MANY_REQUESTS = 429;
 /** One wrong header must not disable an address until the program restarts. */
@@ -52,11 +53,4 @@ export class Gateway {
   isRetryDue(host: string): boolean {
     return (this.#retryAt.get(host) ?? Infinity) <= performance.now();
   }
-}
-
-/** NaN without a valid header. A date counts from the response's own Date, because the two clocks may differ. */
-function parseRetryAfterMs(headers: Answered['headers']): number {
-  const value = String(headers['retry-after']);
-  if (/^\d+(\.\d+)?$/.test(value)) return 1000 * Number(value);
-  return Date.parse(value) - (Date.parse(String(headers['date'])) || Date.now());
 }

@@ -66,10 +66,17 @@ export class ResponseParser {
     if (status < 200) return SKIP_BODY;
     const headers = indexHeaders(list);
     if (!/^\d{1,15}$/.test(headers['content-length'] ?? '0')) throw new MalformedResponse('invalid Content-Length');
+    const hasBody = status !== 204 && status !== 304;
+    const coding = headers['transfer-encoding'];
+    if (hasBody && coding !== undefined && !/^(chunked|identity)$/i.test(coding))
+      throw new MalformedResponse('unsupported Transfer-Encoding');
+    // The coding overrides the length, and the next response cannot be trusted (RFC 9112, section 6.3).
+    const isAmbiguous = coding !== undefined && 'content-length' in headers;
+    if (isAmbiguous) delete headers['content-length'];
     this.#hasHead = true;
-    this.keepAlive = shouldKeepAlive;
+    this.keepAlive = shouldKeepAlive && !isAmbiguous;
     this.listener.onHead({ status, headers });
-    return status === 204 || status === 304 ? SKIP_BODY : READ_BODY;
+    return hasBody ? READ_BODY : SKIP_BODY;
   }
 
   #onBody(chunk: Buffer, length: number): void {

@@ -68,7 +68,8 @@ export function formatHead({ host, basePath, userInfo }: Endpoint, request: Http
   if (!keepAlive) head += 'connection: close\r\n';
   for (const name in headers) head += formatHeader(name, headers[name]!);
   const { authorization, 'user-agent': userAgent = USER_AGENT, ...custom } = request.gateway?.readHeaders() ?? {};
-  head += `user-agent: ${userAgent}\r\n`;
+  // Without Accept-Encoding, a proxy may compress the response (RFC 9110, section 12.5.3).
+  head += `accept-encoding: identity\r\nuser-agent: ${userAgent}\r\n`;
   for (const name in custom) head += formatHeader(name, custom[name]!);
   if (token !== undefined) head += formatHeader('authorization', `Bearer ${token}`);
   else if (authorization !== undefined) head += formatHeader('authorization', authorization);

@@ -15,7 +15,7 @@ export interface ClientTls {
 interface CachedContext {
   secureContext: SecureContext;
   /** By host and port, because a resumed session skips the check of the server's name. */
-  sessions: Map<string, Buffer>;
+  sessions: Map<string, { session: Buffer; expiresAtMs: number }>;
 }
 
 const MAX_CONTEXTS = 16;
@@ -27,12 +27,15 @@ const contexts = new Map<string, CachedContext>();
 export function connectTls(options: ConnectionOptions, tls: ClientTls = {}): TLSSocket {
   const { secureContext, sessions } = contextOf(tls);
   const address = `${options.host} ${options.port}`;
-  const socket = connect({ ...options, secureContext, session: sessions.get(address) });
+  const cached = sessions.get(address);
+  // A resumed session also skips the check of the certificate's expiry.
+  const resumed = cached && Date.now() < cached.expiresAtMs ? cached.session : undefined;
+  const socket = connect({ ...options, secureContext, session: resumed });
   socket.on('session', (session: Buffer) => {
     // Renewing a ticket from a resumed session would postpone the next check of the certificates for ever.
     if (!socket.authorized || socket.isSessionReused()) return;
     if (sessions.size >= MAX_SESSIONS) sessions.clear();
-    sessions.set(address, session);
+    sessions.set(address, { session, expiresAtMs: Date.parse(socket.getPeerCertificate()?.valid_to) });
   });
   socket.once('error', () => sessions.delete(address));
   return socket;

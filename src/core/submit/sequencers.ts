@@ -158,7 +158,7 @@ export class Sequencers {
 
   /** The best sequencer to send to. A leader is chosen as soon as it answers. */
   async search(signal: AbortSignal): Promise<{ target?: Target; answers: StatusAnswer[] }> {
-    this.readCredentialsAgain();
+    this.#readCredentialsAgain();
     const urls = this.forwarding.besides(await this.options.urls());
     this.#lastUrls = urls;
     setMaxListeners(0, signal);
@@ -172,27 +172,26 @@ export class Sequencers {
 
   /** Reads the credentials again. True when they differ from `used`, also if another call has read them first. */
   hasNewerCredentials({ token, tls }: Credentials): boolean {
-    this.readCredentialsAgain();
+    this.#readCredentialsAgain();
     return !isDeepStrictEqual({ token, tls }, this.#credentials);
   }
 
-  /** True when token or certificates have changed. Files that cannot be used change nothing. */
-  readCredentialsAgain(): boolean {
+  /** Files that cannot be used change nothing. */
+  #readCredentialsAgain(): void {
     let read: Credentials | undefined;
     try {
       read = this.options.readProofs?.();
     } catch (error) {
       if (!(error instanceof SeqError)) throw error;
     }
-    if (read === undefined) return false;
+    if (read === undefined) return;
     const before = this.#credentials;
     this.#credentials = { token: read.token, tls: read.tls };
-    if (isDeepStrictEqual(read.tls, before.tls)) return read.token !== before.token;
+    if (isDeepStrictEqual(read.tls, before.tls)) return;
     // Kept connections have the old certificates.
     this.close();
     this.#agents = new Agents(read.tls, MAX_SOCKETS);
     this.#watchAgents = new Agents(read.tls);
-    return true;
   }
 
   /** Why waiting is useless: the lane is removed, or the addresses are of another cluster or refuse this caller. */

@@ -9,6 +9,7 @@ import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { backoffMs, jittered } from '../protocol/backoff.js';
 import type { HttpAnswer } from '../base/http-call.js';
+import { parseRetryAfterMs } from '../base/http-dates.js';
 import { pause } from '../nodes/pause.js';
 import { LANE_ADDRESS, type RemoteStatus, type StatusAnswer } from '../nodes/sequencer-client.js';
 import { systemClock } from '../nodes/system-clock.js';
@@ -282,7 +283,7 @@ export class Session {
   }
 
   /** Hands out receipts and final refusals. Returns why the other items are to be sent again, if there are any. */
-  #settle({ batch, options }: Flight, answer: HttpAnswer): Miss | undefined {
+  #settle({ batch, options, credentials }: Flight, answer: HttpAnswer): Miss | undefined {
     const verdicts = verdictsOf(answer, batch.items);
     const duplicates = answer.outcome === 'answered' ? Number(answer.headers['seq-duplicates']) || 0 : 0;
     const [first] = verdicts as [Verdict];
@@ -290,7 +291,7 @@ export class Session {
     const isAnew =
       !isReceipt(first) &&
       ((options.isConditional && (first.code === 'NO_ROUTE' || first.code === 'BODY_TOO_LARGE')) ||
-        (isAccessCode(first.code ?? '') && this.sequencers.readCredentialsAgain()));
+        (isAccessCode(first.code ?? '') && this.sequencers.hasNewerCredentials(credentials)));
     if (isAnew) return first;
     let miss: Miss | undefined;
     let at = 0;
@@ -380,7 +381,7 @@ export class Session {
   #adapt({ code }: Miss, batch: Batch, answer: HttpAnswer): number {
     if ((code !== 'BUSY' && code !== 'LANE_FROZEN') || answer.outcome !== 'answered') return 0;
     if (code === 'BUSY') this.#batcher.slowDown(batch);
-    return Math.min(1000, 1000 * Number(answer.headers['retry-after']) || 0);
+    return Math.min(1000, parseRetryAfterMs(answer.headers) || 0);
   }
 
   /** An attempt has failed. Calls whose time is over fail, and the others wait for the next attempt. */

@@ -6,7 +6,7 @@ import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../bas
 import type { Probed } from '../nodes/probes.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import { CLIENT_ROUTES } from '../nodes/sequencer-routes.js';
-import { STATUS_MS, type Sequencers } from './sequencers.js';
+import { STATUS_MS, type Credentials, type Sequencers } from './sequencers.js';
 import { isLost } from './turns.js';
 
 export interface PostTiming {
@@ -45,6 +45,8 @@ const EXPECTATION_FAILED = 417;
 
 export class WatchedPost {
   readonly sentAt = performance.now();
+  /** Those with which the request was sent. */
+  credentials!: Credentials;
   readonly #answer: Promise<HttpAnswer>;
   #exchange!: HttpExchange;
   #isCancelled = false;
@@ -110,6 +112,7 @@ export class WatchedPost {
       if (step === 'continued' || step === 'received') this.#unconfirmedAt = Infinity;
       if (step === 'continued' && uplink.confirmations === 'doubtful') uplink.confirmations = 'expected';
     };
+    this.credentials = access;
     uplink.bytes += body.length;
     this.#exchange = new HttpExchange({
       token: access.token,
