@@ -97,7 +97,7 @@ test.each([
     });
     const api = { machine: { results: async () => [{ unknown: 'y', code: own }] } } as unknown as SequencerApi;
     const { resultCode, askAgain } = JSON.parse(
-      await withResults(line, api, { query, headers: {} } as FastifyRequest, new Pace(10, new Rest())),
+      await withResults(line, api, { query, headers: {} } as FastifyRequest, new Pace(10, new Rest()), 0),
     );
     expect([resultCode, askAgain]).toEqual(right);
   },
@@ -114,7 +114,7 @@ test('results: repeated keys of two blocks in turns → each block is visited on
   const turn = vi.spyOn(pace, 'turn');
   const receipts = places.map((place) => JSON.stringify({ ...place, epoch: 1 })).join('\n');
   const api = { machine: { results } } as unknown as SequencerApi;
-  const answer = await withResults(receipts, api, { query: {}, headers: {} } as FastifyRequest, pace);
+  const answer = await withResults(receipts, api, { query: {}, headers: {} } as FastifyRequest, pace, 0);
   const given = answer.split('\n').map((line) => JSON.parse(line).result);
   expect(given).toEqual(places.map(({ height, index }) => `${height}:${index}`));
   expect(

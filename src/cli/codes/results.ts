@@ -7,7 +7,7 @@ const QUERY = 'read the current state with `seq query`';
 
 export const RESULTS = {
   RESULT_PENDING: {
-    meaning: 'The item is committed, but the child process did not apply its block within 10 s.',
+    meaning: 'The item is committed, but the child process did not apply its block in time.',
     causes: ['the child process is slow, starting or down'],
     todo: [ASK_AGAIN, 'run `seq status` to see the state of the child process'],
   },

@@ -46,8 +46,15 @@ export interface StateMachine {
   readonly pace?: ChildPace;
   /** Why this state may differ from the one that gives the results, so that no read of it is linearizable; or ''. */
   readonly doubted: string;
-  /** One for each place. It waits up to `limitMs` for blocks that are not applied yet. */
-  results(places: readonly { height: Height; index: number }[], limitMs: number): Promise<ItemResult[]>;
+  /**
+   * One for each place. It waits up to `timeoutMs` for blocks that are not applied yet, and up to `maxMs` while the
+   * child is applying a block of this lane within that block's timeout.
+   */
+  results(
+    places: readonly { height: Height; index: number }[],
+    timeoutMs: number,
+    maxMs?: number,
+  ): Promise<ItemResult[]>;
   /** Waits until the state includes this block. '' then, and otherwise why it does not. */
   includes(height: Height, limitMs: number): Promise<string>;
   /** Asks a state that has applied block `atLeast`. `json` is one line. It waits up to `limitMs` for its turn. */

@@ -7,6 +7,8 @@ interface Waiter {
   height: Height;
   /** It waits for the next child, too. */
   outlasts: boolean;
+  /** When a wait for results ends at the latest. */
+  resultsDueAt?: number;
   resolve(): void;
 }
 
@@ -25,6 +27,27 @@ export class BlockWaiters {
       const waiter: Waiter = { height, outlasts: true, resolve: () => (cancel(), resolve()) };
       this.waiters.add(waiter);
     });
+  }
+
+  /** As `forAnyChild`. If the child `isApplying` at the timeout, it goes on waiting for that child, up to `maxMs`. */
+  forResults(height: Height, timeoutMs: number, maxMs: number, isApplying: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const giveUp = (): void => (this.waiters.delete(waiter), resolve());
+      let cancel = this.clock.after(timeoutMs, () => {
+        if (maxMs <= timeoutMs || !isApplying()) return giveUp();
+        waiter.outlasts = false;
+        cancel = this.clock.after(Math.max(0, resultsDueAt - this.clock.now()), giveUp);
+      });
+      const resultsDueAt = this.clock.now() + maxMs;
+      const waiter: Waiter = { height, outlasts: true, resultsDueAt, resolve: () => (cancel(), resolve()) };
+      this.waiters.add(waiter);
+    });
+  }
+
+  /** How much longer somebody may wait for results. 0 if nobody does. */
+  get resultsAwaitedMs(): number {
+    const now = this.clock.now();
+    return [...this.waiters].reduce((max, { resultsDueAt = now }) => Math.max(max, resultsDueAt - now), 0);
   }
 
   applied(upTo: Height): void {

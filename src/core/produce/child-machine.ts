@@ -172,6 +172,11 @@ export class ChildMachine implements StateMachine {
     return this.delay !== undefined;
   }
 
+  /** The child is working on a block of this lane, which has not timed out. */
+  get isApplying(): boolean {
+    return this.isOpen && this.options.host.isWorkingOn(this.session, 'committed');
+  }
+
   get doubted(): string {
     return this.replica.doubted;
   }
@@ -208,8 +213,12 @@ export class ChildMachine implements StateMachine {
     return this.waiters.forThisChild(height);
   }
 
-  results(places: readonly { height: Height; index: number }[], timeoutMs: number): Promise<ItemResult[]> {
-    return this.reads.results(places, timeoutMs);
+  results(
+    places: readonly { height: Height; index: number }[],
+    timeoutMs: number,
+    maxMs: number = timeoutMs,
+  ): Promise<ItemResult[]> {
+    return this.reads.results(places, timeoutMs, maxMs);
   }
 
   includes(height: Height, timeoutMs: number): Promise<string> {
@@ -258,7 +267,7 @@ export class ChildMachine implements StateMachine {
    */
   delayed(why: string): void {
     if (this.state.phase !== 'up') return;
-    const slow = this.options.host.isWorkingOn(this.session, 'committed') ? this.feed.owed : undefined;
+    const slow = this.isApplying ? this.feed.owed : undefined;
     const delay = (this.delay = slow ? `the child process is still applying block ${slow.height}` : BUSY);
     this.state = { phase: 'catching-up' };
     this.lag.stop();
@@ -456,7 +465,12 @@ export class ChildMachine implements StateMachine {
     this.cancelDelayCheck();
     if (owed === undefined || this.state.phase !== 'up') return;
     const why = `block ${owed.height} has waited for more than ${ackMs} ms to be acknowledged by the child process`;
-    this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => this.delayed(why));
+    this.cancelDelayCheck = clock.after(ackMs + DELAY_MARGIN_MS, () => {
+      // Clients and followers abandon their requests to a leader that steps down, and would lose their receipts.
+      const awaitedMs = this.isApplying ? this.waiters.resultsAwaitedMs : 0;
+      if (awaitedMs === 0) return this.delayed(why);
+      this.cancelDelayCheck = clock.after(awaitedMs + DELAY_MARGIN_MS, () => this.delayed(why));
+    });
   }
 
   private endSession(why: string): void {

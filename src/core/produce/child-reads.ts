@@ -14,6 +14,7 @@ interface ReadableChild extends Pick<Producer, 'ready'> {
   readonly doubted: string;
   readonly isOpen: boolean;
   readonly isDelayed: boolean;
+  readonly isApplying: boolean;
   has(feature: Feature): boolean;
 }
 
@@ -28,16 +29,21 @@ export class ChildReads {
     private readonly waiters: BlockWaiters,
   ) {}
 
-  async results(places: readonly { height: Height; index: number }[], timeoutMs: number): Promise<ItemResult[]> {
+  async results(
+    places: readonly { height: Height; index: number }[],
+    timeoutMs: number,
+    maxMs: number,
+  ): Promise<ItemResult[]> {
     const last = places.reduce((most, { height }) => Math.max(most, height), 0);
-    if (!this.kept.has(last)) await this.reach(last, timeoutMs);
+    if (!this.kept.has(last) && this.mustWaitFor(last))
+      await this.waiters.forResults(last, timeoutMs, maxMs, () => this.child.isApplying);
     const doubt = this.child.doubted || this.distrusted;
     if (doubt !== '') return places.map(() => ({ unknown: doubt, code: 'RESULT_IN_DOUBT' }));
     return places.map(({ height, index }) => this.kept.at(height, index, (at) => this.whyWithout(at)));
   }
 
   async includes(height: Height, timeoutMs: number): Promise<string> {
-    await this.reach(height, timeoutMs);
+    if (this.mustWaitFor(height)) await this.waiters.forAnyChild(height, timeoutMs);
     return this.child.doubted || (this.whyWithout(height) ?? '');
   }
 
@@ -92,9 +98,8 @@ export class ChildReads {
     return eligibility.ready ? `the child process has not applied block ${height} in time` : eligibility.why;
   }
 
-  /** Resolves when the block is applied, when that cannot happen any more, or after `timeoutMs`. */
-  private reach(height: Height, timeoutMs: number): Promise<void> | undefined {
-    if (this.distrusted !== '' || this.isClosed || (this.child.isOpen && height <= this.child.applied)) return;
-    return this.waiters.forAnyChild(height, timeoutMs);
+  /** The block is not applied yet, and may still be. */
+  private mustWaitFor(height: Height): boolean {
+    return this.distrusted === '' && !this.isClosed && !(this.child.isOpen && height <= this.child.applied);
   }
 }

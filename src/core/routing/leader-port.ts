@@ -9,6 +9,14 @@ export const RELAY_HEADER = 'seq-relay';
 /** Every answer of a sequencer carries its id in this header. */
 export const ID_HEADER = 'seq-id';
 
+/** On a forwarded or relayed submission: how many ms are left for its results. */
+export const RESULT_TIMEOUT_HEADER = 'seq-result-timeout';
+
+/** The value of `RESULT_TIMEOUT_HEADER`. */
+export function formatTimeLeft(dueAt: number, now: number): string {
+  return String(Math.max(0, Math.floor(dueAt - now)));
+}
+
 interface LeaderRequest {
   url: string;
   /** `CLUSTER/LANE`. A sequencer of another lane may have taken the leader's address, and must refuse the request. */

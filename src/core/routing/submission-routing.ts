@@ -7,7 +7,7 @@ import type { Answered, HttpAnswer } from '../base/http-answer.js';
 import type { BatchOrder, Clock, Item, SequencerApi, SequencerStatus, SubmitOutcome } from '../base/ports.js';
 import { failureOf, HttpError, outcomeUnknown, unavailable } from './envelope.js';
 import { readForwarded } from './forwarded-answer.js';
-import type { ForwardRequest, LeaderPort } from './leader-port.js';
+import { formatTimeLeft, RESULT_TIMEOUT_HEADER, type ForwardRequest, type LeaderPort } from './leader-port.js';
 
 export interface RoutingOptions {
   api: SequencerApi;
@@ -28,6 +28,8 @@ export interface Submission {
   order: BatchOrder | undefined;
   /** Headers that are passed on to another sequencer. */
   headers: Record<string, string>;
+  /** By `clock.now()`, when the wait for results ends. */
+  resultsDueAt?: number | undefined;
   /**
    * The submission comes from a sequencer that took this one for the leader. Unless this one is about to lead, that
    * sequencer gets a refusal at once, and keeps the submission itself.
@@ -277,7 +279,7 @@ async function passOn(
   { timeoutMs, isPooled }: Pick<ForwardRequest, 'timeoutMs' | 'isPooled'>,
 ): Promise<HttpAnswer> {
   const { api, clock, leaders } = options;
-  const { body, headers, items, caller } = submission;
+  const { body, headers, items, caller, resultsDueAt } = submission;
   const cancellation = new Cancellation();
   let cancelAbort: (() => void) | undefined;
   let isConnected = false;
@@ -300,7 +302,10 @@ async function passOn(
       url: leader.url,
       chain: `${cluster}/${lane}`,
       body,
-      headers,
+      headers:
+        resultsDueAt === undefined
+          ? headers
+          : { ...headers, [RESULT_TIMEOUT_HEADER]: formatTimeLeft(resultsDueAt, clock.now()) },
       timeoutMs,
       isPooled,
       cancellation,

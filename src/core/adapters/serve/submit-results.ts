@@ -13,12 +13,17 @@ import {
 } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';
 import { malformed } from '../../routing/envelope.js';
+import { HOP_HEADER, RESULT_TIMEOUT_HEADER } from '../../routing/leader-port.js';
 import type { Pace } from './pace.js';
 
 /** On a forwarded submission, in place of `?wait=`. */
 export const WAIT_HEADER = 'seq-wait';
-/** How long a committed item waits for its result: as long as a child has for a block. */
+/** How long a committed item waits for a child that is not working on its lane: the timeout of a small block. */
 const RESULT_MS = 10_000;
+/** From the request to the end of the wait. The response is due within 25 s, as released clients give up at 30 s. */
+const MAX_REQUEST_MS = 24_000;
+/** A fast child still gives the results of an item whose commit has used up that time. */
+const MIN_RESULT_MS = 250;
 const MOST_RESULT_BYTES = 8 * 1024 * 1024;
 const RECEIPT = /^\{"height":(\d+),"index":(\d+),/;
 const KNOWN = ',"result":';
@@ -47,11 +52,20 @@ export function wantsResults(request: FastifyRequest): boolean {
   );
 }
 
+/** By `performance.now()`. Call it when the body has arrived, because the time of a slow upload is the caller's. */
+export function resultDeadlineOf({ headers }: FastifyRequest): number {
+  const given = String(headers[RESULT_TIMEOUT_HEADER]);
+  // A follower of a release before 0.7.0 states no time, and then waits for its own child.
+  const defaultMs = HOP_HEADER in headers ? MAX_REQUEST_MS - RESULT_MS : MAX_REQUEST_MS;
+  return performance.now() + Math.min(MAX_REQUEST_MS, /^\d+$/.test(given) ? Number(given) : defaultMs);
+}
+
 export async function withResults(
   answer: string,
   api: SequencerApi,
   request: FastifyRequest,
   pace: Pace,
+  dueAt: number,
 ): Promise<string> {
   const lines = answer.split('\n');
   const open = lines.flatMap((line, at) => {
@@ -59,7 +73,7 @@ export async function withResults(
     return receipt === null ? [] : { at, height: Number(receipt[1]), index: Number(receipt[2]) };
   });
   if (open.length === 0) return answer;
-  const resultOf = await resultsOf(open, api, pace);
+  const resultOf = await resultsOf(open, api, pace, dueAt);
   const mayAskAgain = repeatsByItself(request) ? (code: ResultCode) => code === CUT_OFF.code : canHelpAgain;
   let bytes = answer.length;
   for (const [nth, place] of open.entries()) {
@@ -88,6 +102,7 @@ async function resultsOf(
   open: OpenReceipt[],
   api: SequencerApi,
   pace: Pace,
+  dueAt: number,
 ): Promise<(receipt: OpenReceipt) => ItemResult> {
   const { machine } = api;
   if (machine === undefined) {
@@ -98,7 +113,8 @@ async function resultsOf(
   for (const { height, index } of open) blocks.set(height, (blocks.get(height) ?? new Map()).set(index, undefined));
   const newestFirst = [...blocks.keys()].sort((one, other) => other - one);
   const startedAt = performance.now();
-  await machine.results([open.find(({ height }) => height === newestFirst[0])!], RESULT_MS);
+  const maxMs = Math.max(MIN_RESULT_MS, dueAt - startedAt);
+  await machine.results([open.find(({ height }) => height === newestFirst[0])!], Math.min(RESULT_MS, maxMs), maxMs);
   api.load?.recordWait('result', performance.now() - startedAt);
   for (const height of newestFirst) {
     // An await without a turn would let all those requests find time left before the first one has used it.

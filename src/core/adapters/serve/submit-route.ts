@@ -20,6 +20,7 @@ import {
   failureOf,
   HttpError,
   malformed,
+  outcomeUnknown,
   retryAfter,
   unavailable,
   type HttpFailure,
@@ -44,7 +45,7 @@ import {
 import { countLines } from './submission-batch.js';
 import { isNdjson, parseBody, rejectEncodedBody, typeOf } from './submission-request.js';
 import { LINES_AT_ONCE, refuseUndeclaredBatch } from './submission.js';
-import { WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
+import { resultDeadlineOf, WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
 
 export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Who answers this request. Throws for a lane that does not run here. */
@@ -105,6 +106,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
     const handle = async (sent: Buffer): Promise<unknown> => {
       // A slow body may have outlived its token.
       options.authorize(request);
+      const resultsDueAt = results ? resultDeadlineOf(request) : undefined;
       if (!batch) refuseUndeclaredBatch(sent, type);
       if (batch) count = countLines(sent, limits);
       options.callers.countItems(request, routing.lane, count);
@@ -132,8 +134,9 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const endSubmission = api.load?.beginSubmission(count, name === UNKNOWN_CALLER ? '' : name);
       try {
         const startedAt = performance.now();
+        const headers = passedHeaders(request, results, order);
         const routed = await routeSubmission(
-          { items, body, keysInHeader, order, headers: passedHeaders(request, results, order), hopped, caller },
+          { items, body, keysInHeader, order, headers, resultsDueAt, hopped, caller },
           routing,
         );
         recent.answered(record, routed.by === 'self' ? routed : { to: routed.id });
@@ -146,9 +149,10 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
             ? answer(reply, items, routed.outcomes, batch, { metrics, load: api.load })
             : handBack(reply, routed, api.status().id);
         const refusedAt = routed.by === 'self' ? startedAt : performance.now();
-        const text = results
-          ? escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace))
-          : answered;
+        const text =
+          resultsDueAt === undefined
+            ? answered
+            : escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace, resultsDueAt));
         if (reply.statusCode === 207) shortenRetryAfter(reply, performance.now() - refusedAt);
         return text;
       } catch (error) {
@@ -283,7 +287,11 @@ function handBack(
   { id, answer: answered, repeated }: Extract<RoutedSubmission, { by: 'leader' }>,
   self: string,
 ): Buffer {
-  if (answered.status === 401 || answered.status === 403) throw forwardDenied(answered.status, id, self);
+  if (answered.status === 401 || answered.status === 403) {
+    const denied = forwardDenied(answered.status, id, self);
+    // Its 503 would promise that the earlier offer had no effect either.
+    throw repeated ? new HttpError(outcomeUnknown(denied.message, true)) : denied;
+  }
   for (const name of ['content-type', 'retry-after', ...(repeated ? [] : ['seq-duplicates'])]) {
     const value = answered.headers[name];
     if (typeof value === 'string') reply.header(name, value);
