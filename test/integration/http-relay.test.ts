@@ -1,5 +1,6 @@
 // A process with --group serves a lane of another group, whose sequencers are in memory.
 import { once } from 'node:events';
+import { createServer as createHttpServer, request } from 'node:http';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -60,6 +61,17 @@ async function startPair(options: Options = {}) {
   return { api, owner, relay: await startRelay({ a: owner.url }, options) };
 }
 
+function fullToken(token: string): HttpToken {
+  return { token, scopes: ['submit', 'read', 'metrics'] };
+}
+
+/** `rotate` replaces the sequencers' token. The token `reader` stays. */
+async function startRotatingPair() {
+  const reader: HttpToken = { token: 'reader', scopes: ['read'] };
+  let tokens: [HttpToken, ...HttpToken[]] = [fullToken('old'), reader];
+  return { ...(await startPair({ tokens: () => tokens })), rotate: () => (tokens = [fullToken('new'), reader]) };
+}
+
 async function call(url: string, body?: string, headers: Record<string, string> = {}) {
   const response = await fetch(url, { method: body === undefined ? 'GET' : 'POST', body, headers, redirect: 'manual' });
   const lines = linesOf(await response.text());
@@ -94,6 +106,95 @@ test('relay: reads and refusals are those of the process that runs the lane', as
     expect((await fetch(`${relay.lane}/${path}`, { method: 'HEAD' })).status).toBe(200);
   await until('no feed is left', () => relay.callers().readers + owner.callers().readers === 0);
 });
+
+test.each(['blocks/1', 'blocks/2', 'blocks/9', 'blocks?from=1', 'items', 'items?to=1', 'head', 'sync', 'terms'])(
+  'relay: HEAD %s → the status and the length that the lane states',
+  async (path) => {
+    const { api, owner, relay } = await startPair();
+    pushItems(api, 'one');
+    pushItems(api, 'x'.repeat(300_000));
+    const head = async (url: string) => {
+      const [response] = await once(request(`${url}/${path}`, { method: 'HEAD', agent: false }).end(), 'response');
+      return [response.statusCode, response.headers['content-length'], response.headers['content-type']];
+    };
+    expect(await head(relay.lane)).toEqual(await head(`${owner.url}/v1/lanes/m-1`));
+  },
+);
+
+test.each([
+  ['an item above the block size', 2, '', 'ITEM_TOO_LARGE'],
+  ["a body above the lane's limit", 5, '', 'BODY_TOO_LARGE'],
+  ['an item above the largest block size', 9, '', 'BODY_TOO_LARGE'],
+  ['a body above the limit of any lane', 17, '', 'BODY_TOO_LARGE'],
+  ["a malformed batch above the lane's limit", 5, '{}', 'BODY_TOO_LARGE'],
+  ['an oversized line before a malformed one', 2, '{}', 'ITEM_TOO_LARGE'],
+])('relay: %s → the 413 of the lane, with its limit', async (_name, mebibytes, lastLine, code) => {
+  const { owner, relay } = await startPair();
+  const body = `{"key":"k","data":"${'x'.repeat(mebibytes * 2 ** 20)}"}\n${lastLine}`;
+  const headers = { 'content-type': 'application/x-ndjson' };
+  const { status, lines } = await call(`${owner.url}/v1/lanes/m-1/submit`, body, headers);
+  expect(await call(`${relay.lane}/submit`, body, headers)).toMatchObject({ status, lines, code });
+});
+
+test.each([
+  ['head', undefined, undefined],
+  ['submit', '', undefined],
+  ['submit', 'x', '100-continue'],
+])(
+  'relay: %s with the body %j → Via is extended, Expect is %s, and hop-by-hop fields end',
+  async (path, body, expectation) => {
+    const target = createHttpServer((_request, response) => {
+      response.writeHead(200, { 'seq-id': 'a', connection: 'x-hop', 'x-hop': '1' }).end('{"height":1}');
+    });
+    onTestFinished(() => void target.close().closeAllConnections());
+    await once(target.listen(0, '127.0.0.1'), 'listening');
+    const relay = await startRelay({ a: `http://127.0.0.1:${(target.address() as AddressInfo).port}` });
+    const headers = {
+      via: '1.0 front',
+      connection: 'close, x-hop',
+      'x-hop': '1',
+      te: 'trailers',
+      'idempotency-key': 'k',
+    };
+    const sent = request(`${relay.lane}/${path}`, { method: body === undefined ? 'GET' : 'POST', headers }).end(body);
+    const [[received], [response]] = await Promise.all([once(target, 'request'), once(sent, 'response')]);
+    const valuesOf = (names: string[]) => names.map((name) => received.headers[name]);
+    expect(valuesOf(['via', 'expect'])).toEqual(['1.0 front, 1.1 seq', expectation]);
+    expect([...valuesOf(['connection', 'x-hop', 'te']), response.headers['x-hop']].filter(Boolean)).toEqual([]);
+  },
+);
+
+test.each([
+  ['items', 'application/x-ndjson', /^{"error":{"code":"FORWARD_DENIED".*"retryable":true}}$/],
+  ['items', 'text/event-stream', /^data: {"error":{"code":"FORWARD_DENIED".*"retryable":true}}$/],
+  ['blocks?from=1', 'application/x-ndjson', /^{"height":1,/],
+])("relay: the sequencers' token is rotated → %s as %s ends retryably", async (path, accept, lastLine) => {
+  const { api, relay, rotate } = await startRotatingPair();
+  pushItems(api, 'before');
+  const feed = await openFeed(`${relay.lane}/${path}`, { accept, authorization: 'Bearer reader' });
+  await until('the item', () => feed.text().includes('"height":1'));
+  rotate();
+  pushItems(api, 'after');
+  expect((await feed.ended).trim().split('\n').at(-1)).toMatch(lastLine);
+});
+
+test.each(['submit', 'query'])(
+  "relay: the sequencers' token is replaced under a %s → it is sent again",
+  async (path) => {
+    const { api, owner } = await startPair({ tokens: () => [fullToken('new')] });
+    const sent: string[] = [];
+    // The relay reads its file again after the owner has refused the old token.
+    const relay = await startRelay(
+      { a: owner.url },
+      {
+        tokens: () => [fullToken(sent.length === 0 ? 'old' : 'new'), fullToken('caller')],
+        outgoingTls: () => (sent.push('attempt'), {}),
+      },
+    );
+    const { status } = await call(`${relay.lane}/${path}`, '1', { authorization: 'Bearer caller' });
+    expect([status, api.items.length]).toEqual(path === 'submit' ? [200, 1] : [501, 0]);
+  },
+);
 
 test('relay: a submission passes a follower once, and later ones go to its leader', async () => {
   const { api, owner } = await startPair();
@@ -237,4 +338,20 @@ test.each(RELEASES.slice(1))('relay: the client of %s knows only the relay → i
   for await (const { height } of client.follow({ from: 2, to: 2 })) heights.push(height);
   expect(heights).toEqual([2]);
   expect(await client.head()).toMatchObject({ height: 2 });
+});
+
+test.each(RELEASES.slice(1))("relay: the sequencers' token is rotated → the client of %s reads on", async (commit) => {
+  const library = pathToFileURL(join(builtRelease(commit), 'dist/index.js')).href;
+  const { SequencerClient } = (await import(library)) as typeof import('../../src/index.js');
+  const { api, owner, relay, rotate } = await startRotatingPair();
+  const client = new SequencerClient({ urls: [relay.url], lane: 'm-1', token: 'reader' });
+  onTestFinished(() => client.close());
+  pushItems(api, 'before');
+  const feed = client.follow({ from: 2 })[Symbol.asyncIterator]();
+  const first = feed.next();
+  await until('the feed', () => owner.callers().readers === 1);
+  rotate();
+  pushItems(api, 'after');
+  expect((await first).value).toMatchObject({ height: 2 });
+  await feed.return?.();
 });

@@ -4,6 +4,10 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+/** For `newKey`. It is generated much faster than the default, an RSA key. */
+export const EC_KEY = 'ec -pkeyopt ec_paramgen_curve:P-256';
+const RSA_KEY = 'rsa:2048';
+
 /**
  * Makes a new authority: `ca.crt`, and NAME.crt with NAME.key for each name. Returns the directory of the files. The
  * caller removes it.
@@ -16,8 +20,8 @@ export function makeCertificates(names: readonly string[]): string {
 }
 
 /** Writes NAME.crt and NAME.key of a new authority. */
-export function makeAuthority(directory: string, name: string): void {
-  openssl(directory, `req -x509 -newkey rsa:2048 -nodes -keyout ${name}.key -out ${name}.crt -days 2`, [
+export function makeAuthority(directory: string, name: string, newKey = RSA_KEY): void {
+  openssl(directory, `req -x509 -newkey ${newKey} -nodes -keyout ${name}.key -out ${name}.crt -days 2`, [
     '-subj',
     `/CN=seq test ${name}`,
   ]);
@@ -29,15 +33,19 @@ export interface Certified {
   names?: string;
   /** The openssl options for the time of validity. */
   valid?: string;
+  /** It may sign other certificates. */
+  isIntermediate?: boolean;
+  newKey?: string;
 }
 
 /** Writes NAME.crt and NAME.key, signed by that authority. */
-export function makeCertificate(directory: string, name: string, { authority, names, valid }: Certified): void {
-  openssl(directory, `req -newkey rsa:2048 -nodes -keyout ${name}.key -out ${name}.csr`, [
+export function makeCertificate(directory: string, name: string, options: Certified): void {
+  const { authority, names, valid, isIntermediate, newKey = RSA_KEY } = options;
+  openssl(directory, `req -newkey ${newKey} -nodes -keyout ${name}.key -out ${name}.csr`, [
     '-subj',
-    '/CN=localhost',
+    isIntermediate ? `/CN=seq test ${name}` : '/CN=localhost',
     '-addext',
-    `subjectAltName=${names ?? 'IP:127.0.0.1,DNS:localhost'}`,
+    isIntermediate ? 'basicConstraints=critical,CA:TRUE' : `subjectAltName=${names ?? 'IP:127.0.0.1,DNS:localhost'}`,
   ]);
   openssl(
     directory,

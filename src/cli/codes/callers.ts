@@ -249,12 +249,17 @@ export const CALLERS = {
     causes: [
       'the sequencer runs with --http-client-ca, and the client sent no certificate',
       "the client's certificate is from another authority, or has expired",
+      'with status 503 or at the end of a feed: it expired, or its CA was removed, after the connection was opened',
     ],
     todo: ['pass --http-cert FILE and --http-key FILE'],
   },
   FORWARD_DENIED: {
     meaning: 'The leader denied access to a request that a follower forwarded.',
-    causes: ['the sequencers have different tokens', "the sequencers' certificates are from different authorities"],
+    causes: [
+      'the sequencers have different tokens',
+      "the sequencers' certificates are from different authorities",
+      "at the end of a relayed feed: the sequencers' credentials were rotated, so open the feed again",
+    ],
     todo: ['give all sequencers the same token file, and certificates from the same authority'],
   },
   BROWSER_REFUSED: {

@@ -79,7 +79,7 @@ function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): bool
  * those that the server has sent, so the expiry of a leftover or cross-signed certificate raises no alarm.
  */
 export function chainOf(socket: TLSSocket, ca: ConnectionOptions['ca']): Validity[] {
-  const [leaf, ...sent] = presentedBy(socket);
+  const [leaf, ...sent] = presentedBy(socket).map(({ raw }) => new X509Certificate(raw));
   const trusted = [ca ?? []].flat().flatMap((pem) => certificatesIn(pem));
   const chain = pathOf(leaf, trusted, sent).map(validityOf);
   // The system's authorities are not in `trusted`, and one of them may have made an expired issuer unnecessary.
@@ -105,7 +105,8 @@ export function neededCertificates(
   return pathOf(own[0], roots, own).filter((one) => own.some(({ raw }) => raw.equals(one.raw)));
 }
 
-function pathOf(
+/** The leaf and its issuers, as far as they are known. */
+export function pathOf(
   leaf: X509Certificate | undefined,
   trusted: readonly X509Certificate[],
   sent: readonly X509Certificate[],
@@ -124,12 +125,12 @@ function findIssuer(certificate: X509Certificate, candidates: readonly X509Certi
   return issuers.sort((a, b) => Date.parse(b.validTo) - Date.parse(a.validTo))[0];
 }
 
-/** The server's certificate comes first. */
-function presentedBy(socket: TLSSocket): X509Certificate[] {
+/** The peer's own certificate comes first. */
+export function presentedBy(socket: TLSSocket): DetailedPeerCertificate[] {
   const linked = new Set<DetailedPeerCertificate>();
   let one: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
   for (; one?.raw !== undefined && !linked.has(one); one = one.issuerCertificate) linked.add(one);
-  return [...linked].map(({ raw }) => new X509Certificate(raw));
+  return [...linked];
 }
 
 /**

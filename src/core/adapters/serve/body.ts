@@ -42,13 +42,13 @@ export class BodyReader {
     if (length !== undefined && !/^\d{1,15}$/.test(length))
       throw malformed('Content-Length is not a number', 'a number in decimal digits is needed');
     const declared = length === undefined ? undefined : Number(length);
-    if (declared !== undefined && declared > maxBodyBytes) throw this.#tooLarge(maxBodyBytes);
+    if (declared !== undefined && declared > maxBodyBytes) throw this.tooLarge(maxBodyBytes);
     this.#needRoom(to, declared ?? 0);
     let mine = 0;
     try {
       if (this.pace) paceChunks(request, this.pace);
       const body = await arrived(request, (bytes) => {
-        if (mine + bytes > maxBodyBytes) throw this.#tooLarge(maxBodyBytes);
+        if (mine + bytes > maxBodyBytes) throw this.tooLarge(maxBodyBytes);
         this.#needRoom(to, bytes);
         this.#shares.add(to.lane, bytes);
         mine += bytes;
@@ -71,7 +71,7 @@ export class BodyReader {
     );
   }
 
-  #tooLarge(limit: number): HttpError {
+  tooLarge(limit: number): HttpError {
     return new HttpError({
       status: 413,
       code: 'BODY_TOO_LARGE',

@@ -73,6 +73,13 @@ export function limitConnections(server: Server, most: number, secure: boolean):
   }
 }
 
+/** Closes an idle connection at once. A request in progress still gets its response. */
+export function closeAfterResponse(socket: Socket, lastResponse: ServerResponse | undefined): void {
+  if (lastResponse === undefined || lastResponse.writableFinished) socket.destroy();
+  else if (lastResponse.headersSent) lastResponse.once('finish', () => socket.destroy());
+  else lastResponse.setHeader('connection', 'close');
+}
+
 function otherEnd({ remoteAddress, remotePort }: Socket): string {
   return `${remoteAddress} ${remotePort}`;
 }

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
 import type { FastifyReply } from 'fastify';
 import { quorumOf } from '../../base/config.js';
+import type { ErrorCode } from '../../base/error-codes.js';
 import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { asBuffer } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
@@ -63,11 +64,17 @@ function beforeData({ height, hash, parent, timestamp, epoch }: CommittedBlock):
   return `{"height":${height},"hash":"${hash}","parent":"${parent}","timestamp":${timestamp},"epoch":${epoch},"data":"`;
 }
 
+/**
+ * A feed of blocks ends without a last line for these, as it does when its sequencer stops. Released readers then
+ * reconnect, but they would take the line to mean that this address lacks the next block.
+ */
+const RECONNECT_CODES: ReadonlySet<ErrorCode> = new Set(['CERTIFICATE_NEEDED', 'FORWARD_DENIED']);
+
 /** It has no heartbeat, because released readers take every line for a block. */
 export const BLOCK_FEED: FeedForm = {
   type: NDJSON,
   piecesOf: (block) => [block.data.length > SLICE_BYTES ? longBlockLine(block) : [`${blockLine(block)}\n`]],
-  failed: (failure) => `${jsonLine(envelope(failure))}\n`,
+  failed: (failure) => (RECONNECT_CODES.has(failure.code) ? '' : `${jsonLine(envelope(failure))}\n`),
   moved: movedLine,
 };
 
@@ -91,7 +98,7 @@ export interface FeedOptions {
   firstStored: Height;
   /** Called when a feed that began below `firstStored` gets there. */
   onStoreReached(): void;
-  /** Throws when the reader's token does not allow the feed any more. */
+  /** Throws when the reader's credentials do not allow the feed any more. */
   authorize(): void;
   /** Aborted when the server closes. */
   closing: AbortSignal;

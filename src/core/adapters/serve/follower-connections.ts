@@ -3,6 +3,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { HOP_HEADER, RELAY_HEADER } from '../../routing/leader-port.js';
+import { closeAfterResponse } from './connections.js';
 
 export class FollowerConnections {
   readonly #lastResponses = new Map<Socket, ServerResponse>();
@@ -15,12 +16,7 @@ export class FollowerConnections {
     });
   }
 
-  /** A request in progress still gets its response. */
   closeAll(): void {
-    for (const [socket, response] of this.#lastResponses) {
-      if (!response.headersSent) response.setHeader('connection', 'close');
-      else if (response.writableFinished) socket.destroy();
-      else response.once('finish', () => socket.destroy());
-    }
+    for (const [socket, response] of this.#lastResponses) closeAfterResponse(socket, response);
   }
 }

@@ -1,32 +1,9 @@
-// The checks of a caller that need no token: its certificate, and what protects a port on loopback from web pages.
-// Each throws its refusal.
-import type { TLSSocket } from 'node:tls';
+// Protects a port without tokens, which is on loopback, from web pages. Each check throws its refusal.
 import type { FastifyRequest } from 'fastify';
 import { isLoopback } from '../../base/loopback.js';
 import { HttpError } from '../../routing/envelope.js';
 
 export const HEALTH_PROBES: ReadonlySet<string> = new Set(['/livez', '/readyz', '/leader']);
-
-/** Reading a certificate is too expensive for every request. */
-const certifiedSockets = new WeakSet<TLSSocket>();
-
-export function requireCertificate({ raw }: FastifyRequest): void {
-  const socket = raw.socket as TLSSocket;
-  if (certifiedSockets.has(socket)) return;
-  const { authorized, authorizationError } = socket;
-  // Node.js also reports a resumed TLS 1.3 session as authorized if that session never had a certificate.
-  if (authorized && !socket.destroyed && 'raw' in socket.getPeerCertificate()) return void certifiedSockets.add(socket);
-  throw new HttpError({
-    status: 403,
-    code: 'CERTIFICATE_NEEDED',
-    message: "a client certificate signed by this server's CA is required",
-    why:
-      'the client presented no valid certificate: ' +
-      (authorized ? 'its TLS session has none' : String(authorizationError)),
-    next: ['call with a certificate and its key (seq: --http-cert, --http-key; curl: --cert, --key)'],
-    retryable: false,
-  });
-}
 
 /**
  * Without a token, loopback is the only protection, and every web page that is open on this machine can reach loopback.

@@ -2,9 +2,10 @@
 // connections. Any other submission has its own connection, so that "not sent" is certain.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limitsByOrigin } from '../../base/growing-limit.js';
-import type { HttpAnswer } from '../../base/http-answer.js';
+import { parseObject, sequencerErrorOf, type Answered, type HttpAnswer } from '../../base/http-answer.js';
 import { HttpExchange, transferMs, type HttpCall } from '../../base/http-call.js';
 import { Agents } from '../../base/http-pool.js';
+import { isSameTls } from '../../base/tls-connect.js';
 import { sendToRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { CLIENT_ROUTES } from '../../nodes/sequencer-routes.js';
@@ -42,7 +43,7 @@ export class HttpLeaders implements LeaderPort {
     return this.send(request, { method, path: path + query, headers, maxReplyBytes });
   }
 
-  /** Sends a request once. The outcome `not-sent` is certain. */
+  /** Repeats a request only after a refusal that had no effect. The outcome `not-sent` is certain. */
   async send(request: Sending, message: Message): Promise<HttpAnswer> {
     // The requests of one turn of the event loop leave together, so that an eager leader puts them into one block.
     await (this.endOfTurn ??= nextTurn().then(() => (this.endOfTurn = undefined)));
@@ -55,6 +56,9 @@ export class HttpLeaders implements LeaderPort {
     const connectTimeout = this.connectTimeoutOf(url);
     const connectMs = connectTimeout.ms;
     const beganAt = performance.now();
+    // `100 Continue` shows that the connection is alive, long before the block is committed. A request without content
+    // must not ask for it (RFC 9110, section 10.1.1).
+    const expectsContinue = isPooled && body !== undefined && body.length > 0;
     let isConnected = false;
     const exchange = new HttpExchange({
       token,
@@ -64,8 +68,7 @@ export class HttpLeaders implements LeaderPort {
       path,
       maxReplyBytes,
       body,
-      // `100 Continue` shows that the connection is alive, long before the block is committed.
-      headers: isPooled ? { expect: '100-continue', ...headers } : headers,
+      headers: expectsContinue ? { expect: '100-continue', ...headers } : headers,
       agents: isPooled ? this.submitPool : undefined,
       reusedMs,
       limitMs: timeoutMs + transferMs(body?.length ?? 0),
@@ -85,10 +88,13 @@ export class HttpLeaders implements LeaderPort {
       return answer;
     }
     for (const timeout of [connectTimeout, keepAliveTimeout]) timeout.answeredAfter(performance.now() - beganAt);
-    // A proxy in front of the leader has refused the Expect header.
-    return isPooled && answer.status === EXPECTATION_FAILED
-      ? this.send({ ...request, isPooled: false }, message)
-      : answer;
+    // A proxy in front of the leader has refused the Expect header, or the connection has outlived its certificate.
+    if (isPooled && (answer.status === EXPECTATION_FAILED || needsNewConnection(answer)))
+      return this.send({ ...request, isPooled: false }, message);
+    if (answer.status !== 401 && answer.status !== 403) return answer;
+    // The credentials may have been rotated while the request was on its way.
+    const current = this.access();
+    return current.token === token && isSameTls(current.tls, tls) ? answer : this.send(request, message);
   }
 
   async head({ url, chain, timeoutMs, previousMs, signal }: HeadRequest): Promise<HttpAnswer> {
@@ -124,4 +130,8 @@ export class HttpLeaders implements LeaderPort {
     this.headPool.close();
     this.submitPool.close();
   }
+}
+
+function needsNewConnection({ status, body }: Answered): boolean {
+  return status === 503 && sequencerErrorOf(parseObject(body))?.code === 'CERTIFICATE_NEEDED';
 }

@@ -1,17 +1,19 @@
 // One listening port without its routes: TLS, connection limits, access checks, error responses and a bounded close.
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { TlsOptions } from 'node:tls';
+import { Server as TlsServer, type TlsOptions } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
+import { ClientCertificates } from './client-certificates.js';
 import { limitConnections } from './connections.js';
 import { deferContinue } from './continue.js';
+import { systemClock } from '../../nodes/system-clock.js';
 import { envelope, failureFrom, HttpError, retryAfter } from '../../routing/envelope.js';
 import { ID_HEADER } from '../../routing/leader-port.js';
 import { jsonLine } from './json-line.js';
 import { enableLingeringClose } from './lingering-close.js';
 import { listenError, type Listen } from './listen.js';
-import { HEALTH_PROBES, refuseBrowsers, refuseOtherNames, requireCertificate } from './guards.js';
+import { HEALTH_PROBES, refuseBrowsers, refuseOtherNames } from './guards.js';
 import { limitPipelining, limitUnsentAnswers } from './load.js';
 import { pathsOf, routeAt, ROUTES } from './routes.js';
 import { limitSlowBodies } from './slow-bodies.js';
@@ -19,6 +21,13 @@ import type { TokenAccess } from './token-access.js';
 import { laneUrl } from './lanes.js';
 import type { HttpToken } from './tokens.js';
 import type { Bounds } from './bounds.js';
+
+declare module 'fastify' {
+  interface FastifyInstance {
+    /** Null on a port that asks for no client certificate. */
+    clientCertificates: ClientCertificates | null;
+  }
+}
 
 export interface ServerTls {
   cert: string | Buffer;
@@ -61,12 +70,18 @@ export async function closeApp(app: FastifyInstance, closing: AbortController, c
 
 /**
  * A client certificate is asked for on the port that can put items into the chain and read it. A caller without one is
- * told so by `requireCertificate`: a connection that is only cut would tell nothing.
+ * told so by `ClientCertificates`: a connection that is only cut would tell nothing.
  */
-export function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean): TlsOptions {
+function secureContext({ cert, key, clientCa }: ServerTls, asksClients: boolean): TlsOptions {
   return asksClients && clientCa !== undefined
     ? { cert, key, ca: clientCa, requestCert: true, rejectUnauthorized: false }
     : { cert, key };
+}
+
+/** Applies new TLS files to a listener of `createApp`. */
+export function replaceTls({ server, clientCertificates }: FastifyInstance, tls: ServerTls): void {
+  if (server instanceof TlsServer) server.setSecureContext(secureContext(tls, clientCertificates !== null));
+  if (tls.clientCa !== undefined) clientCertificates?.useAuthorities(tls.clientCa);
 }
 
 interface AppOptions {
@@ -127,9 +142,16 @@ export function createApp(
   app.addContentTypeParser('*', (_request, payload, done) => done(null, payload));
   app.decorateRequest('bearer', null);
   app.decorateRequest('caller', null);
-  const guards = guardsOf(options, access, asksClients);
+  const clientCa = asksClients ? options.tls?.clientCa : undefined;
+  const certificates =
+    clientCa !== undefined && app.server instanceof TlsServer
+      ? new ClientCertificates(app.server, clientCa, bounds.requestMs)
+      : null;
+  app.decorate('clientCertificates', certificates);
+  const guards = guardsOf(options, access);
   app.addHook('onRequest', (request, reply, done) => {
     reply.header(ID_HEADER, id);
+    certificates?.checkRequest(request, reply);
     for (const guard of guards) guard(request);
     done();
   });
@@ -177,21 +199,16 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
     }),
   );
   socket.end(
-    `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nContent-Type: application/json\r\nContent-Length: ` +
-      `${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
+    `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nDate: ${new Date(systemClock.wall()).toUTCString()}\r\n` +
+      `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
   );
 }
 
 /** The access checks of the routes. Each throws its refusal. */
-function guardsOf(
-  options: AppOptions,
-  access: TokenAccess,
-  asksClients: boolean,
-): ((request: FastifyRequest) => void)[] {
-  const guards = asksClients && options.tls?.clientCa !== undefined ? [requireCertificate] : [];
-  if (options.tokens !== undefined) return [...guards, access.authorize];
+function guardsOf(options: AppOptions, access: TokenAccess): ((request: FastifyRequest) => void)[] {
+  if (options.tokens !== undefined) return [access.authorize];
   // A certificate is proof of the name already.
-  return [...guards, refuseBrowsers, ...(options.tls ? [] : [refuseOtherNames])];
+  return [refuseBrowsers, ...(options.tls ? [] : [refuseOtherNames])];
 }
 
 function sendFailure(reply: FastifyReply, error: unknown): void {

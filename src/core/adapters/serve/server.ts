@@ -3,8 +3,7 @@
 import type { ClientTls } from '../../base/http-call.js';
 import { setMaxListeners } from 'node:events';
 import type { AddressInfo } from 'node:net';
-import { Server as TlsServer } from 'node:tls';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SeqEvent } from '../../base/events.js';
 import type { HostLog } from '../../base/log.js';
 import type { LaneDirectory } from '../../host/directory.js';
@@ -17,6 +16,7 @@ import { checkListen, type Listen } from './listen.js';
 import { BodyReader } from './body.js';
 import { CallerMeter, type CallerFacts } from './callers/caller-meter.js';
 import { countDeniedSubmissions } from './callers/denied-submissions.js';
+import { authorizeFeed } from './feed-access.js';
 import { feedRoutes } from './feed-routes.js';
 import { FeedSlots } from './feed-slots.js';
 import { FollowerConnections } from './follower-connections.js';
@@ -44,7 +44,7 @@ import { submitRoute } from './submit-route.js';
 import { termsRoute } from './terms-route.js';
 import { traceRoute } from './trace-route.js';
 import { DEFAULT_BOUNDS, type Bounds } from './bounds.js';
-import { closeApp, createApp, listenOn, secureContext, type ServerTls } from './listener.js';
+import { closeApp, createApp, listenOn, replaceTls, type ServerTls } from './listener.js';
 
 export interface HttpServerOptions {
   lanes: LaneDirectory;
@@ -87,7 +87,7 @@ export interface HttpServer {
   readonly port: number;
   /** The address of health and metrics alone. '' when there is none. */
   readonly adminUrl: string;
-  /** New connections get this certificate. Open ones go on, except those of followers. */
+  /** New connections get this certificate. Open ones go on, except those of followers and of a removed CA. */
   useCertificate(tls: ServerTls): void;
   /** Call it with every SeqEvent of the engine. It feeds the counters of /metrics. */
   observe(event: SeqEvent, lane?: string): void;
@@ -105,6 +105,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   const access = new TokenAccess(tokens, () => options.lanes.only && options.lanes.status().lane);
   const appOptions = { id: options.lanes.status().id, tokens, tls: options.tls };
   const { authorize, readable } = access;
+  const checkFeed = (request: FastifyRequest): void => authorizeFeed(request, access);
   const protection = { token: tokens !== undefined, tls: options.tls !== undefined };
   checkListen(options.listen, protection);
   if (options.admin) checkListen(options.admin, protection, '--admin');
@@ -169,6 +170,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     directory,
     leaders,
     authorize,
+    authorizeFeed: checkFeed,
     callers,
     limitsFor,
     bounds,
@@ -189,6 +191,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     feedRoutes(app, {
       ...shared,
       ...consumers,
+      authorize: checkFeed,
       directory,
       limitsFor,
       feeds,
@@ -245,8 +248,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
       port: (app.server.address() as AddressInfo).port,
       adminUrl,
       useCertificate(tls) {
-        for (const one of apps)
-          if (one.server instanceof TlsServer) one.server.setSecureContext(secureContext(tls, one === app));
+        for (const one of apps) replaceTls(one, tls);
         followers.closeAll();
       },
       observe: (event, lane) => metrics.observe(event, lane),

@@ -56,7 +56,10 @@ function identifyCaller({ headers, bearer, socket, method }: FastifyRequest): Ca
 
 /** The headers for forwarding this request to another sequencer. A name may have characters that a header may not. */
 export function callerHeaders(request: FastifyRequest): Record<string, string> {
-  return { 'seq-caller': encodeName(callerName(request)) };
+  // A gateway must add itself to Via (RFC 9110, section 7.6.3).
+  const { via } = request.headers;
+  const hop = `${request.raw.httpVersion} seq`;
+  return { 'seq-caller': encodeName(callerName(request)), via: via ? `${via}, ${hop}` : hop };
 }
 
 function memoize(convert: (name: string) => string): (name: string) => string {

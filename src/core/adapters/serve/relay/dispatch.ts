@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { isErrorCode } from '../../../base/error-codes.js';
 import { parseObject, sequencerErrorOf } from '../../../base/http-answer.js';
+import { parseRetryAfterMs } from '../../../base/http-dates.js';
 import { clusterIdOf } from '../../../format/generation.js';
 import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
 import { REPLICATION_HEADER } from '../../../nodes/peer-feed.js';
@@ -85,7 +86,8 @@ async function withItemFeedErrors(
     const body = await served;
     const error = reply.statusCode === 503 && Buffer.isBuffer(body) ? sequencerErrorOf(parseObject(body)) : undefined;
     if (error === undefined || !isErrorCode(error.code)) return body;
-    throw unavailable(error.code, error.message, error.why, 1000 * Number(reply.getHeader('retry-after') ?? 1));
+    const retryAfterMs = parseRetryAfterMs({ 'retry-after': String(reply.getHeader('retry-after')) });
+    throw unavailable(error.code, error.message, error.why, retryAfterMs || 1000);
   } catch (error) {
     return sendItemFeedError(reply, error, callers);
   }

@@ -4,15 +4,23 @@ import { setMaxListeners } from 'node:events';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { Cancellation } from '../../../base/cancellation.js';
 import { MAX_BLOCK_BYTES } from '../../../base/config.js';
+import { parseObject } from '../../../base/http-answer.js';
 import { HttpStream } from '../../../base/http-stream.js';
 import { clusterIdOf } from '../../../format/generation.js';
 import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
 import { CLIENT_ROUTES, type RouteName } from '../../../nodes/sequencer-routes.js';
 import { systemClock } from '../../../nodes/system-clock.js';
 import { HttpError, stopping, unavailable } from '../../../routing/envelope.js';
-import { relayRequest, type RelayRequest, type RelayTarget } from '../../../routing/relay-routing.js';
+import { formatTimeLeft, RELAY_HEADER, RESULT_TIMEOUT_HEADER } from '../../../routing/leader-port.js';
+import {
+  relayRequest,
+  type RelayedAnswer,
+  type RelayRequest,
+  type RelayTarget,
+} from '../../../routing/relay-routing.js';
 import { BodyReader } from '../body.js';
 import type { CallerMeter } from '../callers/caller-meter.js';
+import { callerHeaders } from '../callers/identity.js';
 import type { FeedSlots } from '../feed-slots.js';
 import type { HttpLeaders } from '../http-leaders.js';
 import type { HttpLimits } from '../limits.js';
@@ -22,8 +30,9 @@ import { QUERY_BODY_LIMITS } from '../query-routes.js';
 import type { Route } from '../routes.js';
 import type { Shares } from '../shares.js';
 import { describeSubmission } from '../submission-request.js';
+import { resultDeadlineOf } from '../submit-results.js';
 import { Liveness } from './liveness.js';
-import { copyHead, leaderOf, toOutgoing, toRelayStatus } from './message.js';
+import { copyHead, leaderOf, toOutgoing, toRelayStatus, type Outgoing } from './message.js';
 import { copyStream, openStream } from './stream.js';
 import { RelayTargets } from './targets.js';
 
@@ -37,6 +46,7 @@ export interface RelayOptions {
   leaders: HttpLeaders;
   callers: CallerMeter;
   authorize(request: FastifyRequest): void;
+  authorizeFeed(request: FastifyRequest): void;
   limitsFor(maxBlockBytes: number): HttpLimits;
   bounds: { submitMs: number; holdMs: number; stallMs: number; heartbeatMs: number };
   bodyPace: Pace;
@@ -53,6 +63,12 @@ export interface RelayCall {
   route: Route;
   lane: string;
   isRemoved: boolean;
+}
+
+interface Exchange extends Outgoing {
+  route: RouteName;
+  body?: Buffer | undefined;
+  submission?: RelayRequest['submission'];
 }
 
 /** The target may use all of `submitMs`, and then wait for the results. */
@@ -84,7 +100,7 @@ export class Relay {
 
   /** Resolves with the body to send, or with undefined after a stream. */
   async serve(call: RelayCall): Promise<unknown> {
-    const { directory, submissions, reads, queryBodies, bodyPace } = this.options;
+    const { directory, reads, queryBodies } = this.options;
     const { request, route, lane } = call;
     const moved = directory.draining?.aborted ? this.#movedError(call) : undefined;
     if (moved) throw moved;
@@ -97,28 +113,81 @@ export class Relay {
       return withinQuota(reads, lane, () =>
         queryBodies.hold(request.raw, { lane, limits: QUERY_BODY_LIMITS }, (body) => this.#exchange(call, body)),
       );
-    return this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
-      const submission = await describeSubmission(request, body, this.#limits, bodyPace);
-      this.options.callers.countItems(request, lane, submission.items);
-      const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
-      submissions.answeredAt = performance.now();
-      return answer;
-    });
+    return this.#submit(call);
   }
 
   close(): void {
     this.#liveness.close();
   }
 
+  /** The relay's own limits are those of the largest possible lane. A refusal must state those of this lane. */
+  async #submit(call: RelayCall): Promise<unknown> {
+    const { submissions, callers } = this.options;
+    const { request, lane } = call;
+    let hasBody = false;
+    try {
+      return await this.#bodies.hold(request.raw, { lane, limits: this.#limits }, async (body) => {
+        hasBody = true;
+        const submission = await this.#describe(call, body);
+        callers.countItems(request, lane, submission.items);
+        const answer = await withinQuota(submissions, lane, () => this.#exchange(call, body, submission));
+        submissions.answeredAt = performance.now();
+        return answer;
+      });
+    } catch (error) {
+      if (hasBody || !hasStatus(error, 413)) throw error;
+      throw this.#bodies.tooLarge((await this.#fetchLimits(call)).maxBodyBytes);
+    }
+  }
+
+  /** Throws what the lane's own process would throw for a malformed or oversized body. */
+  async #describe(call: RelayCall, body: Buffer): ReturnType<typeof describeSubmission> {
+    const { bodyPace } = this.options;
+    try {
+      return await describeSubmission(call.request, body, this.#limits, bodyPace);
+    } catch (error) {
+      if (!hasStatus(error, 400) && !hasStatus(error, 413)) throw error;
+      const limits = await this.#fetchLimits(call).catch((failure: unknown) => {
+        throw hasStatus(error, 400) ? error : failure;
+      });
+      if (body.length > limits.maxBodyBytes) throw this.#bodies.tooLarge(limits.maxBodyBytes);
+      return describeSubmission(call.request, body, limits, bodyPace);
+    }
+  }
+
+  /** Throws 503 if no process of the lane states them. */
+  async #fetchLimits(call: RelayCall): Promise<HttpLimits> {
+    const { request, lane } = call;
+    const headers = { ...callerHeaders(request), [RELAY_HEADER]: this.#clusterId };
+    const { answer, target } = await withinQuota(this.options.reads, lane, () =>
+      this.#send(call, { route: 'getStatus', path: `/v1/lanes/${lane}/status`, headers }),
+    );
+    const status = CLIENT_ROUTES.getStatus.decode(parseObject(answer.body) ?? {});
+    if (status) return { ...this.#limits, ...status.limits };
+    const why = `${target.id} answered ${answer.status} to the request for its status`;
+    throw unavailable('STATE_NOT_READY', `the limits of lane ${lane} are unknown`, why);
+  }
+
   async #exchange(call: RelayCall, body?: Buffer, submission?: RelayRequest['submission']): Promise<unknown> {
-    const { directory, leaders, bounds } = this.options;
     const { request, reply, route, lane } = call;
     // A slow body may have outlived its token.
     if (body) this.options.authorize(request);
-    const { path, headers } = toOutgoing(request, route, lane, this.#clusterId);
-    const { method, maxReplyBytes } = CLIENT_ROUTES[route.id as RouteName];
+    const outgoing = toOutgoing(request, route, lane, this.#clusterId);
+    const relayed = await this.#send(call, { ...outgoing, route: route.id as RouteName, body, submission });
+    copyHead(reply, route, relayed);
+    if (relayed.answer.status !== 200) return relayed.answer.body;
+    if (submission || route.id === 'getHead') this.#targets.recordLeader(lane, leaderOf(relayed));
+    return route.id === 'getStatus' ? toRelayStatus(relayed, this.options.directory.status()) : relayed.answer.body;
+  }
+
+  #send(call: RelayCall, { route, path, headers, body, submission }: Exchange): Promise<RelayedAnswer> {
+    const { leaders, bounds } = this.options;
+    const { request, reply } = call;
+    const { method, maxReplyBytes } = CLIENT_ROUTES[route];
     const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
-    const relayed = await this.#route(call, submission, async (target, isPooled) => {
+    const resultsDueAt = submission && resultDeadlineOf(request);
+    return this.#route(call, submission, async (target, isPooled) => {
+      if (resultsDueAt !== undefined) headers[RESULT_TIMEOUT_HEADER] = formatTimeLeft(resultsDueAt, performance.now());
       const attempt = new Cancellation();
       const onClose = (): void => attempt.abort('the client disconnected');
       let isRepeatable = true;
@@ -131,10 +200,6 @@ export class Relay {
       unwatch(answer.outcome === 'answered');
       return answer;
     });
-    copyHead(reply, route, relayed);
-    if (relayed.answer.status !== 200) return relayed.answer.body;
-    if (submission || route.id === 'getHead') this.#targets.recordLeader(lane, leaderOf(relayed));
-    return route.id === 'getStatus' ? toRelayStatus(relayed, directory.status()) : relayed.answer.body;
   }
 
   async #serveFeed(call: RelayCall): Promise<unknown> {
@@ -174,8 +239,13 @@ export class Relay {
         return openStream((stream = new HttpStream({ ...outgoing, ...leaders.access(), url: target.url, signal })));
       });
       copyHead(reply, route, relayed);
-      if (relayed.answer.status !== 200 || request.method === 'HEAD') return relayed.answer.body;
-      const authorize = (): void => this.options.authorize(request);
+      if (relayed.answer.status !== 200) return relayed.answer.body;
+      const isFeed = route.kind === 'feed';
+      // The relay may add a last line to a feed.
+      const length = isFeed ? undefined : relayed.answer.headers['content-length'];
+      if (length !== undefined) void reply.header('content-length', length);
+      if (request.method === 'HEAD') return sendHeadersOnly(reply);
+      const authorize = (): void => (isFeed ? this.options.authorizeFeed(request) : this.options.authorize(request));
       return await copyStream(stream!, reply, { ...bounds, call: attempt, authorize });
     } finally {
       attempt.abort();
@@ -214,6 +284,18 @@ export class Relay {
     const leader = { id: target.id, epoch: 0, url: `${target.url.replace(/\/+$/, '')}/lanes/${lane}` };
     return new HttpError(movedFailure({ id: this.#id, lane, leader }, path));
   }
+}
+
+function hasStatus(error: unknown, status: number): boolean {
+  return error instanceof HttpError && error.failure.status === status;
+}
+
+/** Fastify would state the length of the empty payload, instead of the length that GET has. */
+function sendHeadersOnly(reply: FastifyReply): void {
+  reply
+    .hijack()
+    .raw.writeHead(200, reply.getHeaders() as Record<string, string>)
+    .end();
 }
 
 async function withinQuota<T>({ shares, mostOfLane }: Quota, lane: string, run: () => Promise<T>): Promise<T> {
