@@ -57,6 +57,7 @@ export const LONG = {
   'test/released/data.test.ts': COMMANDS,
   'test/released/application.test.ts': COMMANDS,
   'test/released/recovered-fleet.test.ts': COMMANDS,
+  'test/released/grouped-fleet.test.ts': COMMANDS,
   'test/released/program.test.ts': COMMANDS,
   'test/released/upgrade.test.ts': COMMANDS,
   'test/integration/repair-once.test.ts': SEARCH,

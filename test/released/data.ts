@@ -72,7 +72,7 @@ export interface GroupedFleetData {
   /** By the name of the lane. */
   groups: Record<string, string>;
   /** What `seq status` printed of it. */
-  freeze: { untilMs: number };
+  freeze: { sinceMs: number; untilMs: number; by: string; reason: string };
   nodes: NodeDump[];
 }
 

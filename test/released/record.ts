@@ -3,10 +3,11 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtRelease, FIRST, RELEASES, SIXTH } from '../../scripts/releases.mjs';
+import { builtRelease, FIRST, RELEASES, SEVENTH, SIXTH } from '../../scripts/releases.mjs';
 import { APPLICATIONS, writeApplication } from './application.js';
 import { blocksOf, CLUSTERS, receiptsOf, writeData, type Block, type ClusterData } from './data.js';
 import { commandsOf, declaredSurface } from './declared-surface.js';
+import { GROUPED_FLEET, writeGroupedFleet } from './grouped-fleet.js';
 import { liveSurface } from './live-surface.js';
 import { dumpNode } from './node-dump.js';
 import { RECOVERED_FLEET, writeRecoveredFleet } from './recovered-fleet.js';
@@ -87,6 +88,10 @@ test.each('snapshot' in commandsOf(program) ? APPLICATIONS : [])('data: %s', (na
 
 test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SIXTH))(`data: ${RECOVERED_FLEET}`, () =>
   onStage(async (stage) => writeData(commit, RECOVERED_FLEET, await writeRecoveredFleet(stage, program))),
+);
+
+test.runIf(RELEASES.indexOf(commit) >= RELEASES.indexOf(SEVENTH))(`data: ${GROUPED_FLEET}`, () =>
+  onStage(async (stage) => writeData(commit, GROUPED_FLEET, await writeGroupedFleet(stage, program))),
 );
 
 test('data: lab', () =>
