@@ -51,11 +51,9 @@ async function follow(
     expect(await runSeq(home, ['context', ...line])).toMatchObject({ code: 0 });
   let digest = '';
   for (const { line, exits, shows } of diskPages.find((page) => page.title === title)!.blocks.flat()) {
-    const located = Object.entries<string>({ ...places, DIGEST: digest }).reduce(
-      (text, [a, b]) => text.replaceAll(a, b),
-      line,
-    );
-    const words = shellWords(located).slice(1);
+    const filled = (written: string) =>
+      Object.entries<string>({ ...places, DIGEST: digest }).reduce((text, [a, b]) => text.replaceAll(a, b), written);
+    const words = shellWords(filled(line)).slice(1);
     if (words[0] === 'run') {
       await beforeRun();
       const { child } = startSequencer(home, words.slice(1));
@@ -64,7 +62,7 @@ async function follow(
     }
     const slow = ['backup', 'explain', 'context'].includes(words[0]!) ? [] : ['--node-timeout', '1s'];
     const { code, stdout, stderr } = await runSeq(home, [...words, ...slow]);
-    expect([code, stdout + stderr], line).toEqual([exits, expect.stringContaining(shows ?? '')]);
+    expect([code, stdout + stderr], line).toEqual([exits, expect.stringContaining(filled(shows ?? ''))]);
     digest = /--confirm (\w+)/.exec(stdout + stderr)?.[1] ?? digest;
   }
   return `http://${address}`;
@@ -172,7 +170,8 @@ test('runbook: a quorum is gone for good', async () => {
 
 test('runbook: the disk fills up', async () => {
   const { home, nodes, receipt, stop } = await running();
-  expect(await placeOf(await follow('The disk fills up', home, nodes, stop))).toMatchObject({ height: receipt.height });
+  const url = await follow('The disk fills up', home, nodes, stop, { SIZE: '100MiB' });
+  expect(await placeOf(url)).toMatchObject({ height: receipt.height });
 });
 
 /** A cluster with automatic recovery, whose sequencer seq-old has committed an item. */

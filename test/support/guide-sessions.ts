@@ -86,7 +86,7 @@ export const SESSIONS: Session[] = [
       {
         page: 'docs/LOCKS.md',
         block: '--fence-above',
-        replace: { ...LAB, '/var/lib/seq': LAB_STORE },
+        replace: { ...LAB, '/var/lib/seq': LAB_STORE, FENCE: '1798000000000000' },
         prints: /--fence-above 1798000000000000.*--confirm/s,
       },
     ],

@@ -12,7 +12,7 @@ import { ChainWriter } from './chain-writer.js';
 import { shellWords } from './command-lines.js';
 import { startRedis, type RedisServer } from './redis-server.js';
 import { starve } from './slowness.js';
-import { newHome, root } from './spawn-seq.js';
+import { environment, newHome, root } from './spawn-seq.js';
 
 interface Step {
   line: string;
@@ -123,8 +123,15 @@ async function portsOf(): Promise<{ nodes: RedisNode[]; cluster: string; close()
 let endStarvation: (() => void) | undefined;
 let newServer: RedisServer | undefined;
 let spareServer: RedisServer | undefined;
-/** The placeholder for an address in a page, and the real address. */
-const addresses = new Map<string, string>();
+/** A placeholder or an example path in a page, and its value in the lab. */
+const addresses = new Map<string, string>([
+  ['LOST-ID', 'seq-z'],
+  ['BYTES', '1gb'],
+  ...['a', 'b'].map((name): [string, string] => [
+    `/var/lib/seq/${name}`,
+    join(environment(home)['XDG_STATE_HOME']!, `seq/lab/seq-${name}/data`),
+  ]),
+]);
 const located = (line: string) => [...addresses].reduce((text, [name, url]) => text.replaceAll(name, url), line);
 const STOP = SEQUENCERS.map((name) => `lab kill ${name} --signal SIGTERM`);
 
@@ -356,7 +363,7 @@ async function run(steps: readonly Step[]): Promise<void> {
   for (let at = 0; at < steps.length;) {
     const native = redisCli.exec(steps[at]?.line ?? '');
     if (native) {
-      const [command = '', ...args] = (native[1] as string).split(' ');
+      const [command = '', ...args] = located(native[1] as string).split(' ');
       judge(steps[at] as Step, 0, String(await onNode('r3', (redis) => redis.call(command, ...args))));
       at += 1;
       continue;
