@@ -3,7 +3,8 @@
 const AUTHORITY = 'its certificate is not signed by a trusted CA; set tls.ca (SEQ_TLS_CA) to the CA that signed it';
 const CLIENT =
   'it requires a client certificate, or rejects this one; set tls.cert and tls.key (SEQ_TLS_CERT, SEQ_TLS_KEY)';
-const PLAIN = 'it does not speak TLS on this port; use redis://, or use its TLS port';
+const PLAIN = 'it does not speak TLS on this port; use its TLS port, or use redis:// without TLS settings';
+const TLS_ONLY = 'it speaks only TLS on this port; use rediss://';
 
 /** In the codes and messages of OpenSSL and Node. */
 const CERTIFICATE =
@@ -28,6 +29,9 @@ export const TLS_CAUSES: Readonly<Record<string, string>> = {
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: CLIENT,
   ERR_SSL_WRONG_VERSION_NUMBER: PLAIN,
   ERR_SSL_PACKET_LENGTH_TOO_LONG: PLAIN,
+  // A Redis server reports neither mistake, so a second connection finds them (adapters/redis/tls-mismatch.ts).
+  SERVER_WITHOUT_TLS: PLAIN,
+  SERVER_REQUIRES_TLS: TLS_ONLY,
 };
 
 /** The sentence for the code of an error, with the code. Null for a code that is about no certificate. */
@@ -43,6 +47,13 @@ export function tlsCause(code: string): string | null {
  */
 export function isTlsFailure(text: string): boolean {
   return Object.keys(TLS_CAUSES).some((code) => text.includes(`(${code})`));
+}
+
+/** What the server speaks, if the cause says that the connection was opened with the other protocol. */
+export function mismatchedProtocol(text: string): 'tls' | 'plain' | undefined {
+  const [, cause] = Object.entries(TLS_CAUSES).find(([code]) => text.includes(`(${code})`)) ?? [];
+  if (cause === TLS_ONLY) return 'tls';
+  return cause === PLAIN ? 'plain' : undefined;
 }
 
 /** A message of OpenSSL or Node that came without a code is read as well. */

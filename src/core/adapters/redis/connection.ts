@@ -12,6 +12,7 @@ import { blameDns, connectFailure, lossCause } from './connect-errors.js';
 import { handshake, type Login } from './handshake.js';
 import { Route, type ExpectedNode } from './route.js';
 import { containSocketErrors } from './socket-errors.js';
+import { TlsMismatch } from './tls-mismatch.js';
 import { CONNECT_TIMEOUT_MS } from '../../base/times.js';
 import { installResolver, resolver } from '../../base/resolver.js';
 import { OwnWire } from './own-resp/own-wire.js';
@@ -66,6 +67,7 @@ interface Opening {
   abort: () => void;
   /** False while only `preconnect` has asked for this connection. */
   hasCaller: boolean;
+  mismatch?: TlsMismatch | undefined;
 }
 
 /** The sentinels share this time, so it decides how long a silent sentinel delays the next one. */
@@ -277,13 +279,14 @@ export class Connection {
       waitMs = Math.max(0, this.opening.startedAt + limitMs - now);
       if (waitMs === 0 && this.opening.hasCaller) {
         const cause = `still connecting after ${Math.round(now - this.opening.startedAt)} ms`;
-        return { failed: { ...unknown(this.opening.step, cause, limitMs), late: 'opening' } };
+        const late: Unknown = { ...unknown(this.opening.step, cause, limitMs), late: 'opening' };
+        return { failed: this.opening.mismatch?.reply ?? late };
       }
     }
     const { opening } = this;
     opening.hasCaller = true;
     return new Promise((resolve) => {
-      const cancel = this.deadlines.after(waitMs, () => resolve({ failed: noAnswer(opening.step, limitMs) }));
+      const cancel = this.deadlines.after(waitMs, () => resolve({ failed: timedOut(opening, limitMs) }));
       void opening.session.then((session) => {
         cancel();
         resolve(session);
@@ -316,7 +319,14 @@ export class Connection {
     const connectLimitMs = Math.max(limitMs, settings.sentinel ? SENTINEL_TIMEOUT_MS : CONNECT_TIMEOUT_MS);
     const route = new Route();
     const redis = new Redis(clientOptions(settings, connectLimitMs, this.attempts++));
-    containSocketErrors(redis, (socket) => route.track(socket));
+    // A server that has answered before is more likely restarting, so its first failures cost no second connection.
+    const isSuspect = this.generation === 0 || (this.failure?.count ?? 0) >= 2;
+    const mismatch = isSuspect ? new TlsMismatch(limitMs) : undefined;
+    opening.mismatch = mismatch;
+    containSocketErrors(redis, (socket) => {
+      route.track(socket);
+      mismatch?.track(socket);
+    });
     let lastError: Error | null = null;
     const wire = settings.ownResp === false ? new ClientWire(redis) : new OwnWire(redis, settings.gathers);
     const client = settings.tagged ? new TaggedWire(wire) : wire;
@@ -329,6 +339,7 @@ export class Connection {
         if (settled) return;
         settled = true;
         cancel();
+        mismatch?.close();
         if (this.opening === opening) this.opening = null;
         if ('failed' in session) {
           discard(redis);
@@ -347,11 +358,16 @@ export class Connection {
         }
         resolve(session);
       };
-      const cancel = this.deadlines.after(connectLimitMs, () =>
-        settle({ failed: noAnswer(opening.step, connectLimitMs) }),
-      );
+      const cancel = this.deadlines.after(connectLimitMs, () => settle({ failed: timedOut(opening, connectLimitMs) }));
       opening.abort = () => settle({ failed: unknown(opening.step, 'the connection is closed') });
-      const fail = (error: unknown): void => settle({ failed: connectFailure(opening.step, error) });
+      let hasFailed = false;
+      const fail = (error: unknown): void => {
+        if (settled || hasFailed) return;
+        hasFailed = true;
+        const failed = connectFailure(opening.step, error);
+        if (mismatch === undefined || isErrorReply(error)) settle({ failed });
+        else void mismatch.explainFailure().then((reply) => settle({ failed: reply ?? failed }));
+      };
       redis.once('end', () => {
         route.stopWatching();
         fail(lastError);
@@ -366,6 +382,10 @@ export class Connection {
       redis.connect().catch((error: unknown) => fail(lastError ?? error));
     });
   }
+}
+
+function timedOut({ step, mismatch }: Opening, limitMs: number): Unknown {
+  return mismatch?.reply ?? noAnswer(step, limitMs);
 }
 
 function withRenewed(settings: ConnectionSettings, { sentinelPassword, ...read }: Renewed): ConnectionSettings {

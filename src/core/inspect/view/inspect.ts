@@ -4,6 +4,7 @@
 import { bounded } from '../../nodes/ask-all.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
+import { isTlsFailure } from '../../base/tls-causes.js';
 import { describeReply } from '../../protocol/describe.js';
 import { shownBy } from '../../protocol/copies.js';
 import { highestAnnounced, type Announced } from '../../nodes/announced.js';
@@ -193,7 +194,8 @@ export function bothTries(first: NodeProbe, second: NodeProbe): NodeProbe {
   const { reply } = first;
   if (reply.outcome !== 'unknown') return second;
   // Not asked again: the connection waits after its failed attempt.
-  if (second.reply.outcome === 'unknown' && second.reply.retryInMs !== undefined) return first;
+  if (second.reply.outcome === 'unknown' && second.reply.retryInMs !== undefined)
+    return isTlsFailure(second.reply.cause) ? second : first;
   const stillOpening = second.reply.outcome === 'unknown' && second.reply.late === 'opening';
   return isLate(second.reply) || stillOpening
     ? { ...first, reply: lateAgain(reply) }
