@@ -24,6 +24,7 @@ export default class Doctor extends SeqCommand {
       'DRYRUN. -o wide shows the fix beside each finding, including INFO findings. --lanes also checks ' +
       'the matching lanes, and lists each kind of finding once.',
     '--acl prints the ACL rule that gives a user exactly the permissions that seq needs, and works without a server. ' +
+      'The rule replaces all other rights, so it is only for a dedicated user. ' +
       'In an ACL file, replace "ACL SETUSER" with "user".',
   ].join('\n');
   static override examples = [
@@ -70,6 +71,12 @@ export default class Doctor extends SeqCommand {
     ];
     const { settings } = cluster;
     const aclRules = flags.acl && rules.length === 0 ? await rulesWithoutNodes(settings.nodes, settings.lane) : rules;
+    // A user with another name may belong to another application too.
+    if (flags.acl && aclRules.some((rule) => !rule.startsWith('ACL SETUSER seq ')))
+      this.note(
+        "warning: this rule replaces the user's other rights, so apply it only if no other application has that " +
+          'user; for a shared user, seq doctor prints a command that only adds rights',
+      );
     const [said] = judged;
     const found = diagnose(checked, {
       nodeTimeoutMs: cluster.settings.nodeTimeoutMs,
@@ -138,5 +145,5 @@ function whatIsWrong({ node, what }: DoctorFinding): string {
 /** The steps of `seq status` come first, then the fix of each finding. A step that runs `seq doctor` is left out. */
 function nextOf(judged: readonly NextStep[], findings: readonly DoctorFinding[]): NextStep[] {
   const fixes = findings.flatMap(({ severity, fix }) => (severity === 'INFO' || fix === null ? [] : [fix]));
-  return distinct([...judged, ...fixes]).filter((step) => !isSeq(step, 'doctor') || step.flags['acl'] === true);
+  return distinct([...judged, ...fixes]).filter((step) => !isSeq(step, 'doctor'));
 }

@@ -37,8 +37,7 @@ async function denials(): Promise<string[]> {
     }
     await admin.call('ACL', 'LOG', 'RESET');
   }
-  // CONFIG is asked for but not needed. Without it the answer has less to say.
-  return [...found].filter((one) => one !== 'seq command config|get');
+  return [...found];
 }
 
 beforeAll(async () => {
@@ -93,6 +92,8 @@ const COMMANDS: [args: string[], exits?: number[]][] = [
   [['submit', 'items.txt']],
   [['hold', '--for', '1m', '--reason', 'a test']],
   [['resume']],
+  [['cordon', 'a', '--yes', '--reason', 'a test']],
+  [['cordon', 'a', '--undo', '--yes']],
   [['epoch', 'heal', '--dry-run']],
   [['repair', 'plan']],
   [
@@ -147,7 +148,7 @@ describe('acl: exactly the rule that doctor prints', () => {
     reads.push('node list', 'lane ls', 'epoch show', 'repair plan', ...streams.map((line) => `stream ${line}`));
     for (const line of reads) {
       const { code, stderr } = await asReader(line);
-      const denied = (await denials()).filter((one) => one !== 'seq-read command config|get');
+      const denied = await denials();
       expect.soft({ code, denied }, `${line}: ${stderr}`).toEqual({ code: 0, denied: [] });
     }
     for (const line of ['hold --for 1m --reason test', 'lane add extra'])

@@ -15,6 +15,9 @@ import {
 } from '../support/live-sequencers.js';
 import { until } from '../support/patience.js';
 import { newHome, root, runSeq } from '../support/spawn-seq.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 endAllAfterEach();
 

@@ -5,6 +5,9 @@ import { answerOf, ndjson, routesOf } from '../released/stage.js';
 import { keyedRequest, openFreezeSite } from '../support/freeze-site.js';
 import { eventually } from '../support/patience.js';
 import { schemaProblems } from '../support/schemas.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 vi.setConfig({ testTimeout: 600_000 });
 

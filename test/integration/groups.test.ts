@@ -6,6 +6,9 @@ import { TALLY } from '../../src/lab/plan.js';
 import { ALL, cluster, done, LONG_MS, run, seq, typed, type Nodes } from '../support/fleet-operator.js';
 import { eventually } from '../support/patience.js';
 import { newHome } from '../support/spawn-seq.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 type Process = Awaited<ReturnType<typeof run>>;
 const ACROSS = ['--across-groups', '--timeout', '100s'];

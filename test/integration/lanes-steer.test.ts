@@ -6,6 +6,9 @@ import { eventually } from '../support/patience.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 const home = newHome();
 const TILES = Array.from({ length: 8 }, (_, i) => `tile-${i}`);

@@ -7,7 +7,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { keysOf } from '../../src/core/adapters/redis/keys.js';
-import { rightsOf } from '../../src/core/adapters/redis/rights.js';
+import { harmlessCalls, rightsOf } from '../../src/core/adapters/redis/rights.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { newHome, runSeq, type Ran } from '../support/spawn-seq.js';
 
@@ -67,13 +67,13 @@ describe('rights: what is missing is named', () => {
   }, 120_000);
 
   test.each([
-    ['in a script', ['-info'], '+info', ''],
-    ['at the handshake', ['-ping'], '+ping', ''],
-    ['the keys', ['resetkeys', '~elsewhere:*'], '~seq:*', ''],
-    ['and who could name it', ['-info', '-acl|dryrun'], 'an ACL permission (the server did not say which)', '+info'],
+    ['in a script', ['-info'], '+info'],
+    ['at the handshake', ['-ping'], '+ping'],
+    ['the keys', ['resetkeys', '~elsewhere:*'], '~seq:*'],
+    ['without ACL DRYRUN', ['-@dangerous'], '+info'],
   ])(
     'rights: %s → status, doctor and run name it, and the command of next gives it',
-    async (_, words, named, given) => {
+    async (_, words, named) => {
       await lack(...words);
       const node = new RedisNode({
         id: 'r1',
@@ -86,7 +86,7 @@ describe('rights: what is missing is named', () => {
       await node.close();
       const grant = reply.outcome === 'refused' ? (reply.detail.grant ?? '') : '';
       const next = `redis-cli -u ${server.url} --user ADMIN --askpass ${grant}`;
-      expect(grant).toContain(given || named);
+      expect(grant).toContain(named);
       const [status, doctor, run] = await Promise.all([
         seq('status'),
         seq('doctor'),
@@ -109,4 +109,46 @@ describe('rights: what is missing is named', () => {
     },
     120_000,
   );
+});
+
+describe('rights: without ACL DRYRUN, as on Redis 6.2', () => {
+  const open = (): RedisNode =>
+    new RedisNode({ id: 'r1', url: server.url.replace('//', '//lim@'), identity: IDENTITY, password: 'secret' });
+  const changes = async (): Promise<string> => /rdb_changes_since_last_save:\d+/.exec(await admin.info())![0];
+
+  test('every right has a harmless call, except those that the handshake or the hints name', () => {
+    const called = harmlessCalls(keysOf(''), 'seq:hints').map(([command]) => command);
+    const uncalled = RIGHTS.filter((right) => !called.includes(right));
+    expect(uncalled).toEqual(['ping', 'select', ...TELLERS, 'subscribe']);
+  });
+
+  test.each<[lacking: string[], granted: string]>([
+    ...harmlessCalls(keysOf(''), 'seq:hints').map(([command]): [string[], string] =>
+      command === 'script|load' ? [['-script'], "'+script|load'"] : [[`-${command}`], `+${command}`],
+    ),
+    [['-@dangerous'], '+info'],
+    [['resetkeys', '~cart:*'], "'~seq:*'"],
+    [['resetchannels', '&carts'], "'&seq:hints' '&seq:*:hints' '&__keyevent@0__:expired' '&__keyevent@0__:del'"],
+  ])('%j → grant %s, and the other application keeps its keys and channels', async (lacking, granted) => {
+    await lack('-acl', ...lacking);
+    const before = await changes();
+    const node = open();
+    const grant = `ACL SETUSER lim ${granted}`;
+    expect(await node.checkup(5000)).toMatchObject({ value: { denied: null, grant } });
+    expect(await changes()).toBe(before);
+    await admin.call('ACL', ...grant.replaceAll("'", '').split(' ').slice(1));
+    expect(await node.checkup(5000)).toMatchObject({ value: { grant: '' } });
+    await node.close();
+    const shop = admin.duplicate({ username: 'lim', password: 'secret', enableReadyCheck: false });
+    expect(await Promise.all([shop.get('cart:1'), shop.publish('carts', 'x')])).toEqual([null, 0]);
+    shop.disconnect();
+  });
+
+  test('a command is denied inside a script that writes → the refusal names it', async () => {
+    await lack('-acl', '-hdel');
+    const node = open();
+    const reply = await node.call({ script: 'report_start', name: '', text: '', ttlMs: 0, drop: [] }, 5000);
+    await node.close();
+    expect(reply).toMatchObject({ reason: 'NOPERM', detail: { grant: 'ACL SETUSER lim +hdel' } });
+  });
 });

@@ -8,6 +8,9 @@ import { QUICK, withLab, type Lab } from '../support/lab.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 interface Document {
   data: { digest: string; old: string; margin: { before: number; meanwhile: number; after: number | null } } | null;

@@ -10,6 +10,9 @@ import { diskPages } from '../support/runbooks.js';
 import { filesContaining } from '../support/search-files.js';
 import { startSequencer, type SequencerProcess } from '../support/sequencer-process.js';
 import { newHome, runSeq } from '../support/spawn-seq.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 endAllAfterEach();
 

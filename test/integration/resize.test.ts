@@ -4,11 +4,15 @@
 import { spawn } from 'node:child_process';
 import { Redis } from 'ioredis';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { adminLogin } from '../support/acl-rule.js';
 import { QUICK, withLab, type Lab } from '../support/lab.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
 import { schemaProblems } from '../support/schemas.js';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 import { checkAll, Traffic } from '../support/traffic.js';
+import { runUnderAclRule } from '../support/under-acl-rule.js';
+
+runUnderAclRule();
 
 interface Document {
   data: {
@@ -137,7 +141,10 @@ describe('seq cluster resize', () => {
     await withLab({ ...QUICK, sequencers: 2 }, (lab) =>
       withSpares(1, async ([r4]) => {
         const client = new Traffic(lab, 'ann');
-        const hints = new Redis(lab.url('r1'), { retryStrategy: () => null }).on('error', () => undefined);
+        const hints = new Redis(lab.url('r1'), { ...adminLogin(), retryStrategy: () => null }).on(
+          'error',
+          () => undefined,
+        );
         onTestFinished(() => hints.disconnect());
         await hints.psubscribe('*');
         for (const [args, after] of [

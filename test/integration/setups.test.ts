@@ -129,11 +129,7 @@ describe('setups: an ACL user', () => {
         value: { user: 'seq', denied: [], scriptsOnly: [] },
       });
       await node.close();
-      // CONFIG is asked for and not needed: that denial is the only one.
-      const log = (await admin.call('ACL', 'LOG')) as string[][];
-      expect(log.map((entry) => entry[entry.indexOf('object') + 1]).filter((what) => what !== 'config|get')).toEqual(
-        [],
-      );
+      expect(await admin.call('ACL', 'LOG')).toEqual([]);
     },
   );
 

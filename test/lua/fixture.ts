@@ -6,6 +6,7 @@ import { genesisHash, makeBlock } from '../../src/core/format/block.js';
 import type { Block, NodeCall, NodeReply, ReplyTo } from '../../src/core/protocol/types.js';
 import { RedisNode, type RedisNodeOptions } from '../../src/core/adapters/redis/node.js';
 import { startRedis, type RedisServer } from '../support/redis-server.js';
+import { adminLogin } from '../support/acl-rule.js';
 
 export const IDENTITY = { cluster: 'test.1', lane: '' };
 export const GENESIS = genesisHash('test', '');
@@ -52,6 +53,7 @@ export function openNode(server: RedisServer, id = 'r1', lane = ''): RedisNode {
 
 export function plainClient(server: RedisServer): Redis {
   const client = new Redis(server.port, '127.0.0.1', {
+    ...adminLogin(),
     protocol: 2,
     retryStrategy: () => 50,
     maxRetriesPerRequest: 20,

@@ -5,6 +5,7 @@ import type { Entry } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
 import { isPortTaken } from '../../src/lab/answering.js';
 import { PrivateCluster, type PrivateClusterOptions } from '../../src/lab/private-cluster.js';
+import { aclLines, readAclLog, watchAclLog } from './acl-rule.js';
 import { StagingError } from './staging.js';
 
 export type Lab = PrivateCluster;
@@ -21,7 +22,9 @@ function throwIfStaging(error: unknown): void {
 /** A cluster that the caller closes, for tests that share one. */
 export async function startLab(options: LabOptions): Promise<Lab> {
   try {
-    return await PrivateCluster.start(options);
+    const lab = await PrivateCluster.start({ ...options, redisLines: [...aclLines(), ...(options.redisLines ?? [])] });
+    for (const { port } of lab.nodes) watchAclLog(port);
+    return lab;
   } catch (error) {
     throwIfStaging(error);
     throw error;
@@ -37,6 +40,7 @@ export async function withLab<T>(options: LabOptions, body: (lab: Lab) => Promis
     const logs = lab.places.flatMap(({ name }) => [`--- ${name} (${lab.state(name)})`, ...lab.log(name, 15)]);
     throw new Error(`${error instanceof Error ? error.message : String(error)}\n${logs.join('\n')}`, { cause: error });
   } finally {
+    for (const { port } of lab.nodes) readAclLog(port);
     await lab.close();
   }
 }

@@ -4,6 +4,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { Redis } from 'ioredis';
 import type { NodeView } from '../../src/core/protocol/types.js';
 import { RedisNode } from '../../src/core/adapters/redis/node.js';
+import { adminLogin } from './acl-rule.js';
 import { differences, readStreams, type Lab } from './lab.js';
 
 /** `<id>.<generation>` as the nodes name it. */
@@ -26,7 +27,7 @@ export async function probe(lab: Lab, name: string, cluster: string): Promise<No
 
 /** Changes that no script makes, through a plain client on one node. */
 export async function meddle<T>(lab: Lab, name: string, act: (redis: Redis) => Promise<T>): Promise<T> {
-  const redis = new Redis(lab.port(name), '127.0.0.1');
+  const redis = new Redis(lab.port(name), '127.0.0.1', adminLogin());
   redis.on('error', () => undefined);
   try {
     return await act(redis);

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../src/lab/free-port.js';
 import { findRedisServer } from '../../src/lab/redis-server.js';
+import { aclLines, readAclLog, watchAclLog } from './acl-rule.js';
 import { StagingError } from './staging.js';
 
 export interface RedisOptions {
@@ -167,6 +168,7 @@ function launch(
       '--maxmemory-policy',
       'noeviction',
       ...persistence,
+      ...aclLines().flatMap((line) => `--${line}`.split(' ')),
       ...args,
     ],
     /ready to accept connections/i,
@@ -187,9 +189,11 @@ export async function startRedis(options: RedisOptions = {}): Promise<RedisServe
   const first = options.port === undefined ? await onFreePort(started) : await started(options.port);
   const { port } = first;
   let { child } = first;
+  watchAclLog(port);
 
   async function kill(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (child.exitCode !== null || child.signalCode !== null) return;
+    if (DEADLY.has(signal)) readAclLog(port);
     child.kill(signal);
     if (!DEADLY.has(signal)) return;
     // A stopped process handles only SIGKILL at once. Every other signal waits for SIGCONT.
@@ -227,6 +231,7 @@ export async function startRedis(options: RedisOptions = {}): Promise<RedisServe
       for (const end = Date.now() + READY_LIMIT_MS; ; await new Promise((resolve) => setTimeout(resolve, 50))) {
         try {
           child = await launch(port, dir, persist, args, program);
+          watchAclLog(port);
           return;
         } catch (error) {
           if (!isPortTaken(error) || Date.now() > end) throw error;

@@ -40,6 +40,8 @@ test.each([
   ['NOPERM No permissions to access a channel', '&c'],
   ["ERR The user executing the script can't publish to the channel mentioned in the command", '&c'],
   ["ERR ACL failure in script: User u has no permissions to run the 'info' command", '+info'],
+  ["NOPERM this user has no permissions to run the 'script' command or its subcommand", '+script|load'],
+  ["NOPERM this user has no permissions to run the 'script|load' command", '+script|load'],
 ])('%s → grant %s', (message, word) => {
   expect(wordsOfDenial(message, { keys: keysOf(''), channel: 'c', db: 0 })?.[0]).toBe(word);
 });

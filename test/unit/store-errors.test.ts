@@ -1,5 +1,8 @@
 // What the store's library says is told in words for an operator; its own words stay in the cause.
-import { expect, test } from 'vitest';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { cannotBeMade, readFailed, writeFailed } from '../../src/core/adapters/store/store-errors.js';
 import { commitReason } from '../../src/core/adapters/store/chain-file.js';
 
@@ -52,4 +55,15 @@ test('store: a failure that proves no damage → nothing is moved aside', () => 
 test('a commit fails, and lmdb never tells why → the failure is reported all the same', async () => {
   const failure = Object.assign(new Error('Commit failed'), { commitError: new Promise(() => {}) });
   expect(await commitReason(failure)).toBe(failure);
+});
+
+test.each([
+  [['lanes.mdb', 'lanes.mdb-lock', 'journal', 'writer.lock'], true],
+  [['lanes.mdb', 'shop.db'], false],
+])('store: a damaged file among %j → the directory is renamed: %s', (names, isRenamed) => {
+  const dir = mkdtempSync(join(tmpdir(), 'seq-store-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  for (const name of names) writeFileSync(join(dir, name), '');
+  const { next } = readFailed(dir, new Error('MDB_CORRUPTED: Located page was wrong type'));
+  expect(next.some((line) => line.startsWith('mv '))).toBe(isRenamed);
 });

@@ -190,8 +190,9 @@ export const OPERATOR = {
       'split-brain.',
     causes: ['maxmemory-policy is not set to noeviction'],
     todo: [
-      'redis-cli -u URL config set maxmemory-policy noeviction',
-      'also set it in redis.conf, so that it survives a restart',
+      'if another application relies on eviction on that server, give this node a server of its own',
+      'otherwise set maxmemory-policy to noeviction in redis.conf, or in the parameters of a managed service',
+      'run `seq doctor`, which prints the command for a running server where CONFIG is available',
     ],
   },
   REPLICA: {

@@ -216,7 +216,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
   NOREPLICAS: {
     meaning: 'The Redis server rejects writes because too few of its replicas are connected.',
     causes: ['min-replicas-to-write is set on the server'],
-    todo: ['reconnect the replicas, or set min-replicas-to-write to 0'],
+    todo: ['reconnect the replicas, or set min-replicas-to-write to 0 unless another application relies on it'],
   },
   MISCONF: {
     meaning: 'The Redis server rejects writes because it cannot save its data to disk.',
@@ -244,7 +244,7 @@ export const REFUSALS: Record<RefusalReason, Code> = {
     causes: ["the user's ACL is too restrictive"],
     todo: [
       'run `seq status`, which shows the missing permission and the command that grants it',
-      'run `seq doctor --acl` to print the complete ACL rule',
+      'for a dedicated user, `seq doctor --acl` prints the complete rule, which replaces all other rights',
     ],
   },
   NOAUTH: {

@@ -124,8 +124,7 @@ export const TERMS = {
       'from this node.',
     causes: ['client-output-buffer-limit is too low on the Redis server', 'a proxy limits the size of replies'],
     todo: [
-      "run `seq doctor` to check the server's settings",
-      "redis-cli config set client-output-buffer-limit 'normal 0 0 0'",
+      'run `seq doctor`, which shows how far to raise client-output-buffer-limit',
       'check the limits of any proxy in front of the node',
     ],
   },

@@ -83,7 +83,10 @@ export function composeSecretComments({ secrets }: Service): string[] {
 export function composeSecretWarnings({ secrets }: Service): string[] {
   const closed = secrets.map(({ path }) => path).filter(isClosedToUser);
   if (closed.length === 0) return [];
-  return [`user ${USER} of the containers cannot read ${closed.join(', ')}. As root, run: ${letRead(closed)}`];
+  return [
+    `user ${USER} of the containers cannot read ${closed.join(', ')}. If another application reads such a file ` +
+      `through its group, use a copy. As root, run: ${letRead(closed)}`,
+  ];
 }
 
 function letRead(paths: readonly string[]): string {

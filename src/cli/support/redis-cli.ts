@@ -21,7 +21,7 @@ export function redisCliLine(step: RedisStep, nodes: readonly NodeAccess[], othe
   const words = ['redis-cli', ...addressWords(url), ...tlsWords(url, access)];
   const { label, text } = commandLine(step.words);
   const { username } = access;
-  if (step.admin && username !== undefined && username !== 'default')
+  if (step.denial !== undefined || (step.admin && username !== undefined && username !== 'default'))
     return { label: 'advice', text: [...words, '--user ADMIN --askpass', text].join(' ') };
   const secret = secretOf(access);
   if (username !== undefined && secret !== null) words.push(`--user ${shellWord(username)}`);

@@ -92,8 +92,11 @@ export interface NodePort {
    * Prepares what a promotion will use on this node (scripts, connections). It changes nothing that the node remembers.
    */
   prepare?(limitMs: number): Promise<void>;
-  /** For `seq doctor`: reads facts about the server itself. */
-  checkup?(limitMs: number): Promise<NodeReply<NodeCheckup>>;
+  /**
+   * For `seq doctor`: reads facts about the server itself. With `start`, it leaves out the settings, and every test
+   * that the server could log as a denial.
+   */
+  checkup?(limitMs: number, purpose?: 'start'): Promise<NodeReply<NodeCheckup>>;
   /** Only for a recorded node (in a bundle): how long its last answer took at the time. null: it gave no answer. */
   readonly recordedRttMs?: number | null;
   /** Calls the listener for each hint. A hint proves nothing. Returns a function that stops it. */
@@ -453,8 +456,6 @@ export interface NodeCheckup {
   info: Record<string, string>;
   /** CONFIG GET of the settings that matter. null when the user has no right to ask. */
   config: Record<string, string> | null;
-  /** The server does not know CONFIG at all, as on a managed service. No user can change a setting through it. */
-  managed?: true;
   /** The Redis user that asks. */
   user: string;
   /**

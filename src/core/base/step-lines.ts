@@ -78,8 +78,12 @@ function written(step: NextStep, aim: Aim): StepLine {
       return commandLine(['seq', ...step.command.split(' '), ...step.words]);
     case 'program':
       return commandLine(step.words);
-    case 'redis':
-      return aim.redisCli?.(step) ?? commandLine(['redis-cli', '-u', step.url, ...step.words]);
+    case 'redis': {
+      const login = step.denial === undefined ? [] : ['--user', 'ADMIN', '--askpass'];
+      const line = aim.redisCli?.(step) ?? commandLine(['redis-cli', '-u', step.url, ...login, ...step.words]);
+      if (step.denial === undefined) return line;
+      return { label: 'advice', text: `${step.denial}, or as an administrator: ${line.text}` };
+    }
     case 'seq':
       return commandLine(['seq', ...seqArguments(step, aim)]);
   }

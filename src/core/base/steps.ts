@@ -41,6 +41,8 @@ export interface RedisStep {
   words: readonly Word[];
   /** The user of seq has no right to this command, and needs none. */
   admin: boolean;
+  /** Says that the user of seq is known to be denied the command, and what to do instead. It makes the step advice. */
+  denial?: string;
 }
 
 /** What a piece of advice asks the operator to do. Code that follows advice reads this, never the sentence. */

@@ -1,12 +1,13 @@
 // What `seq doctor` asks one server: INFO, the important settings, its clock, round trips, and every right by ACL
 // DRYRUN (which runs nothing). A question that the server refuses is a finding too.
+import { CONFIG_BLOCK_FIELD } from '../../base/config-step.js';
 import type { NodeCheckup } from '../../base/ports.js';
 import { send } from './connection.js';
 import { list, parseInfo, text } from './replies.js';
 import { deniedOf, grantCommand, missingRights, type RightsAsked } from './missing-rights.js';
 import { aclRule, transactionRights } from './rights.js';
 import { isErrorReply, type Wire } from './wire/wire.js';
-import { lacksCommand } from './error-replies.js';
+import { findConfigBlock } from './config-access.js';
 
 const SETTINGS = [
   'appendonly',
@@ -23,7 +24,7 @@ const PINGS = 20;
 /** A distant server gets fewer pings. */
 const MAX_PING_TIME_MS = 1000;
 
-export async function checkUp(client: Wire, asked: RightsAsked): Promise<NodeCheckup> {
+export async function checkUp(client: Wire, asked: RightsAsked, purpose?: 'start'): Promise<NodeCheckup> {
   const { keys, channel, db } = asked;
   const roundTripsMs: number[] = [];
   const pingUntil = performance.now() + MAX_PING_TIME_MS;
@@ -39,13 +40,16 @@ export async function checkUp(client: Wire, asked: RightsAsked): Promise<NodeChe
     time === null
       ? 0
       : Math.round(Number(text(list(time)[0])) * 1000 + Number(text(list(time)[1])) / 1000 - (before + after) / 2);
-  const rights = await missingRights(client, asked);
+  const rights = await missingRights(client, asked, purpose !== 'start');
   const { user, denied } = rights;
-  const config = await settings(client);
+  const info = parseInfo(text((await orNull(send(client, 'info', []))) ?? ''));
+  const [readBlock, writeBlock] =
+    purpose === 'start'
+      ? []
+      : await Promise.all([findConfigBlock(client, user, 'GET'), findConfigBlock(client, user, 'SET')]);
   return {
-    info: parseInfo(text((await orNull(send(client, 'info', []))) ?? '')),
-    config,
-    ...(config === null && (await lacksConfig(client)) ? { managed: true } : {}),
+    info: writeBlock === undefined ? info : { ...info, [CONFIG_BLOCK_FIELD]: writeBlock },
+    config: purpose === 'start' || readBlock !== undefined ? null : await settings(client),
     user,
     denied,
     grant: rights.words.length === 0 ? '' : grantCommand(user, rights.words),
@@ -66,13 +70,6 @@ async function settings(client: Wire): Promise<Record<string, string> | null> {
     if (value !== undefined) found[setting] = text(value);
   }
   return found;
-}
-
-function lacksConfig(client: Wire): Promise<boolean> {
-  return send(client, 'config', ['GET', 'save']).then(
-    () => false,
-    (error: unknown) => lacksCommand(error, 'sent'),
-  );
 }
 
 async function orNull(reply: Promise<unknown>): Promise<unknown> {

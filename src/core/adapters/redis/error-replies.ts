@@ -21,7 +21,8 @@ const NO_DATA_ID = /^UNSUPPORTED no-memory-id (\S+)/;
 const NO_INFO = /^UNSUPPORTED no-info (.*)/;
 /** In place of the server's own text, which names its remedies after 300 characters. */
 const PROTECTED_MODE =
-  'the server is in protected mode and rejects remote connections; set a password on that server (requirepass)';
+  'the server is in protected mode and rejects remote connections; set a password on that server (requirepass), ' +
+  'which its other clients then need too';
 const MOST_CHARACTERS = 200;
 
 /** The server has answered, so the connection is fine. */

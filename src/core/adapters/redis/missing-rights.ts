@@ -1,10 +1,11 @@
 // Finds the ACL rights that a Redis user lacks, and builds the command that grants exactly those. Inside a script the
-// server does not say which command it denied. Each right is tried by ACL DRYRUN, which runs nothing.
+// server does not say which command it denied. Each right is tried by ACL DRYRUN, which runs nothing, or else by a
+// harmless call. A grant only adds rights, because other applications may share the user.
 import { send } from './connection.js';
-import { deniedIn, lacksCommand } from './error-replies.js';
+import { deniedIn, hasCode, lacksCommand } from './error-replies.js';
 import type { NodeKeys } from './keys.js';
 import { text } from './replies.js';
-import { channelsOf, keyPattern, rightsOf } from './rights.js';
+import { channelsOf, harmlessCalls, keyPattern, rightsOf } from './rights.js';
 import { isErrorReply, type Wire } from './wire/wire.js';
 
 export interface RightsAsked {
@@ -31,12 +32,33 @@ interface Denial {
   said: string | undefined;
 }
 
-/** Before Redis 7.0 there is no DRYRUN, and the user may not be allowed to run it. */
-export async function missingRights(client: Wire, asked: RightsAsked): Promise<MissingRights> {
+/**
+ * Before Redis 7.0 there is no DRYRUN, and the user may not be allowed to run it. With `mayCall`, harmless calls then
+ * find the `words`. They leave `denied` null, because a start is refused only on the answer of DRYRUN.
+ */
+export async function missingRights(client: Wire, asked: RightsAsked, mayCall = true): Promise<MissingRights> {
   const named = await whoAmI(client);
   const user = named ?? asked.user;
   const denials = named === null ? null : await denialsOf(client, named, rightsOf(asked.keys, asked.channel));
-  return { user, denied: denials?.map(denialText) ?? null, words: wordsOf(denials ?? [], asked) };
+  const found = denials ?? (mayCall ? await deniedCalls(client, asked) : []);
+  return { user, denied: denials?.map(denialText) ?? null, words: wordsOf(found, asked) };
+}
+
+async function deniedCalls(client: Wire, { keys, channel }: RightsAsked): Promise<Denial[]> {
+  const found = await Promise.all(
+    harmlessCalls(keys, channel).map(async ([command, ...args]): Promise<Denial[]> => {
+      const [name = command, ...subcommand] = command.split('|');
+      try {
+        await send(client, name, [...subcommand, ...args]);
+        return [];
+      } catch (error) {
+        if (!isErrorReply(error)) throw error;
+        // The server checks the rights first, so any other error means that the call was allowed.
+        return hasCode(error, 'NOPERM') ? [{ command, said: error.message }] : [];
+      }
+    }),
+  );
+  return found.flat();
 }
 
 async function whoAmI(client: Wire): Promise<string | null> {
@@ -84,7 +106,7 @@ function wordsOf(denials: readonly Denial[], asked: Omit<RightsAsked, 'user'>): 
   return [...new Set(words)];
 }
 
-/** What the server itself says of a call that it denied. Null inside a script. */
+/** What the server itself says of a call that it denied. Null where it names nothing, as inside a script. */
 export function wordsOfDenial(message: string, asked: Omit<RightsAsked, 'user'>): string[] | null {
   const what = deniedIn(message);
   return what === undefined ? null : wordsFor(what, asked);
@@ -92,7 +114,10 @@ export function wordsOfDenial(message: string, asked: Omit<RightsAsked, 'user'>)
 
 function wordsFor(what: NonNullable<ReturnType<typeof deniedIn>>, asked: Omit<RightsAsked, 'user'>): string[] {
   if (what === 'key') return [keyPattern(asked.keys)];
-  return what === 'channel' ? channelsOf(asked.channel, asked.db) : [`+${what.command}`];
+  if (what === 'channel') return channelsOf(asked.channel, asked.db);
+  // Redis 6.2 names only the parent of a subcommand, and `+script` or `+acl` would grant far too much.
+  const subcommands = rightsOf(asked.keys, asked.channel).filter(([name]) => name.startsWith(`${what.command}|`));
+  return subcommands.length > 0 ? subcommands.map(([name]) => `+${name}`) : [`+${what.command}`];
 }
 
 /** One line for a shell: `|`, `~` and `&` mean something there. */

@@ -1,7 +1,7 @@
 // One Redis server as a NodePort. Every call is answered accepted, refused or unknown, within its limit; nothing that
 // a server does makes it throw (docs/PROTOCOL.md sections 1, 4, 11). Calls, the leader's blocks, bulk transfers, the
 // tail and hints have one connection each, so that none delays another. Each connection opens when it is first used.
-import { setTimeout } from 'node:timers/promises';
+import { needsConfigChange } from '../../base/config-step.js';
 import type {
   BackfillBatch,
   ClusterIdentity,
@@ -12,12 +12,12 @@ import type {
   NodeHint,
 } from '../../base/ports.js';
 import type {
+  Accepted,
   Block,
   EntriesRead,
   NodeCall,
   NodeReply,
   NodeView,
-  Refused,
   ReplyTo,
   ScriptName,
 } from '../../protocol/types.js';
@@ -38,19 +38,12 @@ import { parseErrorReply } from './error-replies.js';
 import { followPrimary } from './follow-name.js';
 import { Hints, type LaneHints } from './hints.js';
 import { hintChannelOf, keysOf } from './keys.js';
-import {
-  grantCommand,
-  lackText,
-  missingRights,
-  wordsOfDenial,
-  type MissingRights,
-  type RightsAsked,
-} from './missing-rights.js';
+import type { RightsAsked } from './missing-rights.js';
 import { ORPHAN_MS, orphanBlock, readOrphans } from './orphans.js';
 import { parseSentinelUrl } from './sentinel.js';
 import { list, parseReply, text } from './replies.js';
 import { scanLanes } from './scan-lanes.js';
-import { allRights } from './rights.js';
+import { ReplyDetails } from './reply-details.js';
 import { OwnWire } from './own-resp/own-wire.js';
 import { scriptText } from './script-texts.js';
 import { keysAndArguments, SCRIPTS, type ScriptContext } from './scripts.js';
@@ -91,8 +84,6 @@ interface Lines {
 type WriteReply = ReplyTo<WriteCall>;
 
 /** A node that is polled is not asked for every right each time. */
-const RIGHTS_KNOWN_MS = 30_000;
-const RIGHTS_LIMIT_MS = 2000;
 
 /** The script that a bulk connection has loaded. One SCRIPT LOAD is enough for the backfills of all its lanes. */
 const loadedOn = new WeakMap<Wire, ScriptName>();
@@ -107,7 +98,7 @@ export class RedisNode implements NodePort {
   private readonly appends = new WeakMap<OwnWire, FastAppend>();
   private readonly reader: StreamReader;
   private inspections = 0;
-  private rights: { at: number; missing: Promise<MissingRights | null> } | undefined;
+  private readonly details = new ReplyDetails(() => ({ connection: this.bulk, asked: this.rightsAsked }));
   /** Sum of the generations of connections to former addresses. */
   private formerGenerations = 0;
 
@@ -240,44 +231,22 @@ export class RedisNode implements NodePort {
     const reply = await this.once(call, limitMs);
     const { dataWatch, shared } = this.lines;
     const leftMs = (): number => Math.max(0, limitMs - (performance.now() - startedAt));
-    if (call.script === 'inspect' && reply.outcome === 'refused' && reply.reason === 'NOPERM')
-      return this.withRights(reply, leftMs());
+    if (reply.outcome === 'refused' && reply.reason === 'NOPERM')
+      return this.details.withRights(reply, call.script === 'inspect', leftMs());
     if (!saysRestarted(reply)) {
       this.keepWatching(call, reply);
-      return reply;
+      if (call.script !== 'inspect' || reply.outcome !== 'accepted') return reply;
+      const inspected = reply as Accepted<NodeView>;
+      if (!needsConfigChange(inspected.value.info)) return reply;
+      return (await this.details.withConfigBlock(inspected, leftMs())) as ReplyTo<C>;
     }
     const vouched = await (dataWatch?.vouches(leftMs()) ?? shared?.dataWatch.vouches(this.context.keys, leftMs()));
     return vouched ? this.once(call, leftMs()) : reply;
   }
 
-  /** A denial that names the rights and the command that gives them. The server names them one by one, when asked. */
-  private async withRights(denial: Refused, limitMs: number): Promise<Refused> {
-    const now = performance.now();
-    if (this.rights === undefined || now - this.rights.at > RIGHTS_KNOWN_MS)
-      this.rights = {
-        at: now,
-        missing: this.bulk
-          .run(RIGHTS_LIMIT_MS, (client) => missingRights(client, this.rightsAsked))
-          .then((answer) => (answer.answered ? answer.value : null)),
-      };
-    const asked = this.rightsAsked;
-    // A denial that comes late is worse than one that names nothing. The next one names what was found out meanwhile.
-    const missing = await Promise.race([this.rights.missing, setTimeout(limitMs * 0.8)]);
-    if (missing === undefined) return denial;
-    const user = missing?.user ?? asked.user;
-    const words = missing?.words.length ? missing.words : wordsOfDenial(denial.detail.message ?? '', asked);
-    const message =
-      words === null ? `user ${user} lacks an ACL permission (the server did not say which)` : lackText(user, words);
-    const grant = grantCommand(
-      user,
-      words ?? ['resetkeys', 'resetchannels', ...allRights(asked.keys, asked.channel, asked.db)],
-    );
-    return { ...denial, detail: { ...denial.detail, message, grant } };
-  }
-
   private get rightsAsked(): RightsAsked {
     const { keys, identity } = this.context;
-    const user = this.options.username ?? 'default';
+    const user = this.options.username ?? this.address.username ?? 'default';
     return { keys, channel: hintChannelOf(identity.lane), db: this.address.db, user };
   }
 
@@ -436,8 +405,8 @@ export class RedisNode implements NodePort {
   }
 
   /** For `seq doctor`: settings, rights and round trips of this server, as far as this user may see them. */
-  async checkup(limitMs: number): Promise<NodeReply<NodeCheckup>> {
-    const answer = await this.bulk.stream(limitMs, (client) => checkUp(client, this.rightsAsked));
+  async checkup(limitMs: number, purpose?: 'start'): Promise<NodeReply<NodeCheckup>> {
+    const answer = await this.bulk.stream(limitMs, (client) => checkUp(client, this.rightsAsked, purpose));
     return answer.answered ? { outcome: 'accepted', incarnation: '', value: answer.value } : answer.reply;
   }
 

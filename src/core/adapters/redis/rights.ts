@@ -58,12 +58,48 @@ export function transactionRights({ lock, admission }: NodeKeys): [command: stri
   return [['watch', lock], ['hvals', admission], ['multi'], ['exec'], ['discard']];
 }
 
-/** Everything that a user must be allowed, in the words of `ACL SETUSER`. */
-export function allRights(keys: NodeKeys, channel: string, db: number): string[] {
-  const commands = [...rightsOf(keys, channel), ...transactionRights(keys)].map(([command]) => `+${command}`);
-  // No sequencer scans. A change of the nodes does, to find every lane (scan-lanes.ts).
-  return [keyPattern(keys), ...channelsOf(channel, db), '+scan', ...new Set(commands)];
+/**
+ * Calls that test the rights where ACL DRYRUN cannot. None changes any data, because the key never exists and the
+ * arguments either require that it does or are invalid. SUBSCRIBE and SELECT have no such form.
+ */
+export function harmlessCalls(keys: NodeKeys, channel: string): [command: string, ...args: string[]][] {
+  // No sequencer has an empty id.
+  const key = keys.sequencer;
+  return [
+    ['time'],
+    ['info', 'server'],
+    ['script|load', '('],
+    ...['get', 'mget', 'del', 'exists', 'type', 'pttl', 'hgetall', 'hlen', 'xlen', 'zcard'].map(
+      (command): [string, string] => [command, key],
+    ),
+    ['set', key, '1', 'XX'],
+    ['rename', key, key],
+    ['pexpire', key, '1'],
+    ['hget', key, 'a'],
+    ['hmget', key, 'a'],
+    ['hset', key, 'a', 'b', 'field without a value'],
+    ['hdel', key, 'a'],
+    ['xadd', key, 'NOMKSTREAM', '*', 'a', 'b'],
+    ['xdel', key, '1-1'],
+    ['xtrim', key, 'MINID', '1'],
+    ['xrange', key, '-', '+'],
+    ['xrevrange', key, '+', '-'],
+    ['xread', 'STREAMS', key, '0-0'],
+    ['zadd', key, 'XX', '1', 'a'],
+    ['zrange', key, '0', '0'],
+    ['zremrangebyrank', key, '0', '0'],
+    ['zremrangebyscore', key, '0', '0'],
+    ['evalsha', '0'.repeat(40), '0'],
+    // Listeners ignore an unknown hint.
+    ['publish', channel, ''],
+  ];
 }
+
+/**
+ * No start may depend on these, because released rules lack them. SCAN finds every lane for a change of the nodes,
+ * HSCAN indexes a large registry in steps, and UNSUBSCRIBE ends the hints of a lane that has left the process.
+ */
+const OPTIONAL_COMMANDS = ['scan', 'hscan', 'unsubscribe'];
 
 export function keyPattern({ lock }: NodeKeys): string {
   return `~${lock.slice(0, -'leader:lock'.length)}*`;
@@ -76,8 +112,13 @@ export function channelsOf(channel: string, db: number): string[] {
   return [`&${channel}`, ...ofLanes, `&__keyevent@${db}__:expired`, `&__keyevent@${db}__:del`];
 }
 
-/** One line for `redis-cli`. For an ACL file, leave out `ACL SETUSER`. The operator inserts the password. */
+/**
+ * The full rule, for a user that only seq uses, because it replaces all other rights. One line for `redis-cli`. For an
+ * ACL file, leave out `ACL SETUSER`. The operator inserts the password.
+ */
 export function aclRule(user: string, keys: NodeKeys, channel: string, db: number): string {
-  const [pattern, ...others] = allRights(keys, channel, db);
-  return ['ACL SETUSER', user, 'on', '>PASSWORD', 'resetkeys', 'resetchannels', '-@all', pattern, ...others].join(' ');
+  const needed = [...rightsOf(keys, channel), ...transactionRights(keys)].map(([command]) => command);
+  const commands = [...new Set([...OPTIONAL_COMMANDS, ...needed])].map((command) => `+${command}`);
+  const reset = ['on', '>PASSWORD', 'resetkeys', 'resetchannels', '-@all'];
+  return ['ACL SETUSER', user, ...reset, keyPattern(keys), ...channelsOf(channel, db), ...commands].join(' ');
 }

@@ -1,8 +1,9 @@
 // The errors of a store directory, each with a step that an operator can take. A refused store is not changed.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
-import { exists, isSystemError } from '../../base/missing-file.js';
+import { exists, isSystemError, readIfExists } from '../../base/missing-file.js';
 import { ifInitialisedByMistake } from '../../base/store-folder.js';
 import { clusterIdOf } from '../../format/generation.js';
+import { readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { advice, blank, program, seq, type NextStep } from '../../base/steps.js';
 import { EXIT, SeqError } from '../../base/errors.js';
@@ -14,18 +15,37 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
   const otherwise = isDamaged
     ? [
         advice('check that this is the right directory, and that this user can read and write it'),
-        advice(
-          'if the directory and its permissions are correct, rename the directory and restart the ' +
-            'sequencer; it then fetches the chain again from the nodes and other sequencers',
-        ),
-        // As given, `DIR/` and `.` would name a place inside the store.
-        program('mv', resolve(dir), `${resolve(dir)}.damaged`),
+        ...setAsideSteps(dir),
       ]
     : [
         advice('do not delete the store; there is no evidence that it is damaged'),
         advice('run the same command with --trace'),
       ];
   return cannotRead(dir, why, causeOf(cause)?.next(dir) ?? otherwise, cause);
+}
+
+/** How the names of a store's own files begin. */
+const OWN_FILE =
+  /^(chain\.mdb|lanes\.mdb|journal|accept-journal-loss|recent-history|restore\.|writer\.lock|snapshots$)/;
+
+/** A directory that also holds other files is not renamed, because their owners would lose them. */
+function setAsideSteps(dir: string): NextStep[] {
+  const condition = 'if the directory and its permissions are correct';
+  const effect = 'restart the sequencer; it then fetches the chain again from the nodes and other sequencers';
+  if (mayHoldOtherFiles(dir)) return [advice(`${condition}, point --store to a new directory and ${effect}`)];
+  return [
+    advice(`${condition}, rename the directory and ${effect}`),
+    // As given, `DIR/` and `.` would name a place inside the store.
+    program('mv', resolve(dir), `${resolve(dir)}.damaged`),
+  ];
+}
+
+function mayHoldOtherFiles(dir: string): boolean {
+  try {
+    return (readIfExists(() => readdirSync(dir)) ?? []).some((name) => !OWN_FILE.test(name));
+  } catch {
+    return true;
+  }
 }
 
 function cannotRead(dir: string, why: string, next: NextStep[], cause?: unknown): SeqError {

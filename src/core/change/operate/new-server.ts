@@ -55,7 +55,7 @@ export function requireEmpty({ url }: NodePort, { admission, admissionWhy }: Nod
     'NOT_PRISTINE',
     `${url} is not empty: ${admissionText(admission, admissionWhy)}`,
     'the server may hold votes or blocks of another node, which must not be overwritten',
-    [advice('use an empty server, or run FLUSHALL on this one if nothing else needs its data')],
+    [advice('use an empty server, or delete the seq:* keys on this one if no cluster needs them')],
   );
 }
 

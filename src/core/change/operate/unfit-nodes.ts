@@ -1,9 +1,10 @@
 // Refuses servers that cannot be nodes, by what they say of themselves. A bootstrap, a change of members and the start
 // of a sequencer all ask it.
+import { configStep, EVICTION_CAVEAT } from '../../base/config-step.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
-import { advice, redisAdmin, type NextStep } from '../../base/steps.js';
+import { advice, type NextStep } from '../../base/steps.js';
 import { serverOf, type NodeView } from '../../protocol/types.js';
 
 const OLDEST = [6, 2] as const;
@@ -48,8 +49,8 @@ export function refuseUnfit(seen: readonly { port: Pick<NodePort, 'id' | 'url'>;
       throw unfit(
         'EVICTION',
         `${port.id} (${port.url}) has maxmemory-policy ${policy}`,
-        'a server that evicts keys can lose its votes, which can fork the chain',
-        redisAdmin(port.url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
+        `a server that evicts keys can lose its votes, which can fork the chain; ${EVICTION_CAVEAT}`,
+        configStep({ url: port.url, info: view.info }, 'maxmemory-policy', 'noeviction'),
       );
     }
     if (view.info['role'] === 'slave') {

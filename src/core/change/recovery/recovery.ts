@@ -230,7 +230,7 @@ function refuseOtherFleet(
         command,
       ),
       advice(
-        `to give up what cluster ${ours} has committed, stop its sequencers and empty its nodes, then run`,
+        `to give up what cluster ${ours} has committed, stop its sequencers and delete its nodes' seq:* keys, then run`,
         command,
       ),
     ],

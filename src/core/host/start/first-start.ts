@@ -94,7 +94,10 @@ async function refuseOldChain(
       changed: 'nothing',
       next: [
         recover,
-        advice('only to give up the existing chain, empty the nodes again, use a new --store and omit that peer'),
+        advice(
+          'only to give up the existing chain, delete the seq:* keys on the nodes, use a new --store and omit ' +
+            'that peer',
+        ),
       ],
     });
   const held = await storeWithChain(identity, settings, ports);

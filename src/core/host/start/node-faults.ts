@@ -79,7 +79,7 @@ export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[
     if (isRetired(view)) {
       const why =
         'a server that was removed or replaced (retired) rejects every request, and can become a node ' +
-        'again only after it has been emptied';
+        'again only after its seq:* keys have been deleted';
       return [{ node: port, error: notThisNode(`${port.id} (${port.url}): ${view.admissionWhy}`, port.url, why) }];
     }
     if (view.cluster !== '' && ours !== '' && familyOf(view.cluster) !== familyOf(ours)) {
@@ -112,7 +112,7 @@ export function unfitNodes(cluster: FoundCluster, seen: readonly Seen[]): Fault[
  */
 export async function nodesWithoutRights(cluster: FoundCluster): Promise<Fault[]> {
   const checked = await Promise.all(
-    cluster.nodes.map(async (node) => ({ node, reply: await node.checkup?.(RIGHTS_LIMIT_MS) })),
+    cluster.nodes.map(async (node) => ({ node, reply: await node.checkup?.(RIGHTS_LIMIT_MS, 'start') })),
   );
   return checked.flatMap(({ node, reply }): Fault[] => {
     if (reply?.outcome !== 'accepted' || reply.value.denied === null || reply.value.denied.length === 0) return [];
@@ -121,7 +121,8 @@ export async function nodesWithoutRights(cluster: FoundCluster): Promise<Fault[]
       message: `${node.id} (${node.url}): ${deniedText(reply.value.user, reply.value.denied)}`,
       why: 'a Lua script that is denied a command partway through would leave the node half-changed',
       changed: 'nothing',
-      next: [grantOn(node.url, reply.value.grant)],
+      // No right helps with a renamed command.
+      next: [reply.value.grant === '' ? seq('doctor') : grantOn(node.url, reply.value.grant)],
     });
     return [{ node, error }];
   });

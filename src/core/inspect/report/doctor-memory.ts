@@ -1,7 +1,8 @@
 // Forecasts how much memory each node will need once the retained range is full, and when that will be. The answer
 // comes from what the leader says about its blocks (docs/PROTOCOL.md sections 6 and 8). It is a forecast from the
 // newest blocks, not a promise. There is no forecast where nobody leads. Pure.
-import { advice, redisAdmin } from '../../base/steps.js';
+import { configStep } from '../../base/config-step.js';
+import { advice } from '../../base/steps.js';
 import { duration } from '../../base/duration.js';
 import { factOf } from '../../format/presence.js';
 import type { NodeView } from '../../protocol/types.js';
@@ -85,7 +86,8 @@ function retained({ head, floor }: NodeView): number {
 function ofForecast(nodes: readonly CheckedNode[]): Found[] {
   return forecastOf(nodes).flatMap((one): Found[] => {
     if (one.reachedInMs === null || one.fullBytes === null || one.limitBytes === null) return [];
-    const { url } = nodes.find(({ id }) => id === one.node)!;
+    const { url, checkup } = nodes.find(({ id }) => id === one.node)!;
+    const info = checkup.outcome === 'accepted' ? checkup.value.info : {};
     const need = Math.ceil((one.fullBytes * 1.25) / MIB);
     const limit = `${one.limited ? 'its maxmemory' : "its host's memory"} (${mib(one.limitBytes)})`;
     const what =
@@ -100,7 +102,7 @@ function ofForecast(nodes: readonly CheckedNode[]): Found[] {
         node: one.node,
         what: one.limited ? `${what}; above 90%, the leader keeps fewer blocks on the nodes` : what,
         fix: one.limited
-          ? redisAdmin(url, 'config', 'set', 'maxmemory', `${need}mb`)
+          ? configStep({ url, info }, 'maxmemory', `${need}mb`)
           : advice('lower --retain-blocks or --retain-bytes of every sequencer'),
       },
     ];

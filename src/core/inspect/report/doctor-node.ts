@@ -1,11 +1,12 @@
 // Finds present and foreseeable problems of one server. Pure: its readings in, findings out. Each function answers one
 // question. The findings are in the order of the questions.
 import { advice, redisAdmin, seq, type NextStep } from '../../base/steps.js';
+import { CONFIG_BLOCK_FIELD, configStep, EVICTION_CAVEAT } from '../../base/config-step.js';
 import { INIT_IF_NEW } from '../../nodes/unknown-lane.js';
 import type { NodeCheckup } from '../../base/ports.js';
 import { factOf } from '../../format/presence.js';
 import { describeReply } from '../../protocol/describe.js';
-import { deniedText, grantOn, PASSWORD_ADVICE } from '../view/no-answer.js';
+import { deniedText, grantedRights, grantOn, PASSWORD_ADVICE } from '../view/no-answer.js';
 import { reachCommand } from '../view/reach-command.js';
 import { mib, partOf } from './doctor-memory.js';
 import type { CheckedNode, DoctorObservation, DoctorOptions, DoctorTopic, Severity } from './doctor-finding.js';
@@ -118,7 +119,7 @@ const FINDINGS = {
     explanation: {
       meaning: 'A node will reject all writes whenever too few of its replicas are connected.',
       causes: [],
-      todo: ['set min-replicas-to-write to 0'],
+      todo: ['set min-replicas-to-write to 0, unless another application relies on it'],
     },
   },
   OUTPUT_BUFFER_LOW: {
@@ -128,7 +129,7 @@ const FINDINGS = {
     explanation: {
       meaning: 'A node would disconnect a client that reads a block of the maximum size.',
       causes: [],
-      todo: ["set client-output-buffer-limit to 'normal 0 0 0'"],
+      todo: ['raise the limits of the class normal in client-output-buffer-limit above the maximum block size'],
     },
   },
   NOTIFICATIONS_OFF: {
@@ -138,7 +139,7 @@ const FINDINGS = {
     explanation: {
       meaning: 'A node sends no keyspace notifications, so sequencers may notice an expired lease later.',
       causes: [],
-      todo: ['set notify-keyspace-events to Exg'],
+      todo: ['add the flags Exg to notify-keyspace-events, and keep those that it has'],
     },
   },
   PERMISSIONS_UNTESTED: {
@@ -148,7 +149,7 @@ const FINDINGS = {
     explanation: {
       meaning: 'The permissions of the Redis user could not be tested.',
       causes: ['ACL DRYRUN is missing or not permitted'],
-      todo: ["compare the user's rule with that of `seq doctor --acl`"],
+      todo: ["look for denials in ACL LOG, or compare the user's rule with that of `seq doctor --acl`"],
     },
   },
   NOPERM: { kind: 'checkup', severity: 'CRIT', check: 'rights', explanation: 'shared' },
@@ -180,7 +181,7 @@ export const SERVERS: DoctorTopic<typeof FINDINGS> = { findings: FINDINGS, rule:
 
 const MIB = 1024 * 1024;
 
-type Facts = Pick<NodeCheckup, 'info' | 'config' | 'managed'>;
+type Facts = Pick<NodeCheckup, 'info' | 'config'>;
 type SetCommand = (setting: string, value: string) => NextStep;
 
 function examineServers(nodes: readonly CheckedNode[], options: DoctorOptions): Found[] {
@@ -207,7 +208,7 @@ function ofView({ id, url, view, checkup }: CheckedNode, options: DoctorOptions,
   if (view.outcome === 'refused') {
     const { reason, detail } = view;
     // The same is said with the rights, where the server has named them.
-    if (reason === 'NOPERM' && checkup.outcome === 'accepted' && (checkup.value.denied ?? []).length > 0) return [];
+    if (reason === 'NOPERM' && checkup.outcome === 'accepted' && checkup.value.grant !== '') return [];
     const fix =
       reason === 'NOAUTH' ? PASSWORD_ADVICE : reason === 'NOPERM' ? grantOn(url, detail.grant) : seq('explain', reason);
     return [remark('NODE_REFUSED', `seq cannot run its scripts: ${describeReply(view)}`, fix, judged ?? 'CRIT')];
@@ -231,10 +232,7 @@ function ofServer({ id, url, view, checkup, diskFreeBytes }: CheckedNode, option
     return [remark('NODE_NOT_EXAMINED', `could not be examined: ${why}`, told ? null : own)];
   }
   const facts = checkup.value;
-  const set: SetCommand = (setting, value) =>
-    facts.managed
-      ? advice(`set ${setting} to ${value} in the parameters of your managed Redis service, or in redis.conf`)
-      : redisAdmin(url, 'config', 'set', setting, value);
+  const set: SetCommand = (setting, value) => configStep({ url, info: facts.info }, setting, value);
   return [
     ...ofKind(facts, judgedOf(id, options)),
     ...ofMemory(facts, options, set),
@@ -285,7 +283,7 @@ function ofMemory({ info }: Facts, options: DoctorOptions, set: SetCommand): Fou
   const found: Found[] = [];
   const policy = info['maxmemory_policy'] ?? 'noeviction';
   if (policy !== 'noeviction') {
-    const what = `maxmemory-policy ${policy} lets Redis evict locks and blocks`;
+    const what = `maxmemory-policy ${policy} lets Redis evict locks and blocks; ${EVICTION_CAVEAT}`;
     found.push(remark('EVICTION', what, set('maxmemory-policy', 'noeviction'), 'CRIT'));
   }
   const limit = Number(info['maxmemory'] ?? 0);
@@ -300,7 +298,7 @@ function ofMemory({ info }: Facts, options: DoctorOptions, set: SetCommand): Fou
 }
 
 /** What is left of its data after a restart or a power cut? */
-function ofPersistence({ info, config, managed }: Facts, set: SetCommand): Found[] {
+function ofPersistence({ info, config }: Facts, set: SetCommand): Found[] {
   const found: Found[] = [];
   const appends = info['aof_enabled'] === '1';
   if (config === null) {
@@ -315,7 +313,8 @@ function ofPersistence({ info, config, managed }: Facts, set: SetCommand): Found
       `${snapshots ? 'snapshots only' : 'memory only'} (no append-only file); if a quorum restarts at once, ` +
       `only the sequencers' stores keep all acknowledged blocks`;
     // Managed services may offer no append-only file. A warning that nobody can end would hide the real ones.
-    found.push(remark('APPENDONLY_OFF', what, set('appendonly', 'yes'), managed ? 'INFO' : 'WARN'));
+    const severity = info[CONFIG_BLOCK_FIELD] === 'missing' ? 'INFO' : 'WARN';
+    found.push(remark('APPENDONLY_OFF', what, set('appendonly', 'yes'), severity));
   }
   if (appends && config?.['appendfsync'] === 'no') {
     const what = 'with appendfsync no, this node may lose 30 s of blocks in a power cut';
@@ -347,7 +346,9 @@ function ofWriting({ info, config }: Facts, set: SetCommand): Found[] {
   }
   const wanted = Number(config?.['min-replicas-to-write'] ?? 0);
   if (wanted > 0) {
-    const what = `with min-replicas-to-write ${wanted}, it rejects all writes while fewer replicas are connected`;
+    const what =
+      `with min-replicas-to-write ${wanted}, it rejects all writes while fewer replicas are connected; ` +
+      'keep the setting if another application relies on it';
     found.push(remark('MIN_REPLICAS_SET', what, set('min-replicas-to-write', '0')));
   }
   return found;
@@ -375,32 +376,36 @@ function ofReading({ config }: Facts, largest: number, set: SetCommand): Found[]
   if (config === null) return []; // that CONFIG cannot be read is said once
   const words = (config['client-output-buffer-limit'] ?? '').split(/\s+/);
   const [, hard = '0', soft = '0', seconds = '0'] = words.slice(words.indexOf('normal'));
-  const limits = [Number(hard), ...(Number(seconds) > 0 ? [Number(soft)] : [])].filter((limit) => limit > 0);
-  const least = Math.min(...limits);
   const need = largest + MIB;
-  if (!(least < need)) return [];
+  const isLow = (limit: string): boolean => Number(limit) > 0 && Number(limit) < need;
+  if (!isLow(hard) && !(Number(seconds) > 0 && isLow(soft))) return [];
   const what =
     `client-output-buffer-limit normal ${hard} ${soft} ${seconds} is too low; Redis would disconnect a client that ` +
     `reads a block of the maximum size, ${mib(largest)}`;
-  return [remark('OUTPUT_BUFFER_LOW', what, set('client-output-buffer-limit', 'normal 0 0 0'))];
+  // The limits also protect the server from its other clients, so they are raised and not removed.
+  const raised = [hard, soft].map((limit) => (isLow(limit) ? need : limit)).join(' ');
+  return [remark('OUTPUT_BUFFER_LOW', what, set('client-output-buffer-limit', `normal ${raised} ${seconds}`))];
 }
 
 /** Does it tell at once that a lease ended? */
 function ofNotifications({ config }: Facts, set: SetCommand): Found[] {
   const notify = config?.['notify-keyspace-events'];
   if (notify === undefined) return [];
-  const tells = notify.includes('E') && (notify.includes('A') || (notify.includes('x') && notify.includes('g')));
-  if (tells) return [];
+  // Other applications may listen to the present flags. `A` includes `x` and `g`.
+  const missing = (notify.includes('A') ? ['E'] : ['E', 'x', 'g']).filter((flag) => !notify.includes(flag));
+  if (missing.length === 0) return [];
   const what = `with notify-keyspace-events '${notify}', sequencers notice an expired lease up to 700 ms late`;
-  return [remark('NOTIFICATIONS_OFF', what, set('notify-keyspace-events', 'Exg'))];
+  return [remark('NOTIFICATIONS_OFF', what, set('notify-keyspace-events', notify + missing.join('')))];
 }
 
 /** May our user run every command that we need? */
-function ofRights(url: string, { denied, user, grant, scriptsOnly }: NodeCheckup): Found[] {
+function ofRights(url: string, { denied, user, grant, scriptsOnly = [] }: NodeCheckup): Found[] {
   const found: Found[] = [];
-  if (denied === null) {
-    const what = 'permissions could not be tested (ACL DRYRUN is missing or not allowed)';
-    found.push(remark('PERMISSIONS_UNTESTED', what, seq('doctor', { acl: true })));
+  if (denied === null && grant !== '') {
+    found.push(remark('NOPERM', `user ${user} lacks ${grantedRights(grant).join(' ')}`, grantOn(url, grant)));
+  } else if (denied === null) {
+    const what = 'not all permissions could be tested (ACL DRYRUN is missing or not allowed)';
+    found.push(remark('PERMISSIONS_UNTESTED', what, grantOn(url, '')));
   }
   // One line for everything that one command gives, and one for each command that the server hides.
   const hidden = (denied ?? []).filter((one) => one.includes('rename-command'));
@@ -410,12 +415,13 @@ function ofRights(url: string, { denied, user, grant, scriptsOnly }: NodeCheckup
     const fix = advice('remove that rename-command from redis.conf on that host');
     found.push(remark('NOPERM', `user ${user} may not run ${one}`, fix));
   }
-  const [spared] = scriptsOnly ?? [];
+  const [spared] = scriptsOnly;
   if (spared !== undefined) {
     const what =
       `user ${user} may not run ${spared}, so each block is written by a Lua script instead of native ` +
       'commands, which takes about twice the CPU time';
-    found.push(remark('NOPERM', what, seq('doctor', { acl: true }), 'INFO'));
+    const rights = scriptsOnly.map((one) => `+${one.split(':', 1)[0]}`);
+    found.push(remark('NOPERM', what, redisAdmin(url, 'ACL', 'SETUSER', user, ...rights), 'INFO'));
   }
   return found;
 }

@@ -42,9 +42,18 @@ export function deniedText(user: string, denied: readonly string[]): string {
   return `user ${user} may not run ${commands.slice(0, 6).join(', ')}${more}${why}`;
 }
 
-/** The command that gives the rights. Where a bundle of an older version holds none: the command that prints them. */
+/**
+ * The command that gives the rights, or else the one that shows what the server has denied. A bundle of an earlier
+ * release may hold a grant that also removes rights.
+ */
 export function grantOn(url: string, grant: string | undefined): NextStep {
-  return grant === undefined || grant === '' ? seq('doctor', { acl: true }) : redisAdmin(url, ...wordsOf(grant));
+  const words = grant ? wordsOf(grant) : [];
+  return redisAdmin(url, ...(words.length === 0 || words.includes('resetkeys') ? ['ACL', 'LOG'] : words));
+}
+
+/** The words after `ACL SETUSER name`. */
+export function grantedRights(grant: string): string[] {
+  return wordsOf(grant).slice(3);
 }
 
 /** The adapter gives the command as a shell reads it, and bundles keep it so. No word of it has a space. */

@@ -1,6 +1,7 @@
 // Reports a server that answers reads but refuses writes. A server whose disk is full, or whose replicas are missing,
 // shows all its data but cannot vote. The script `inspect` detects this (docs/PROTOCOL.md section 9). Pure.
-import { advice, redis, redisAdmin, type NextStep } from '../../base/steps.js';
+import { configStep } from '../../base/config-step.js';
+import { advice, redis, type NextStep } from '../../base/steps.js';
 import { isNearEnd } from '../../protocol/types.js';
 import type { ClusterView, NodeRow } from './cluster-view.js';
 
@@ -33,8 +34,8 @@ export function voterCount({ nodes, margin, quorum }: Pick<ClusterView, 'nodes' 
 export function letWrite({ id, url, info }: NodeRow): NextStep[] {
   if (info['write_refusal'] === 'NOREPLICAS')
     return [
-      redisAdmin(url, 'config', 'set', 'min-replicas-to-write', '0'),
-      advice(`or reconnect the Redis replicas of ${id}, if you rely on them for Redis failover`),
+      configStep({ url, info }, 'min-replicas-to-write', '0'),
+      advice(`or reconnect the Redis replicas of ${id}, if Redis failover or another application relies on them`),
     ];
   // Redis tries its append-only file again by itself. After a failed snapshot it waits for a good one.
   const command = info['rdb_last_bgsave_status'] === 'err' ? 'bgsave' : 'info persistence';

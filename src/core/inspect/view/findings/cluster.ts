@@ -56,7 +56,7 @@ const FINDINGS = {
         'stop the sequencer mentioned in the message, and every client that submits to that sequencer',
         'run `seq stream diff` on each list of nodes to find the items that are only in the wrong chain, and ' +
           'submit them again',
-        'empty the Redis servers that hold the wrong chain (FLUSHALL) before you use them again',
+        'delete the seq:* keys on the Redis servers that hold the wrong chain before you use them again',
       ],
     },
   },

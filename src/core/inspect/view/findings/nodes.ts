@@ -82,7 +82,7 @@ const FINDINGS = {
       todo: [
         'run `seq config show --origin` to see where the address comes from',
         'if the server holds a copy of another node of this cluster, `seq status` prints the commands that fix it',
-        'if the server is meant to be this node and nobody needs its data, empty the server (FLUSHALL); ' +
+        'if the server is meant to be this node and no cluster needs its data, delete its seq:* keys; ' +
           'the leader then admits it',
       ],
     },
@@ -247,7 +247,8 @@ function withCause(facts: Facts, n: NodeRow, found: Observation | null): Observa
   if (found === null) return null;
   if (n.info['role'] === 'slave') {
     const primary = advice(
-      `use the address of the primary for ${n.id}, or make this server a primary (REPLICAOF NO ONE)`,
+      `use the address of the primary for ${n.id}, or, if no other application needs this replica, make it a ` +
+        'primary (REPLICAOF NO ONE)',
     );
     return { ...found, reason: `${n.id} is not usable; ${n.note}`, next: [primary] };
   }
@@ -386,6 +387,10 @@ function foreignFinding(facts: Facts, n: NodeRow): Observation {
   if (copy === undefined)
     return observed('NODE_FOREIGN', `${id} is not this cluster's node; ${note}`, [id], [seq('config show')]);
   const reason = `${id} holds a copy of the data of ${copy.of}; ${note}; ${REFILL}`;
-  const next = [...(copy.isReplica ? [redis(url, 'replicaof', 'no', 'one')] : []), forgetRecord(url, facts.lane)];
+  const detach = [
+    redis(url, 'replicaof', 'no', 'one'),
+    advice(`if another application needs that replica, leave it attached, and give ${id} a server of its own`),
+  ];
+  const next = [...(copy.isReplica ? detach : []), forgetRecord(url, facts.lane)];
   return observed('NODE_FOREIGN', reason, [id], next);
 }

@@ -77,8 +77,8 @@ function foreignStores(reports: readonly ChainReport[], { cluster, usage }: Star
       `${ids} cannot run, because two chains exist; cluster ${cluster} was created after the nodes had lost their ` +
       `data, and lacks the earlier items; ${describeStores(former)}`;
     const choose = advice(
-      'keep all stores, and choose a chain; to return to the earlier one, stop every sequencer and empty the nodes ' +
-        'first (docs/RECOVERY.md, "A mistaken cluster init")',
+      'keep all stores, and choose a chain; to return to the earlier one, stop every sequencer and delete the ' +
+        'seq:* keys on the nodes first (docs/RECOVERY.md, "A mistaken cluster init")',
     );
     return observed('STORE_FOREIGN', reason, [], [choose, explain]);
   }

@@ -1,5 +1,6 @@
 // Findings that do not stop the cluster but still need an operator. Pure.
-import { advice, redisAdmin, seq } from '../../../base/steps.js';
+import { configStep, EVICTION_CAVEAT } from '../../../base/config-step.js';
+import { advice, seq } from '../../../base/steps.js';
 import { producerText } from '../../../protocol/producers.js';
 import { wrongClockText } from '../../../nodes/node-clocks.js';
 import type { LeaderRow } from '../cluster-view.js';
@@ -296,19 +297,14 @@ function sequencerFindings(s: SequencerRow, leader: LeaderRow | null): Observati
 
 /** `cluster init` refuses such a server, but its policy can be changed while it runs. */
 function evictionFindings(facts: Facts): Observation[] {
-  return members(facts).flatMap(({ id, url, info: { maxmemory_policy: policy = 'noeviction' } }) =>
-    policy === 'noeviction'
-      ? []
-      : observed(
-          'EVICTION',
-          `${id} has maxmemory-policy ${policy}; when its memory is full, it may evict locks or blocks`,
-          [id],
-          [
-            redisAdmin(url, 'config', 'set', 'maxmemory-policy', 'noeviction'),
-            advice('where CONFIG is not available, set maxmemory-policy in the parameters of the managed service'),
-          ],
-        ),
-  );
+  return members(facts).flatMap((node) => {
+    const policy = node.info['maxmemory_policy'] ?? 'noeviction';
+    if (policy === 'noeviction') return [];
+    const reason =
+      `${node.id} has maxmemory-policy ${policy}; when its memory is full, it may evict locks or blocks; ` +
+      EVICTION_CAVEAT;
+    return observed('EVICTION', reason, [node.id], [configStep(node, 'maxmemory-policy', 'noeviction')]);
+  });
 }
 
 function clockFindings({ clocks }: Facts): Observation[] {
