@@ -7,6 +7,7 @@ import type { StartObstacle } from '../../core/host/start/ports.js';
 import { StartReporter } from '../../core/host/start/start-reporter.js';
 import type { ClusterSettings, Surroundings } from '../cluster/settings.js';
 import { runIdentity, type RunIdentity, type RunSettings } from '../run/settings.js';
+import { readStoreOrigin } from './deleted-store.js';
 import { listedTimeoutMs, openListedNodes } from './listed-nodes.js';
 import { thisMachine, type Machine } from './machine.js';
 import type { RunMachine } from './run-machine.js';
@@ -28,7 +29,8 @@ export function createReporter(
         readStore: await machine.storeReader(),
         scope: { listed },
       });
-      return { ...summary, store: summary.store && resolve(summary.store) };
+      if (summary.store === '') return summary;
+      return { ...summary, store: resolve(summary.store), origin: readStoreOrigin(summary.store) };
     },
   });
 }

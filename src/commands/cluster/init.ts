@@ -2,6 +2,7 @@ import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
 import { marginText } from '../../core/inspect/view/restart-safety.js';
 import type { Result } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
@@ -64,6 +65,7 @@ export default class ClusterInit extends SeqCommand {
       cluster,
       lane: found.identity.lane,
       isNamed: found.settings.cluster !== '' || found.settings.pinned !== undefined,
+      isStoreDeleted,
       limitMs: found.nodeTimeoutMs,
       clock: systemClock,
       random: systemRandom,

@@ -14,6 +14,21 @@ export interface ReportedChain {
   ranHere: boolean;
 }
 
+/** What a later process on the same machine needs to prove that the reported store was deleted. */
+export interface StoreOrigin {
+  /** The boot id and the namespaces in which the other fields are valid. */
+  scope: string;
+  pid: number;
+  /** The start time of the process, which tells it from a later one with the same pid. */
+  startedAt: string;
+  /** The store's directory, without symbolic links. */
+  path: string;
+  /** `device:inode` of the parent directory. */
+  parentId: string;
+  /** `inode:birth time` of the directory itself, which a rename keeps. */
+  storeId: string;
+}
+
 export interface StartReport {
   id: string;
   host: string;
@@ -29,6 +44,8 @@ export interface StartReport {
   chain?: ReportedChain | undefined;
   /** The store cannot be read, so it may hold a chain. */
   isStoreUnreadable?: boolean | undefined;
+  /** Absent in reports of releases before 0.7.0, and wherever a deletion could not be proven. */
+  origin?: StoreOrigin | undefined;
 }
 
 export interface SeenReport extends StartReport {
@@ -101,6 +118,11 @@ export interface StartFacts {
   usage: ClusterUsage;
 }
 
+/** Whether a report carries this text unchanged. */
+export function fitsInReport(text: string): boolean {
+  return cleanText(text) === text;
+}
+
 function cleanText(value: unknown): string {
   return typeof value === 'string' ? printable(value).slice(0, MAX_FIELD_LENGTH) : '';
 }
@@ -116,6 +138,7 @@ function decodeReport(text: string): StartReport | undefined {
   }
   if (typeof fields?.id !== 'string') return undefined;
   const chain = fields.chain as Unchecked<ReportedChain>;
+  const origin = decodeOrigin(fields.origin as Unchecked<StoreOrigin>);
   return {
     id: cleanText(fields.id),
     host: cleanText(fields.host),
@@ -129,5 +152,14 @@ function decodeReport(text: string): StartReport | undefined {
       chain: { cluster: cleanText(chain.cluster), height: chain.height, ranHere: chain.ranHere === true },
     }),
     ...(fields.isStoreUnreadable === true && { isStoreUnreadable: true }),
+    ...(origin && { origin }),
   };
+}
+
+function decodeOrigin(fields: Unchecked<StoreOrigin>): StoreOrigin | undefined {
+  const { scope, pid, startedAt, path, parentId, storeId } = fields ?? {};
+  const isText = (value: unknown): value is string => typeof value === 'string' && value !== '' && fitsInReport(value);
+  if (typeof pid !== 'number' || !Number.isSafeInteger(pid) || pid <= 0) return undefined;
+  if (!isText(scope) || !isText(startedAt) || !isText(path) || !isText(parentId) || !isText(storeId)) return undefined;
+  return { scope, pid, startedAt, path, parentId, storeId };
 }

@@ -12,7 +12,7 @@ import type { NodeView } from '../../protocol/types.js';
 import { runningStores } from '../edit-roster.js';
 import { askAll } from '../../nodes/ask-all.js';
 import { refuseUnfit } from './unfit-nodes.js';
-import { mayHoldChain, reportsIn } from '../../format/start-report.js';
+import { mayHoldChain, reportName, reportsIn, type StartReport, type StoreOrigin } from '../../format/start-report.js';
 import { readViews } from '../../nodes/mistaken-init.js';
 import { describeStores, giveUpChainStep, recoverySteps } from '../../nodes/start-reports.js';
 
@@ -28,6 +28,8 @@ export interface NewChain {
   lane?: string;
   /** A context gave the name. It was not drawn for this bootstrap, so a chain of that name may exist. */
   isNamed?: boolean;
+  /** Only `seq cluster init` has it. A sequencer starts unattended, so it never overrides a report. */
+  isStoreDeleted?: (origin: StoreOrigin) => boolean;
   limitMs: number;
   clock: Clock;
 }
@@ -44,7 +46,6 @@ export async function nonceToFinish(seen: readonly Seen[], options: NewChain, qu
   if (found === null && options.isNamed && !(await isLaneOfLivingCluster(options))) throw nameIsUsed(options.cluster);
   if (found === null && options.lane === DEFAULT_LANE) await refuseFleet(options);
   if (found === null && options.lane) await refuseFormerLane(options.lane, options);
-  if (options.lane !== undefined) await refuseReportedChain(seen, options);
   return found;
 }
 
@@ -162,16 +163,27 @@ function refuseLiving(seen: readonly Seen[]): void {
   throw chainExists([...blocks.keys()], who.join(', '));
 }
 
-/** Keeps I18. Once a node is admitted, the cluster exists, and the reports hold back its first term instead. */
-async function refuseReportedChain(seen: readonly Seen[], options: NewChain): Promise<void> {
+/**
+ * Throws CHAIN_EXISTS if a reported store may still hold a chain, and returns the reports of deleted stores. Once a
+ * node is admitted, the cluster exists, and the reports hold back its first term instead. Keeps I18.
+ */
+export async function checkStartReports(seen: readonly Seen[], options: NewChain): Promise<StartReport[]> {
   const views = seen.map(({ view }) => view);
-  if (views.some(({ admission }) => admission === 'admitted')) return;
-  const { lane = DEFAULT_LANE } = options;
+  const { lane, isStoreDeleted } = options;
+  if (lane === undefined || views.some(({ admission }) => admission === 'admitted')) return [];
   // A fleet reports only in the default lane, and its store may hold a lane of this name.
   const defaultViews = lane === DEFAULT_LANE ? [] : await readViews(options, DEFAULT_LANE);
-  const ofFleets = defaultViews.every(({ cluster }) => cluster === '') ? reportsIn(defaultViews) : [];
-  const reports = [...reportsIn(views), ...ofFleets.filter(({ pattern }) => pattern !== '')].filter(mayHoldChain);
-  if (reports.length === 0) return;
+  const fleetViews = defaultViews.every(({ cluster }) => cluster === '') ? defaultViews : [];
+  // The nodes may have different reports under one name, and each of them needs its own proof.
+  const versions = [
+    ...views.flatMap((view) => reportsIn([view])),
+    ...fleetViews.flatMap((view) => reportsIn([view])).filter(({ pattern }) => pattern !== ''),
+  ].filter(mayHoldChain);
+  const unproven = versions.filter(({ origin }) => origin === undefined || !isStoreDeleted?.(origin));
+  if (unproven.length === 0) return versions;
+  const newestLast = unproven.sort((a, b) => b.ageMs - a.ageMs);
+  const byName = new Map(newestLast.map((report) => [reportName(report), report]));
+  const reports = [...byName.keys()].sort().map((name) => byName.get(name)!);
   throw amended(chainExists([], describeStores(reports)), {
     next: [...recoverySteps(reports), giveUpChainStep(reports)],
   });
@@ -185,7 +197,10 @@ function chainExists(ids: readonly string[], who: string): SeqError {
     changed: 'nothing',
     next: [
       seq('cluster recover', { 'dry-run': true }),
-      advice(`or, if you no longer want the existing chain, stop ${ids.join(', ')}, empty the nodes and try again`),
+      advice(
+        `or, if you no longer want the existing chain, stop ${ids.join(', ')}, delete the seq:* keys on the nodes ` +
+          'and try again',
+      ),
     ],
   });
 }

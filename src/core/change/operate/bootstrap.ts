@@ -24,8 +24,18 @@ import { serverOf, type NodeReply, type NodeView } from '../../protocol/types.js
 import { margin, quorumOf } from '../../protocol/quorum.js';
 import { beginRoster } from '../edit-roster.js';
 import { askAll, bounded } from '../../nodes/ask-all.js';
+import { withLanePorts } from '../../nodes/mistaken-init.js';
+import { reportName, type StartReport } from '../../format/start-report.js';
 import { rejectIfDenied } from '../../nodes/denied-write.js';
-import { markOf, nonceOf, nonceToFinish, requireNewName, type NewChain, type Seen } from './bootstrap-refusals.js';
+import {
+  checkStartReports,
+  markOf,
+  nonceOf,
+  nonceToFinish,
+  requireNewName,
+  type NewChain,
+  type Seen,
+} from './bootstrap-refusals.js';
 import { versionOf } from './unfit-nodes.js';
 
 export interface BootstrapOptions extends NewChain {
@@ -62,6 +72,7 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
   requireNewName(options.lane ?? DEFAULT_LANE);
   const seen = await probeAll(options);
   const found = await nonceToFinish(seen, options, quorumIn(options));
+  const obsolete = await checkStartReports(seen, options);
   const nonce = found ?? random.hex(8) + (options.absent ?? []).map(({ id }) => absenceTag(id)).join('');
   const result: BootstrapResult = {
     cluster,
@@ -76,11 +87,12 @@ export async function bootstrap(options: BootstrapOptions): Promise<BootstrapRes
     })),
     quorum: quorumOf(nodes.length),
     margin: margin(nodes.length, nodes.length),
-    warnings: sizeWarnings(nodes.length),
+    warnings: [...sizeWarnings(nodes.length), ...new Set(obsolete.map(describeDeleted))],
   };
   if (options.dryRun) return result;
 
   options.changing?.();
+  await withdrawReports(obsolete, options);
   // First: a cluster with this setting has no leader before a roster is allowed.
   if (options.settings?.autoRecover && options.lane === DEFAULT_LANE) await beginRoster(options);
   const open = seen.filter(({ view }) => view.admission !== 'admitted').map(({ port }) => port);
@@ -153,6 +165,33 @@ export function sizeWarnings(n: number): string[] {
         `same as ${n - 1} nodes; the extra node only adds cost to each write`,
     ];
   return [];
+}
+
+function describeDeleted({ id, store }: StartReport): string {
+  return `the start report of ${id} no longer counts, because its process has ended and its store ${store} was deleted`;
+}
+
+/** A report that stayed on a node would hold back the first term of the new cluster. */
+async function withdrawReports(reports: readonly StartReport[], options: BootstrapOptions): Promise<void> {
+  if (reports.length === 0) return;
+  const call = {
+    script: 'report_start',
+    name: '',
+    text: '',
+    ttlMs: 0,
+    drop: [...new Set(reports.map(reportName))],
+  } as const;
+  for (const lane of new Set([DEFAULT_LANE, ...reports.map((report) => report.lane)])) {
+    const failed = await withLanePorts(options, lane, async (ports) => {
+      const replies = await askAll(ports, (port) => port.call(call, options.limitMs), options);
+      return replies.flatMap((reply, at) => {
+        // The ACL rule of a single lane has also kept the report's copy out of the default lane.
+        const isOtherLane = lane !== options.lane && reply.outcome === 'refused' && reply.reason === 'NOPERM';
+        return reply.outcome === 'accepted' || isOtherLane ? [] : [{ port: ports[at]!, reply }];
+      });
+    });
+    if (failed.length > 0) throw notAnswering(failed, options);
+  }
 }
 
 async function probeAll(options: BootstrapOptions): Promise<Seen[]> {

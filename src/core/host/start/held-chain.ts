@@ -22,7 +22,7 @@ export interface HeldChain {
   chain: ReportedChain;
 }
 
-export type StoreSummary = Pick<StartReport, 'store' | 'chain' | 'isStoreUnreadable'>;
+export type StoreSummary = Pick<StartReport, 'store' | 'chain' | 'isStoreUnreadable' | 'origin'>;
 
 type StoreSettings = Pick<StartSettings, 'lanes' | 'storeDir' | 'formerStores'>;
 type StorePorts = Pick<StartPorts, 'readStore'> & { scope: { listed: readonly string[] } };

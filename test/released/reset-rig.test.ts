@@ -1,0 +1,52 @@
+// A test rig that was written for release 0.5.0: it flushes the nodes, its sequencer restarts once, and the rig then
+// deletes the store and initialises the nodes again.
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { builtRelease } from '../../scripts/releases.mjs';
+import { plainClient } from '../lua/fixture.js';
+import { startRedis } from '../support/redis-server.js';
+import { startSequencer } from '../support/sequencer-process.js';
+import { newHome, root, runSeq } from '../support/spawn-seq.js';
+import { answerOf } from './stage.js';
+
+/** The first release with start reports. */
+const REPORTING_RELEASE = '2cca595c';
+
+test.runIf(process.platform === 'linux').each([
+  ['the default lane', []],
+  ['a separate lane', ['--lane', 'eu']],
+])('%s: flushed, reported, and the store deleted → only cluster init starts a new chain', async (_name, lane) => {
+  const server = await startRedis();
+  const admin = plainClient(server);
+  onTestFinished(() => (admin.disconnect(), server.stop()));
+  const home = newHome();
+  const store = join(home, 'store');
+  const flags = ['--node', `r1=${server.url}`, '--node-timeout', '1s', ...lane];
+  const init = async (program = root): Promise<string> => {
+    const bin = join(program, 'bin', 'run.js');
+    const { stdout } = await runSeq(home, ['cluster', 'init', '-o', 'json', ...flags], { bin });
+    return (JSON.parse(stdout) as { error: { code: string } | null }).error?.code ?? 'OK';
+  };
+  const start = (...more: string[]) => {
+    const sequencer = startSequencer(home, ['--id', 'a', '--store', store, '--http', '127.0.0.1:0', ...flags, ...more]);
+    onTestFinished(() => void sequencer.child.kill('SIGKILL'));
+    return sequencer;
+  };
+  const commitAndStop = async (): Promise<void> => {
+    const sequencer = start();
+    await answerOf(`${await sequencer.url()}/v1/submit`, { method: 'POST', body: 'item' });
+    await sequencer.stop();
+  };
+
+  expect(await init()).toBe('OK');
+  await commitAndStop();
+  await admin.flushall();
+  expect(await start().ended).toBeGreaterThan(0);
+  expect(await init()).toBe('CHAIN_EXISTS');
+  rmSync(store, { recursive: true });
+  expect(await init(builtRelease(REPORTING_RELEASE))).toBe('CHAIN_EXISTS');
+  await start('--bootstrap').line(/CHAIN_EXISTS/);
+  expect(await init()).toBe('OK');
+  await commitAndStop();
+});
