@@ -35,6 +35,9 @@ export async function runSession(options: SessionOptions): Promise<SessionEnd> {
     summary: () => exitSummary(store.state, clock.now()).map(clean),
     onResize: (size) => store.dispatch({ type: 'resize', size }),
     onResume: () => scheduler.refresh(),
+    onPaste: (text) => store.dispatch({ type: 'paste', text: clean(text).trim() }),
+    onSuspendRefused: () =>
+      store.dispatch({ type: 'message', text: 'there is no shell to suspend to; press q to quit' }),
   });
   const scheduler: Scheduler = new Scheduler(store, {
     ...options,

@@ -45,6 +45,12 @@ export class Terminal {
     this.keys('Enter');
   }
 
+  /** As a terminal pastes: with markers, if the program has asked for them. */
+  paste(text: string): void {
+    this.tmux('set-buffer', text);
+    this.tmux('paste-buffer', '-p', '-t', 'w');
+  }
+
   resize(columns: number, rows: number): void {
     this.tmux('resize-window', '-t', 'w', '-x', String(columns), '-y', String(rows));
   }

@@ -55,6 +55,9 @@ test('another lane is paused → plain watch reports it, and asks before seq res
     await press(['C-c'], /was not run\. Press Enter.*\s*$/);
     await press(['Enter'], /next \(a runs it\): seq resume/);
     await press(['a'], /\[y\/N\]\s*$/);
+    // The output of the first attempt has scrolled away.
+    expect(terminal!.screen()[0]).toMatch(/^\$ seq resume /);
+    expect(terminal!.screen().join('\n')).not.toContain('was not run');
     await press(['y', 'Enter'], /exited with 0\. Press Enter/);
   }));
 

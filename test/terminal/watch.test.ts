@@ -209,10 +209,13 @@ describe('watch: a real terminal', () => {
     await t.until('the shell echoes', (s) => s.some((row) => row.trim() === '0'));
   });
 
-  test('watch: Ctrl-Z → the shell; fg → the screen again', async () => {
+  test.each([
+    ['directly', (line: string) => line],
+    ['under a script', (line: string) => `sh -c '${line}; true'`],
+  ])('watch: started %s, Ctrl-Z → the shell; fg → the screen again', async (_, wrapped) => {
     const t = await open(80, 24);
     t.type('set -m');
-    t.type(command());
+    t.type(wrapped(command()));
     await t.until('OK', (s) => verdict(s) === 'OK');
     t.keys('C-z');
     await t.until(
@@ -225,6 +228,25 @@ describe('watch: a real terminal', () => {
     await t.until('back', (s) => t.fact('alternate_on') === '1' && verdict(s) === 'OK');
     t.keys('q');
     await t.until('the end', () => t.fact('alternate_on') === '0');
+  });
+
+  test('watch: without a shell, Ctrl-Z is refused; a paste, Alt-o and a reply of the terminal press no key', async () => {
+    const saved = (): string[] => readdirSync(home).filter((name) => name.startsWith('seq-watch-'));
+    const savedBefore = saved();
+    const t = await open(80, 24);
+    t.type(`exec ${command()}`);
+    await t.until('OK', (s) => verdict(s) === 'OK');
+    t.keys('C-z');
+    await t.until('the refusal', (s) => s.some((row) => row.includes('no shell to suspend to')));
+    t.keys('M-o');
+    t.keys('-l', '\u001b]11;rgb:0/0/0 oq\u0007');
+    t.paste('too long, quit');
+    await t.until('the notice', (s) => s.some((row) => row.includes('pasted text is ignored')));
+    t.keys('/');
+    t.paste('r3\n');
+    const screen = await t.until('the filter', (s) => s.some((row) => row.includes('filter: r3_')) && s);
+    expect(screen.join('\n')).not.toContain('FROZEN');
+    expect(saved()).toEqual(savedBefore);
   });
 
   test('watch: no colour and no Unicode where they are not wanted', async () => {

@@ -121,6 +121,30 @@ describe('one lane', () => {
     expect(screen.calls).toEqual(calls);
   });
 
+  test('y claims only that it has asked the terminal', async () => {
+    expect(await after(LAGGING).press('y')).toContain('asked the terminal to copy: seq wait');
+  });
+
+  test.each(['x9@3 x9@3 ?', 'x9@3 ? ?', '? ? ?'])(
+    'the nodes show %s → the headline is whole at 80 columns',
+    async (words) => {
+      const screen = after(words, words, words);
+      const [header = ''] = (await screen.press(' ')).split('0:overview');
+      const { reason } = screen.reading.report.findings.find(({ code }) => code === screen.reading.reasonCode)!;
+      expect(flat(header)).toContain(reason.split('; ')[0]);
+      expect(header).toMatch(/(can fail|no quorum|quorum unknown) FROZEN/);
+    },
+  );
+
+  test.each([
+    ['a lane', () => after()],
+    ['a fleet', () => open(FLEET).survey(fleet(6))],
+    ['a large fleet', () => open({ ...FLEET, size: { columns: 100, rows: 36 } }).survey(fleet(100))],
+  ])('%s → no row is blank while a panel hides content', async (_, screen) => {
+    const frame = await screen().press();
+    expect(/\+\d+ more/.test(frame) && /^ *$/m.test(frame), frame).toBe(false);
+  });
+
   test('a resize removes the focused panel → the keys go to the nodes', async () => {
     const screen = after();
     await screen.press('\t\t');

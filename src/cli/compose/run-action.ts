@@ -43,7 +43,7 @@ export function missingConfirmation({ command, flags }: SeqStep): 'plan and ques
 
 export async function runAction(action: Action, options: ActionOptions): Promise<void> {
   const { signal, write } = options;
-  await write(`\n$ ${stepLine(action.step, action.aim).text}\n`);
+  await write(`$ ${stepLine(action.step, action.aim).text}\n`);
   const outcome = await whileIgnoringSigint(() => confirmAndRun(action, options));
   if (!signal.aborted) await prompt(`\nThe command ${outcome}. Press Enter to return to seq watch.\n`, options);
 }

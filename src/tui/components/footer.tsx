@@ -38,7 +38,8 @@ export function Footer({ selection }: { selection: Selection }): ReactNode {
 
   function copy(): void {
     if (copyable) effects?.copy(copyable);
-    notify(copyable ? `sent to the clipboard: ${copyable}` : 'there is no command to copy');
+    // A terminal may ignore the request, and never says whether it did.
+    notify(copyable ? `asked the terminal to copy: ${copyable}` : 'there is no command to copy');
   }
 
   useKeys({

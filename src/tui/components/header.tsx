@@ -8,20 +8,51 @@ import { reasonWithLanes } from '../model/findings.js';
 import { staleAgeMs, type Reading } from '../model/reading.js';
 import { hasTabs, type WatchState } from '../model/state.js';
 import { marginText } from '../model/summary.js';
-import { age, clockOf, cut, laneName } from '../text.js';
-import { Badge, Label, Line } from './label.js';
+import { age, clean, clockOf, cut, laneName, widthOf, wrap } from '../text.js';
+import { Badge, Label, Line, type Tone } from './label.js';
 
+interface Vital {
+  text: string;
+  tone: Tone;
+  /** Where the row is too short, the vital with the highest value is left out first. One without a value stays. */
+  optional?: number;
+}
+
+/** The padding of a row, and the gap before its right part. */
+const PADDING = 2;
+const GAP = 2;
+
+/** The headline comes first. The vitals shrink, and then move to a further row, before it is wrapped or cut. */
 export function Header(): ReactNode {
   const { state, page, reading } = useWatch();
   const { columns, rows } = state.size;
-  const title = cut(state.title, Math.floor(columns / 7));
   const lane = page.scope && !(hasTabs(state) && rows >= 8) ? `:${cut(page.scope, Math.floor(columns / 5))}` : '';
+  const title = columns >= 56 ? `[${cut(state.title, Math.floor(columns / 7))}${lane}] ` : '';
+  const text = clean(reading ? headline(reading) : 'connecting to the nodes');
+  const minVitalsWidth = widthOfVitals(fitVitals(vitalsOf(state, reading), 0));
+  const maxRows = columns < 60 || rows < 16 ? 1 : rows < 24 ? 2 : 4;
+
+  const firstWidth = columns - PADDING - widthOf(`${title} ${reading?.verdict ?? '?'}   `);
+  const restWidth = columns - PADDING - GAP;
+  const [first = ''] = maxRows === 1 ? [text] : wrap(text, firstWidth);
+  const rest = first === text ? [] : wrap(text.slice(text.indexOf(first) + first.length).trimStart(), restWidth);
+  const freeWidth = (): number => (rest.length === 0 ? firstWidth - widthOf(first) : restWidth - widthOf(rest.at(-1)!));
+  if (rest.length + 1 < maxRows && minVitalsWidth > freeWidth()) rest.push('');
+  if (rest.length >= maxRows) rest.push(rest.splice(maxRows - 2).join(' '));
+  const right = reading && columns >= 36 && <Vitals width={freeWidth()} />;
   return (
-    <Line width={columns} right={reading && columns >= 36 && <Vitals reading={reading} />}>
-      {columns >= 56 && <Label tone="bold">{`[${title}${lane}] `}</Label>}
-      <Badge verdict={reading?.verdict} />
-      {`  ${reading ? headline(reading) : 'connecting to the nodes'}`}
-    </Line>
+    <>
+      <Line width={columns} right={rest.length === 0 && right}>
+        <Label tone="bold">{title}</Label>
+        <Badge verdict={reading?.verdict} />
+        {`  ${first}`}
+      </Line>
+      {rest.map((line, index) => (
+        <Line key={index} width={columns} right={index === rest.length - 1 && right}>
+          {`  ${line}`}
+        </Line>
+      ))}
+    </>
   );
 }
 
@@ -36,26 +67,42 @@ function headline(reading: Reading): string {
   return fleet ? `${cause}; ${countsText(fleet.whole.counts)}` : cause;
 }
 
-function Vitals({ reading }: { reading: Reading }): ReactNode {
-  const { state } = useWatch();
+function vitalsOf(state: WatchState, reading: Reading | undefined): Vital[] {
+  if (reading === undefined) return [];
   const { margin, cluster, lane, wall } = reading;
   const freshness = freshnessText(state, reading);
-  const room = state.size.columns - freshness.length;
-  return (
-    <>
-      {lane && room >= 64 && `${voterCount(cluster)}/${cluster.configured} can vote, `}
-      {room >= 36 && (
-        <Label tone={margin === 0 ? 'WARN' : (margin ?? 0) < 0 ? 'CRIT' : 'plain'}>{marginText(reading)}</Label>
-      )}
-      {freshness && (
-        <>
-          {' '}
-          <Label tone="UNKNOWN badge">{freshness}</Label>
-        </>
-      )}
-      {room >= 76 && <Label tone="dim">{`  ${clockOf(wall)}`}</Label>}
-    </>
+  const marginTone = margin === 0 ? 'WARN' : (margin ?? 0) < 0 ? 'CRIT' : 'plain';
+  const vitals: (Vital | false)[] = [
+    Boolean(lane) && { text: `${voterCount(cluster)}/${cluster.configured} can vote,`, tone: 'plain', optional: 1 },
+    state.size.columns - freshness.length >= 36 && { text: marginText(reading), tone: marginTone },
+    freshness !== '' && { text: freshness, tone: 'UNKNOWN badge' },
+    { text: ` ${clockOf(wall)}`, tone: 'dim', optional: 2 },
+  ];
+  return vitals.filter((vital) => vital !== false);
+}
+
+function widthOfVitals(vitals: readonly Vital[]): number {
+  return vitals.length === 0 ? 0 : GAP + widthOf(vitals.map(({ text }) => text).join(' '));
+}
+
+/** The result is wider than `width` if the vitals that always stay are. */
+function fitVitals(vitals: readonly Vital[], width: number): readonly Vital[] {
+  const highest = Math.max(0, ...vitals.map(({ optional = 0 }) => optional));
+  if (highest === 0 || widthOfVitals(vitals) <= width) return vitals;
+  return fitVitals(
+    vitals.filter(({ optional }) => optional !== highest),
+    width,
   );
+}
+
+function Vitals({ width }: { width: number }): ReactNode {
+  const { state, reading } = useWatch();
+  return fitVitals(vitalsOf(state, reading), width).map(({ text, tone }, index) => (
+    <Label key={index}>
+      {index > 0 && ' '}
+      <Label tone={tone}>{text}</Label>
+    </Label>
+  ));
 }
 
 function freshnessText({ isBundle, frozen, now }: WatchState, reading: Reading): string {

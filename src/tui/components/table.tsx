@@ -5,7 +5,7 @@ import { useSize } from '../hooks/use-size.js';
 import { useTable, type TableOptions } from '../hooks/use-table.js';
 import { useWatch } from '../hooks/use-watch.js';
 import { cut, wrap } from '../text.js';
-import { fitColumns, type SizedColumn } from './columns.js';
+import { fitColumns, type Column, type SizedColumn } from './columns.js';
 import { useHasFocus } from './focus.js';
 import { Label, Line, type Tone } from './label.js';
 import { Panel, useBorderSize } from './panel.js';
@@ -78,6 +78,14 @@ export function Table<Row>(props: TableProps<Row>): ReactNode {
       )}
     </Panel>
   );
+}
+
+/** The lines that the rows take in a table that spans the terminal and wraps. It stops counting at about a screen. */
+export function useWrappedLines<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): number {
+  const { size } = useWatch().state;
+  const counted = rows.slice(0, size.rows);
+  const last = fitColumns(columns, counted, size.columns - useBorderSize().columns - GUTTER).at(-1)!;
+  return counted.reduce((sum, row) => sum + wrap(String(last.text(row)), last.width).length, 0);
 }
 
 /** The rows that fit into `room` lines. It scrolls only as far as needed to show the whole row at the cursor. */

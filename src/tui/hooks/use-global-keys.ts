@@ -1,12 +1,12 @@
 // The keys that mean the same in every view.
 import { useInput } from 'ink';
 import { formatDuration } from '../../core/base/units.js';
+import { MAX_FILTER_LENGTH } from '../model/state.js';
 import { clockOf } from '../text.js';
 import { keyName, useKeys } from './use-keys.js';
 import { useWatch } from './use-watch.js';
 
 const INTERVALS_MS = [250, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000];
-const MAX_FILTER_LENGTH = 60;
 
 export function useGlobalKeys(): void {
   const { state, page, reading, dispatch, effects } = useWatch();

@@ -15,11 +15,15 @@ export interface AgreementRow {
   timestamp: number | null;
 }
 
-export function newestAgreement(data: LaneData, count: number): AgreementRow[] {
+export function highestHead(data: LaneData): Height {
   const heads = memberTracks(data).flatMap((node) =>
     node.probe?.reply.outcome === 'accepted' ? [node.probe.reply.value.head] : [],
   );
-  const top = Math.max(0, ...heads);
+  return Math.max(0, ...heads);
+}
+
+export function newestAgreement(data: LaneData, count: number): AgreementRow[] {
+  const top = highestHead(data);
   if (top === 0 || count <= 0) return [];
   return agreementOf(data, { from: Math.max(1, top - count + 1), to: top }).reverse();
 }

@@ -67,6 +67,8 @@ export type WatchAction =
   | { type: 'tab'; by: number }
   | { type: 'focus'; id: string }
   | { type: 'table'; title: string; change: TableState; isTyping?: boolean }
+  /** It continues the filter that is being typed, and is ignored anywhere else. */
+  | { type: 'paste'; text: string }
   | { type: 'freeze' }
   | { type: 'mark' }
   | { type: 'interval'; intervalMs: number }
@@ -75,6 +77,7 @@ export type WatchAction =
 export type WatchSetup = Pick<WatchState, 'title' | 'roots' | 'isBundle' | 'allowsActions' | 'size' | 'intervalMs'>;
 
 const MESSAGE_MS = 4000;
+export const MAX_FILTER_LENGTH = 60;
 
 export function initialState(setup: WatchSetup): WatchState {
   const stack = [{ view: 'overview', scope: setup.roots[0]!, tables: {} }];
@@ -135,6 +138,13 @@ function changeOf(state: WatchState, action: WatchAction, now: number): Partial<
     case 'table': {
       const tables = { ...page.tables, [action.title]: { ...page.tables[action.title], ...action.change } };
       return { stack: stack.with(-1, { ...page, tables }), typing: action.isTyping ? action.title : null };
+    }
+    case 'paste': {
+      const title = state.typing;
+      if (title === null)
+        return { message: { text: 'pasted text is ignored; press / first to filter by it', at: now } };
+      const filter = [...((page.tables[title]?.filter ?? '') + action.text)].slice(0, MAX_FILTER_LENGTH).join('');
+      return changeOf(state, { type: 'table', title, change: { filter, selected: undefined }, isTyping: true }, now);
     }
     case 'freeze':
       return { frozen: state.frozen ? null : readings };

@@ -2,6 +2,8 @@
 import { setImmediate } from 'node:timers/promises';
 import type { ReactNode } from 'react';
 import type { Size } from '../model/state.js';
+import { InputDecoder, type Input } from './input.js';
+import { canSuspendJob, suspend } from './job-control.js';
 import { mount, type MountedApp } from './mount.js';
 import { Screen, terminalOf } from './screen.js';
 import { applyTheme, type Theme } from './theme.js';
@@ -21,6 +23,9 @@ interface Listener {
   onResize(size: Size): void;
   /** The process has the terminal again, after Ctrl-Z or an action. */
   onResume(): void;
+  onPaste(text: string): void;
+  /** Ctrl-Z was pressed where no shell could take over. */
+  onSuspendRefused(): void;
 }
 
 const CTRL = { c: '\u0003', l: '\u000c', z: '\u001a' };
@@ -38,6 +43,8 @@ export class LiveTerminal {
     this.fail = reject;
   });
   private readonly screen: Screen;
+  private readonly decoder = new InputDecoder();
+  private inputTimer: NodeJS.Timeout | undefined;
   private app: MountedApp | undefined;
   private lent: Promise<void> | undefined;
 
@@ -76,6 +83,7 @@ export class LiveTerminal {
     this.app?.discardKeys();
     this.screen.pause();
     this.release();
+    this.screen.scrollAway(sizeOf(this.options.stdout).rows);
     this.lent = this.runLent(task).catch(this.fail);
   }
 
@@ -106,13 +114,15 @@ export class LiveTerminal {
   private release(): void {
     this.options.stdin.setRawMode(false).pause();
     this.listen('off');
+    clearTimeout(this.inputTimer);
+    this.decoder.flush();
   }
 
   private listen(how: 'on' | 'off'): void {
     const { stdin, stdout } = this.options;
     // Also runs after a crash, because every end of the process emits `exit`.
     process[how]('exit', this.leave);
-    process[how]('SIGTSTP', this.suspend);
+    process[how]('SIGTSTP', this.onSigtstp);
     process[how]('SIGCONT', this.resume);
     stdout[how]('resize', this.redraw);
     stdin[how]('data', this.onInput);
@@ -120,23 +130,49 @@ export class LiveTerminal {
     stdin[how]('error', this.onAbort);
   }
 
-  private readonly onInput = (input: string): void => {
-    if (input.includes(CTRL.c)) return this.finish('interrupt');
-    if (input.includes(CTRL.z)) return this.suspend();
-    if (input.includes(CTRL.l)) this.redraw();
-    this.app?.type(input).catch(this.fail);
+  private readonly onInput = (chunk: string): void => {
+    clearTimeout(this.inputTimer);
+    const inputs = this.decoder.feed(chunk);
+    const { timeoutMs } = this.decoder;
+    this.inputTimer = timeoutMs === null ? undefined : setTimeout(this.onSilence, timeoutMs);
+    this.handle(inputs);
   };
+
+  /** After a slow frame, a timer fires before the input that is already waiting has been read. */
+  private readonly onSilence = (): void => {
+    const timer = this.inputTimer;
+    void setImmediate().then(() => timer === this.inputTimer && this.handle(this.decoder.flush()));
+  };
+
+  private handle(inputs: readonly Input[]): void {
+    const has = (key: string): boolean => inputs.some((input) => input.type === 'key' && input.key === key);
+    if (has(CTRL.c)) return this.finish('interrupt');
+    if (has(CTRL.z)) return canSuspendJob() ? this.suspend('job') : this.listener.onSuspendRefused();
+    if (has(CTRL.l)) this.redraw();
+    for (const input of inputs) {
+      const handled =
+        input.type === 'key' ? this.app?.type(input.key) : this.app?.afterKeys(() => this.listener.onPaste(input.text));
+      handled?.catch(this.fail);
+    }
+  }
 
   private readonly redraw = (): void => {
     this.screen.forget();
     this.listener.onResize(sizeOf(this.options.stdout));
   };
 
-  private readonly suspend = (): void => {
+  /** The sender of the signal has chosen which processes stop. */
+  private readonly onSigtstp = (): void => this.suspend('process');
+
+  private suspend(target: 'job' | 'process'): void {
     this.screen.pause();
     this.options.stdin.setRawMode(false);
-    process.kill(process.pid, 'SIGSTOP');
-  };
+    process.off('SIGTSTP', this.onSigtstp);
+    suspend(target);
+    process.on('SIGTSTP', this.onSigtstp);
+    // If the kernel has discarded the signal, no SIGCONT follows.
+    this.resume();
+  }
 
   private readonly resume = (): void => {
     this.options.stdin.setRawMode(true);

@@ -9,6 +9,8 @@ import type { ReactNode } from 'react';
 export interface MountedApp {
   /** Resolves when the keys have been handled. */
   type(input: string): Promise<void>;
+  /** Runs `task` after the keys that were typed before it, and before any later key. */
+  afterKeys(task: () => void): Promise<void>;
   discardKeys(): void;
   unmount(): void;
 }
@@ -53,19 +55,23 @@ export function mount(
   app.waitUntilExit().catch(output.onError);
 
   // Fast typing arrives in one chunk, but each key must reach the components that the key before it has opened.
-  let queue: string[] = [];
+  let queue: (string | (() => void))[] = [];
   let drained = settle();
   const drain = async (): Promise<void> => {
     while (isMounted && queue.length > 0) {
-      stdin.push(queue.shift());
+      const next = queue.shift()!;
+      if (typeof next === 'string') stdin.push(next);
+      else next();
       await settle();
     }
   };
+  const enqueue = (more: typeof queue): Promise<void> => {
+    queue = [...queue, ...more].slice(0, MAX_QUEUED_KEYS);
+    return (drained = drained.then(drain));
+  };
   return {
-    type(input) {
-      queue = [...queue, ...(input.match(KEY) ?? [])].slice(0, MAX_QUEUED_KEYS);
-      return (drained = drained.then(drain));
-    },
+    type: (input) => enqueue(input.match(KEY) ?? []),
+    afterKeys: (task) => enqueue([task]),
     discardKeys: () => (queue = []),
     unmount() {
       isMounted = false;

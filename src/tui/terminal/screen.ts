@@ -4,8 +4,9 @@
 import { writeSync } from 'node:fs';
 import { rowUpdate } from './row-diff.js';
 
-const ENTER = '\u001b[?1049h\u001b[?25l\u001b[?7l\u001b[2J\u001b[H';
-const LEAVE = '\u001b[0m\u001b[?7h\u001b[?25h\u001b[?1049l';
+// Mode 2004 makes the terminal mark pasted text, which would otherwise arrive as keys.
+const ENTER = '\u001b[?1049h\u001b[?25l\u001b[?7l\u001b[?2004h\u001b[2J\u001b[H';
+const LEAVE = '\u001b[0m\u001b[?2004l\u001b[?7h\u001b[?25h\u001b[?1049l';
 
 export interface Terminal {
   /** Synchronous: the text must arrive even when the process ends right after. False: part of it was not written. */
@@ -79,6 +80,11 @@ export class Screen {
     if (!this.active) return;
     this.active = false;
     this.write(LEAVE);
+  }
+
+  /** Empties the normal screen by scrolling, because erasing would lose its content on some terminals. */
+  scrollAway(rows: number): void {
+    this.write(`${'\n'.repeat(rows)}\u001b[H\u001b[J`);
   }
 
   /** Leaves the alternate screen finally; runs only once. */

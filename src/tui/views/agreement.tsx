@@ -4,13 +4,18 @@ import type { Column } from '../components/columns.js';
 import type { Tone } from '../components/label.js';
 import { Table } from '../components/table.js';
 import { useReading } from '../hooks/use-watch.js';
-import { newestAgreement, type AgreementRow } from '../model/agreement.js';
+import { highestHead, newestAgreement, type AgreementRow } from '../model/agreement.js';
 import { memberTracks } from '../model/lane-state.js';
+import type { Reading } from '../model/reading.js';
 import { cut, shortAge } from '../text.js';
 
 const HEIGHTS = 24;
 const MARK_TONES: Record<string, Tone> = { A: 'OK', '?': 'UNKNOWN', '.': 'dim', '-': 'dim' };
 const CLASS_TONES: Record<string, Tone> = { committed: 'OK', conflict: 'CRIT', damaged: 'CRIT' };
+
+export function countHeights({ lane }: Reading): number {
+  return Math.min(HEIGHTS, highestHead(lane!));
+}
 
 export function Agreement(): ReactNode {
   const { lane, cluster, wall } = useReading();

@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react';
 import type { Column } from '../components/columns.js';
 import { Details, eventFact, type Fact } from '../components/details.js';
-import { Table } from '../components/table.js';
+import { Table, useWrappedLines } from '../components/table.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
 import { listEvents, type EventRow } from '../model/event-log.js';
 import { changesSince } from '../model/since.js';
@@ -15,6 +15,10 @@ const COLUMNS: Column<EventRow>[] = [
   { head: '', minWidth: 4, text: ({ level }) => LEVELS[level] ?? '-', tone: ({ level }) => LEVELS[level] },
   { head: '', text: (event) => eventFact(event)[1] },
 ];
+
+export function useEventLines(): number {
+  return useWrappedLines(COLUMNS, listEvents(useReading()));
+}
 
 export function Events(): ReactNode {
   const { state, page } = useWatch();

@@ -7,7 +7,7 @@ import type { Column } from '../components/columns.js';
 import { Details, divergenceFact, type Fact } from '../components/details.js';
 import { Focusable } from '../components/focus.js';
 import { Label, Line } from '../components/label.js';
-import { Table } from '../components/table.js';
+import { Table, useWrappedLines } from '../components/table.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
 import {
   divergentHeight,
@@ -17,24 +17,28 @@ import {
   sequencerOf,
   type FindingRow,
 } from '../model/findings.js';
+import type { Reading } from '../model/reading.js';
 import { age, laneName, plural, shortAge } from '../text.js';
 
 const MAX_START_REPORTS = 2;
 
-export function Findings({ rows, maxLines }: { rows?: FindingRow[]; maxLines?: number }): ReactNode {
-  const reading = useReading();
-  const isPanel = maxLines !== undefined;
-  const columns: Column<FindingRow>[] = [
+function columnsOf(reading: Reading, isPanel: boolean): Column<FindingRow>[] {
+  return [
     { head: 'STATE', text: ({ verdict }) => verdict ?? 'notice', tone: ({ verdict }) => verdict ?? 'dim' },
     { head: 'CODE', text: ({ code }) => code, tone: () => 'bold', optional: 1 },
     { head: 'AGE', text: ({ ageMs }) => (ageMs === null ? '-' : shortAge(ageMs)), isNumber: true, optional: 2 },
     { head: 'WHY', text: (row) => reasonWithLanes(reading, row), minWidth: isPanel ? 90 : 44 },
   ];
+}
+
+export function Findings({ rows, maxLines }: { rows?: FindingRow[]; maxLines?: number }): ReactNode {
+  const reading = useReading();
+  const isPanel = maxLines !== undefined;
   return (
     <Table
       title="FINDINGS"
       rows={rows ?? listFindings(reading)}
-      columns={columns}
+      columns={columnsOf(reading, isPanel)}
       idOf={(row) => row.key}
       sorts={{ age: (a, b) => (b.ageMs ?? 0) - (a.ageMs ?? 0), lanes: (a, b) => b.lanes.length - a.lanes.length }}
       route={(row) => ({ view: 'finding', id: row.key })}
@@ -48,19 +52,29 @@ export function Findings({ rows, maxLines }: { rows?: FindingRow[]; maxLines?: n
   );
 }
 
-/** For the overview. */
-export function TopFindings(): ReactNode {
-  const { rows } = useWatch().state.size;
-  const all = listFindings(useReading());
+export interface TopRows {
+  listed: FindingRow[];
+  /** Start reports, which get a line of their own below the panel. */
+  pinned: FindingRow[];
+  /** What all of `listed` would take. */
+  lines: number;
+}
+
+export function useTopFindings(): TopRows {
+  const reading = useReading();
+  const all = listFindings(reading);
   const pinned = all.slice(1).filter(isStartReport).slice(0, MAX_START_REPORTS);
-  if (all.length === 0) return null;
+  const listed = all.filter((row) => !pinned.includes(row));
+  return { listed, pinned, lines: useWrappedLines(columnsOf(reading, true), listed) };
+}
+
+/** For the overview. */
+export function TopFindings({ listed, pinned, lines }: TopRows): ReactNode {
+  if (listed.length === 0) return null;
   return (
     <>
       <Focusable id="findings">
-        <Findings
-          rows={all.filter((row) => !pinned.includes(row))}
-          maxLines={Math.max(1, Math.floor(rows / 6) - pinned.length)}
-        />
+        <Findings rows={listed} maxLines={lines} />
       </Focusable>
       {pinned.map(({ key, verdict, reason }) => (
         <Line key={key} paddingLeft={2}>

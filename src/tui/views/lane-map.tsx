@@ -14,12 +14,16 @@ const NAME_WIDTH = 17;
 /** For `2000 not OK`, the gaps and the border. */
 const COUNT_WIDTH = 16;
 
-export function LaneMap({ maxLines }: { maxLines: number }): ReactNode {
+export function useLaneMap(maxLines: number): { rows: LaneRow[][]; lanesPerCell: number } {
   const { lanes } = useReading().fleet!;
-  const border = useBorderSize();
   const cellsPerRow = 10 * Math.floor((useWatch().state.size.columns - NAME_WIDTH - COUNT_WIDTH) / 10);
   const lanesPerCell = Math.max(1, Math.ceil(lanes.length / (cellsPerRow * maxLines)));
-  const rows = chunks(lanes, cellsPerRow * lanesPerCell);
+  return { rows: chunks(lanes, cellsPerRow * lanesPerCell), lanesPerCell };
+}
+
+export function LaneMap({ maxLines }: { maxLines: number }): ReactNode {
+  const { rows, lanesPerCell } = useLaneMap(maxLines);
+  const border = useBorderSize();
   const notes = [lanesPerCell > 1 && `worst of ${lanesPerCell} lanes`, 'X CRIT  ? UNKNOWN  ! WARN  o active  . idle'];
   return (
     <Panel title="MAP" notes={notes} flexGrow={0} flexShrink={0} flexBasis={border.rows + rows.length}>

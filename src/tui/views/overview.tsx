@@ -1,18 +1,20 @@
 // The first screen. Its panels are the other views at a smaller size.
 import { Box } from 'ink';
-import type { ReactNode } from 'react';
+import type { ComponentType, ReactNode } from 'react';
 import { countsText } from '../../core/inspect/survey/whole.js';
 import { Focusable, FocusGroup } from '../components/focus.js';
 import { Label, Line } from '../components/label.js';
 import { useBorderSize } from '../components/panel.js';
-import { useTerminalFits } from '../hooks/use-size.js';
+import { useSize, useTerminalFits } from '../hooks/use-size.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
-import { belongsToFleet } from '../model/sequencers.js';
+import { listNodes } from '../model/nodes.js';
+import { belongsToFleet, listSequencers } from '../model/sequencers.js';
+import { shareRows, type RowRequest } from '../model/share-rows.js';
 import { isInFleet } from '../model/state.js';
-import { Agreement } from './agreement.js';
-import { Events } from './events.js';
-import { TopFindings } from './findings.js';
-import { LaneMap } from './lane-map.js';
+import { Agreement, countHeights } from './agreement.js';
+import { Events, useEventLines } from './events.js';
+import { TopFindings, useTopFindings, type TopRows } from './findings.js';
+import { LaneMap, useLaneMap } from './lane-map.js';
 import { Lanes } from './lanes.js';
 import { ChainLine, LeaseLine } from './lease.js';
 import { LoadSummary } from './load.js';
@@ -21,28 +23,71 @@ import { Sequencers } from './sequencers.js';
 
 export function Overview(): ReactNode {
   const { fleet } = useReading();
+  const isRoomy = useTerminalFits(fleet ? 60 : 80, 24);
   if (!useTerminalFits(60, 16)) return fleet ? <Lanes /> : <Nodes />;
-  return fleet ? <FleetOverview /> : <LaneOverview />;
+  return (
+    <>
+      {!fleet && <FleetHint />}
+      {!fleet && <LeaseLine />}
+      {!fleet && isRoomy && <ChainLine />}
+      {isRoomy && <LoadSummary />}
+      <Panels key={String(!fleet)} Layout={fleet ? FleetPanels : LanePanels} isRoomy={isRoomy} />
+    </>
+  );
 }
 
-function LaneOverview(): ReactNode {
-  const { nodes, sequencers, absent } = useReading().cluster;
+interface LayoutProps {
+  /** The rows that the panels share. */
+  height: number;
+  isRoomy: boolean;
+}
+
+function Panels({ Layout, isRoomy }: { Layout: ComponentType<LayoutProps>; isRoomy: boolean }): ReactNode {
+  const { ref, height } = useSize();
+  return (
+    <Box ref={ref} flexDirection="column" flexGrow={1} flexBasis={0} overflowY="hidden">
+      {height > 0 && <Layout height={height} isRoomy={isRoomy} />}
+    </Box>
+  );
+}
+
+/** The findings, and their request for rows. `frameRows` are those that the panel takes besides its lines. */
+function useFindingsShare(): { findings: TopRows; request: RowRequest; frameRows: number } {
+  const findings = useTopFindings();
   const { rows } = useWatch().state.size;
-  const isRoomy = useTerminalFits(80, 24);
   const border = useBorderSize();
-  const listRows = Math.min(Math.floor(rows / 5), Math.max(Math.floor(rows / 7), sequencers.length + absent.length));
+  const { listed, pinned, lines } = findings;
+  const request = { min: Math.max(1, Math.floor(rows / 6) - pinned.length), max: lines, rank: 1 };
+  return { findings, request, frameRows: listed.length === 0 ? 0 : border.rows + pinned.length };
+}
+
+function LanePanels({ height, isRoomy }: LayoutProps): ReactNode {
+  const reading = useReading();
+  const { rows } = useWatch().state.size;
+  const border = useBorderSize();
+  const { findings, request, frameRows } = useFindingsShare();
+  const nodeCount = listNodes(reading).length;
+  const sequencerCount = listSequencers(reading).length;
+  const hasLists = isRoomy && reading.cluster.nodes.length <= rows / 3;
+  const tableRows = border.rows + 1;
+  const lines = shareRows(height - frameRows - tableRows * (hasLists ? 2 : 1) - border.rows, {
+    findings: request,
+    nodes: { min: Math.floor(0.4 * rows), max: Math.max(1, nodeCount), rank: 1 },
+    lists: {
+      min: Math.min(Math.floor(rows / 5), Math.max(Math.floor(rows / 7), sequencerCount)),
+      max: hasLists ? Math.max(1, sequencerCount, countHeights(reading)) : 0,
+      rank: 2,
+    },
+    events: { min: 2, max: Math.max(1, useEventLines()), rank: 0 },
+  });
   return (
     <FocusGroup initial="nodes">
-      <FleetHint />
-      <LeaseLine />
-      {isRoomy && <ChainLine />}
-      {isRoomy && <LoadSummary />}
-      <TopFindings />
+      <TopFindings {...findings} lines={lines.findings} />
       <Focusable id="nodes">
-        <Nodes maxLines={Math.floor(0.4 * rows)} />
+        <Nodes maxLines={lines.nodes} />
       </Focusable>
-      {isRoomy && nodes.length <= rows / 3 && (
-        <Box columnGap={1} flexBasis={border.rows + 1 + listRows} minHeight={border.rows + 1} flexShrink={2}>
+      {hasLists && (
+        <Box columnGap={1} flexBasis={tableRows + lines.lists} minHeight={tableRows} flexShrink={2}>
           <Focusable id="sequencers">
             <Sequencers />
           </Focusable>
@@ -53,7 +98,7 @@ function LaneOverview(): ReactNode {
           </Box>
         </Box>
       )}
-      <Box flexGrow={1} flexBasis={border.rows + 2} minHeight={border.rows} flexShrink={4}>
+      <Box flexGrow={1} flexBasis={border.rows + lines.events} minHeight={border.rows} flexShrink={4}>
         <Focusable id="events">
           <Events />
         </Focusable>
@@ -62,19 +107,29 @@ function LaneOverview(): ReactNode {
   );
 }
 
-function FleetOverview(): ReactNode {
-  const { sequencers, nodes } = useReading().fleet!;
+function FleetPanels({ height, isRoomy }: LayoutProps): ReactNode {
+  const reading = useReading();
+  const { nodes, lanes } = reading.fleet!;
   const { rows } = useWatch().state.size;
-  const isRoomy = useTerminalFits(60, 24);
   const hasEvents = useTerminalFits(60, 30);
   const border = useBorderSize();
-  const listRows = Math.min(Math.floor(rows / 5), Math.max(sequencers.length, nodes.length));
+  const { findings, request, frameRows } = useFindingsShare();
+  const eventLines = Math.max(1, useEventLines());
+  const maxMapLines = Math.floor(rows / 10);
+  const mapRows = border.rows + useLaneMap(maxMapLines).rows.length;
+  const tableRows = border.rows + 1;
+  const fixedRows = frameRows + (isRoomy ? mapRows : 0) + 2 * tableRows + (hasEvents ? border.rows : 0);
+  const lines = shareRows(height - fixedRows, {
+    findings: request,
+    lists: { min: Math.floor(rows / 5), max: Math.max(listSequencers(reading).length, nodes.length), rank: 2 },
+    lanes: { min: 2, max: Math.max(1, lanes.length), rank: 0 },
+    events: { min: 1, max: hasEvents ? eventLines : 0, rank: 0 },
+  });
   return (
     <FocusGroup initial="lanes">
-      {isRoomy && <LoadSummary />}
-      <TopFindings />
-      {isRoomy && <LaneMap maxLines={Math.floor(rows / 10)} />}
-      <Box columnGap={1} flexBasis={border.rows + 1 + listRows} flexShrink={0}>
+      <TopFindings {...findings} lines={lines.findings} />
+      {isRoomy && <LaneMap maxLines={maxMapLines} />}
+      <Box columnGap={1} flexBasis={tableRows + lines.lists} flexShrink={0}>
         <Focusable id="sequencers">
           <Sequencers />
         </Focusable>
@@ -84,13 +139,13 @@ function FleetOverview(): ReactNode {
           </Focusable>
         </Box>
       </Box>
-      <Box flexGrow={1} flexBasis={border.rows + 3} minHeight={border.rows + 1}>
+      <Box flexGrow={hasEvents ? 0 : 1} flexBasis={tableRows + lines.lanes} minHeight={tableRows}>
         <Focusable id="lanes">
           <Lanes />
         </Focusable>
       </Box>
       {hasEvents && (
-        <Box flexGrow={1} flexBasis={border.rows + 1}>
+        <Box flexGrow={1} flexBasis={border.rows + lines.events}>
           <Focusable id="events">
             <Events />
           </Focusable>
