@@ -160,7 +160,7 @@ function ensureRedis() {
 
 /** What only tests need, as program: package. `npm test` drives a terminal, makes certificates and runs SQL. */
 const TEST_TOOLS = { tmux: 'tmux', openssl: 'openssl', sqlite3: 'sqlite3' };
-/** The longer suites also run alerts, services and runbooks, and make disks hang. */
+/** The longer suites also run alerts, services and runbooks, make disks hang, and press Tab in other shells. */
 const LONG_TEST_TOOLS = {
   promtool: 'prometheus',
   'prometheus-alertmanager': 'prometheus-alertmanager',
@@ -171,6 +171,8 @@ const LONG_TEST_TOOLS = {
   jq: 'jq',
   haproxy: 'haproxy',
   python3: 'python3',
+  zsh: 'zsh',
+  fish: 'fish',
   go: 'golang-go',
   pg_ctlcluster: 'postgresql',
 };

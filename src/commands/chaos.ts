@@ -5,6 +5,7 @@ import { Flags } from '@oclif/core';
 import { advice, seq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { chaosOutside } from '../cli/compose/chaos.js';
+import { completes } from '../cli/support/completes.js';
 import { usageError } from '../cli/support/failure.js';
 import { countFlag, durationFlag, positiveFlag } from '../cli/support/flags.js';
 import { chaosResult } from '../cli/present/chaos.js';
@@ -48,12 +49,15 @@ export default class Chaos extends SeqCommand {
   static override flags = {
     seed: countFlag({ description: 'repeat the faults of an earlier run (default: random)' }),
     duration: durationFlag({ description: 'how long to inject faults (default: 1m)' }),
-    faults: Flags.string({
-      multiple: true,
-      multipleNonGreedy: true,
-      helpValue: 'A,B',
-      description: 'the faults to inject (default: all); "none" runs only clients and readers',
-    }),
+    faults: completes(
+      [...NAMES.map((word) => ({ word })), { word: 'none' }],
+      Flags.string({
+        multiple: true,
+        multipleNonGreedy: true,
+        helpValue: 'A,B',
+        description: 'the faults to inject (default: all); "none" runs only clients and readers',
+      }),
+    ),
     nodes: positiveFlag({ description: 'number of Redis servers (default: 3)' }),
     sequencers: positiveFlag({ description: 'number of sequencers (default: 3, or 2 per group)' }),
     lanes: positiveFlag({ description: 'number of lanes that every sequencer runs; each lane is checked' }),

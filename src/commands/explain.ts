@@ -5,6 +5,7 @@ import { masked } from '../core/base/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import type { Result } from '../cli/present/result.js';
 import { allCodes, explain, inReadingOrder, lookUp, oldCodes, type Explained } from '../cli/codes/codes.js';
+import { completes } from '../cli/support/completes.js';
 import { suggest } from '../cli/support/suggest.js';
 
 export default class Explain extends SeqCommand {
@@ -16,7 +17,10 @@ export default class Explain extends SeqCommand {
   static override strict = false;
   static override usage = 'explain [CODE|TERM|TEXT]';
   static override args = {
-    text: Args.string({ description: 'code, term or message text (omit it to list all entries)' }),
+    text: completes(
+      ['codes'],
+      Args.string({ description: 'code, term or message text (omit it to list all entries)' }),
+    ),
   };
   static override examples = [
     '<%= config.bin %> explain NO_QUORUM',

@@ -1,5 +1,6 @@
 import { Args, Flags } from '@oclif/core';
 import { ChangeCommand } from '../cli/command/change-command.js';
+import { completes } from '../cli/support/completes.js';
 import { usageError } from '../cli/support/failure.js';
 import { seq } from '../core/base/steps.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
@@ -28,15 +29,21 @@ export default class Stepdown extends ChangeCommand {
     '<%= config.bin %> stepdown --revoke --expect-leader seq-a --yes',
   ];
   static override args = {
-    id: Args.string({ ignoreStdin: true, description: 'sequencer that should become the leader (same as --to)' }),
+    id: completes(
+      ['sequencers'],
+      Args.string({ ignoreStdin: true, description: 'sequencer that should become the leader (same as --to)' }),
+    ),
   };
   static override ownTimeoutMs = 10_000;
   static override flags = {
     ...ACT_FLAGS,
-    to: Flags.string({
-      helpValue: 'ID',
-      description: 'sequencer that should become the leader (default: the ready follower with the most blocks)',
-    }),
+    to: completes(
+      ['sequencers'],
+      Flags.string({
+        helpValue: 'ID',
+        description: 'sequencer that should become the leader (default: the ready follower with the most blocks)',
+      }),
+    ),
     revoke: Flags.boolean({ description: 'delete the locks of a leader that does not respond' }),
   };
   protected kind = 'stepdown';

@@ -2,6 +2,7 @@ import { Args, Flags } from '@oclif/core';
 import { seq, shellLine, type NextStep } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { shellWord } from '../core/base/step-lines.js';
+import { completes } from '../cli/support/completes.js';
 import { withoutSecrets } from '../cli/support/node-url.js';
 import { durationFlag } from '../cli/support/flags.js';
 import type { Result } from '../cli/present/result.js';
@@ -39,11 +40,14 @@ export default class Submit extends SeqCommand {
   ];
   static override deadline = false;
   static override args = {
-    file: Args.string({
-      required: false,
-      ignoreStdin: true,
-      description: 'file to submit (omit it or use - for stdin)',
-    }),
+    file: completes(
+      ['files'],
+      Args.string({
+        required: false,
+        ignoreStdin: true,
+        description: 'file to submit (omit it or use - for stdin)',
+      }),
+    ),
   };
   static override flags = {
     binary: Flags.boolean({

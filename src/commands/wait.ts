@@ -2,6 +2,7 @@ import { Flags } from '@oclif/core';
 import { DEFAULT_LANE } from '../core/base/default-lane.js';
 import { advice, distinct, isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
+import { completes } from '../cli/support/completes.js';
 import { usageError } from '../cli/support/failure.js';
 import type { Result } from '../cli/present/result.js';
 import type { Scope } from '../core/inspect/survey/scope.js';
@@ -31,7 +32,14 @@ export default class Wait extends SeqCommand {
   ];
   static override ownTimeoutMs = 10_000;
   static override flags = {
-    for: Flags.string({ required: true, helpValue: 'CONDITION', description: CONDITIONS.join(' | ') }),
+    for: completes(
+      [
+        { word: 'epoch>' },
+        { word: 'follower=', then: 'sequencers' },
+        ...['healthy', 'height=', 'leader', 'restart-safe'].map((word) => ({ word })),
+      ],
+      Flags.string({ required: true, helpValue: 'CONDITION', description: CONDITIONS.join(' | ') }),
+    ),
     ...LANES_FLAG,
   };
   protected readonly kind = 'wait';

@@ -1,9 +1,10 @@
-// Completion in real shells: the words, the flags, the choices of this very command, and the ids of the cluster that
-// is being typed.
+// The completion scripts as `eval` and `source` load them, and those of an earlier release with today's program.
+// test/terminal/completion.test.ts presses Tab.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { releasedBin, SEVENTH } from '../../scripts/releases.mjs';
 import { bin, environment, newHome, runSeq } from '../support/spawn-seq.js';
 
 const home = newHome();
@@ -40,14 +41,22 @@ const TYPED: readonly [line: string, offered: string][] = [
 ];
 
 describe('completion', () => {
-  test('completion: bash, typed up to the TAB → what fits there, of the cluster that is named in the line', () => {
-    const script =
-      `eval "$(seq completion bash)"\nt() { COMP_LINE="$1"; COMP_POINT=\${#1}; _seq_complete; echo "$1 ` +
-      `=> \${COMPREPLY[*]}"; }\n${TYPED.map(([line]) => `t '${line}'`).join('\n')}`;
-    const ran = spawnSync('bash', ['--norc', '-c', script], { env, encoding: 'utf8', timeout: 120_000 });
-    expect(ran.stdout.trimEnd().split('\n')).toEqual(TYPED.map(([line, offered]) => `${line} => ${offered}`));
-    expect(ran.stderr).toBe('');
-  }, 300_000);
+  test.each([
+    ['this release', () => bin],
+    ['0.6.0', () => releasedBin(SEVENTH)],
+  ])(
+    'completion: bash, the script of %s → what fits there, of the cluster that is named in the line',
+    (_, program) => {
+      const script =
+        `eval "$('${process.execPath}' '${program()}' completion bash)"\n` +
+        `t() { COMP_LINE="$1"; COMP_POINT=\${#1}; _seq_complete; echo "$1 => \${COMPREPLY[*]}"; }\n` +
+        TYPED.map(([line]) => `t '${line}'`).join('\n');
+      const ran = spawnSync('bash', ['--norc', '-c', script], { env, encoding: 'utf8', timeout: 120_000 });
+      expect(ran.stdout.trimEnd().split('\n')).toEqual(TYPED.map(([line, offered]) => `${line} => ${offered}`));
+      expect(ran.stderr).toBe('');
+    },
+    300_000,
+  );
 
   test.skipIf(!has('fish'))(
     'completion: fish, typed up to the TAB → the same (skipped where there is no fish)',

@@ -382,7 +382,7 @@ describe('a lab', () => {
               ? 'status'
               : isCheck(id)
                 ? 'check'
-                : id.startsWith('completion') && id !== 'completion:ids'
+                : /^completion:(ba|z|fi)sh$/.test(id)
                   ? 'completion'
                   : id.replaceAll(':', '.'),
           ),

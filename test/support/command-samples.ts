@@ -45,6 +45,7 @@ export const SAMPLES: [id: string, sample: Sample][] = [
   ['completion:fish', { args: [], probe: true }],
   ['completion:zsh', { args: [], probe: true }],
   ['completion:ids', { args: ['nodes', ...LAB], probe: true }],
+  ['completion:line', { args: ['bash'], probe: true }],
   ['explain', { args: ['FENCING_ERROR'], probe: true }],
   ['alerts:print', { args: [], probe: true }],
   ['dashboard:print', { args: [], probe: true }],

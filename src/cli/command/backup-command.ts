@@ -4,9 +4,13 @@ import { Args } from '@oclif/core';
 import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
+import { completes } from '../support/completes.js';
 
 export const TARGET_ARG = {
-  target: Args.string({ required: true, description: 'a directory, or s3://BUCKET[/PREFIX]' }),
+  target: completes(
+    ['directories'],
+    Args.string({ required: true, description: 'a directory, or s3://BUCKET[/PREFIX]' }),
+  ),
 };
 
 /**

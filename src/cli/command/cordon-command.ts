@@ -5,12 +5,13 @@ import { laneAccess } from '../../core/fleet/lane-access.js';
 import { HangingServers } from '../../core/inspect/survey/hanging.js';
 import { cordonEffect, cordonResult } from '../present/cluster/cordon.js';
 import type { Result } from '../present/result.js';
+import { completes } from '../support/completes.js';
 import { ACT_FLAGS } from '../support/flags.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
 import { STEER_FLAGS } from './steer-command.js';
 
 export const CORDON_ARGS = {
-  id: Args.string({ required: true, ignoreStdin: true, description: 'id of the sequencer' }),
+  id: completes(['sequencers'], Args.string({ required: true, ignoreStdin: true, description: 'id of the sequencer' })),
 };
 export const CORDON_FLAGS = { ...STEER_FLAGS, yes: ACT_FLAGS.yes };
 

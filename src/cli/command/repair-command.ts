@@ -12,6 +12,7 @@ import { keepLocks } from '../../core/nodes/keep-locks.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { openArchives } from '../compose/archives.js';
 import { SeqCommand } from './base-command.js';
+import { completes } from '../support/completes.js';
 import { confirmChange, givenCommand, type Change } from '../support/confirm.js';
 import type { Cluster } from '../compose/open-cluster.js';
 import { expectationOf } from '../support/expectation.js';
@@ -54,12 +55,15 @@ export const REPAIR_FLAGS = {
     description: 'also check which conflicting block this local store directory holds',
   }),
   ...CALLER_FLAGS,
-  'without-store': Flags.string({
-    multiple: true,
-    multipleNonGreedy: true,
-    helpValue: 'ID',
-    description: 'continue without the store of this sequencer, although it may hold a conflicting block (repeat)',
-  }),
+  'without-store': completes(
+    ['sequencers'],
+    Flags.string({
+      multiple: true,
+      multipleNonGreedy: true,
+      helpValue: 'ID',
+      description: 'continue without the store of this sequencer, although it may hold a conflicting block (repeat)',
+    }),
+  ),
 };
 
 /** A chosen block belongs to one lane. */

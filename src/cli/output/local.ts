@@ -158,6 +158,11 @@ export const LOCAL_OUTPUTS = {
     data: fields({ ids: texts }).nullable(),
     line: text,
   },
+  'completion.line': {
+    draft: 2020,
+    title: 'What fits at the cursor: `data` of kind completion.line (null on failure)',
+    data: fields({ paths: oneOf('files', 'directories').nullable(), words: texts }).nullable(),
+  },
   'alerts.print': {
     draft: 2020,
     title: 'Prometheus rules: `data` of kind alerts.print (null on failure)',

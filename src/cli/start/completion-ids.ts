@@ -1,37 +1,37 @@
-// The ids to offer while somebody types. Contexts and nodes come from the configuration, sequencers from the nodes, a
-// lab's processes from its record, codes from the catalogue of `explain`.
-import { sequencerOf } from '../../core/protocol/types.js';
-import type { Cluster } from '../compose/open-cluster.js';
-import { labRows } from '../compose/target.js';
+// Looks up the names that completion offers. Contexts come from the config file, a lab's processes from its record, codes
+// from the catalogue of `explain`, and the rest from the nodes (completion-nodes.ts).
 import type { Surroundings } from '../cluster/settings.js';
+import type { NameKind } from '../support/completes.js';
 
-export const ID_KINDS = ['contexts', 'nodes', 'sequencers', 'processes', 'codes'] as const;
+/** Counted from the start of the process, so that the shell has its answer within a second of the key. */
+const GIVE_UP_AT_MS = 800;
 
-export async function idsFor(
-  kind: (typeof ID_KINDS)[number],
+/** A machine that has used up that time for the start alone also needs longer to read the replies of healthy nodes. */
+export function waitForNodesMs(): number {
+  const startMs = performance.now();
+  return Math.max(GIVE_UP_AT_MS - startMs, Math.min(startMs / 2, GIVE_UP_AT_MS));
+}
+
+/** Never fails, because a shell that completes must not show an error. The result is sorted. */
+export async function lookUpNames(
+  kinds: readonly NameKind[],
   around: Surroundings,
-  open: () => Promise<Cluster>,
+  waitMs: () => number = waitForNodesMs,
 ): Promise<string[]> {
-  if (kind === 'codes') return [...(await import('../codes/codes.js')).allCodes().keys()].sort();
-  if (kind === 'processes') return ['leader', ...labRows().map((row) => row.name)];
-  if (kind === 'contexts') return Object.keys(around.sources.config?.contexts ?? {}).sort();
-  if (kind === 'nodes') {
-    const { nodes } = around.clusterSettings();
-    return nodes.every((node) => node.id !== null)
-      ? nodes.map((node) => node.id as string)
-      : (await open()).nodes.map((node) => node.id);
+  const lists = await Promise.all(kinds.map((kind) => namesOf(kind, around, waitMs).catch(() => [])));
+  return [...new Set(lists.flat())].sort();
+}
+
+async function namesOf(kind: NameKind, around: Surroundings, waitMs: () => number): Promise<string[]> {
+  if (kind === 'codes') return [...(await import('../codes/codes.js')).allCodes().keys()];
+  if (kind === 'contexts') return Object.keys(around.sources.config?.contexts ?? {});
+  if (kind === 'processes' || kind === 'lab nodes') {
+    const rows = (await import('../compose/target.js')).labRows();
+    return rows.filter((row) => kind === 'processes' || row.kind !== 'sequencer').map(({ name }) => name);
   }
-  const cluster = await open();
-  const replies = await Promise.all(
-    cluster.nodes.map((node) => node.call({ script: 'inspect' }, cluster.nodeTimeoutMs)),
-  );
-  const ids = replies.flatMap((reply) =>
-    reply.outcome !== 'accepted'
-      ? []
-      : [
-          ...reply.value.sequencers.map((sequencer) => sequencer.id),
-          ...(reply.value.lock ? [sequencerOf(reply.value.lock.owner)] : []),
-        ],
-  );
-  return [...new Set(ids)].sort();
+  const settings = around.clusterSettings();
+  const ids = settings.nodes.flatMap(({ id }) => id ?? []);
+  if (kind === 'nodes' && ids.length === settings.nodes.length) return ids;
+  const { namesOnNodes } = await import('./completion-nodes.js');
+  return namesOnNodes(kind, { settings, env: around.sources.env, waitMs });
 }

@@ -5,6 +5,7 @@ import { settingFlag, settingFlags } from './setting-flags.js';
 import { asList } from './setting-types.js';
 import { OUTPUT_FORMATS, SHARED_GROUPS } from './settings-table.js';
 import { parseCount, parseDuration, parseSize } from './units.js';
+import { completes } from './completes.js';
 
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number] | 'nagios' | 'prometheus';
 
@@ -122,11 +123,14 @@ export const ACT_FLAGS = {
     description: 'apply the plan only if it has this digest (hash)',
   }),
   reason: Flags.string({ helpGroup: 'CHANGE', helpValue: 'TEXT', description: 'reason to store in the audit record' }),
-  'expect-leader': Flags.string({
-    helpGroup: 'CHANGE',
-    helpValue: 'ID',
-    description: 'fail unless this sequencer is the leader',
-  }),
+  'expect-leader': completes(
+    ['sequencers'],
+    Flags.string({
+      helpGroup: 'CHANGE',
+      helpValue: 'ID',
+      description: 'fail unless this sequencer is the leader',
+    }),
+  ),
   'expect-epoch': epochFlag({ helpGroup: 'CHANGE', description: 'fail unless the cluster is at this epoch' }),
 };
 

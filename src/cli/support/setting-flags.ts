@@ -24,6 +24,7 @@ export function settingFlag<Name extends SettingName>(name: Name, overrides: Ove
     helpGroup: declared.group,
     ...(declared.char && { char: declared.char }),
     ...(declared.needsFlag && { dependsOn: [declared.needsFlag] }),
+    ...(declared.completes && { completes: declared.completes }),
     ...(type.options && { options: [...type.options] }),
     ...overrides,
     description: shownDefault === '' ? help : `${help} (default: ${shownDefault})`,

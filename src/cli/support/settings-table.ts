@@ -3,6 +3,7 @@
 import { DEFAULT_LIMITS, DEFAULT_MAX_QUEUE_MS, DEFAULT_TIMING } from '../../core/base/config.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { mapNumericSettings } from '../../core/protocol/lane-settings.js';
+import type { Completion } from './completes.js';
 import * as types from './setting-types.js';
 import { AGE, BOUND, choice, COUNT, DURATION, SIZE, SWITCH, text, type SettingType } from './setting-types.js';
 
@@ -14,6 +15,8 @@ export interface Declaration<T> {
   help: string;
   /** The short flag. */
   char?: 'c' | 'o';
+  /** What the shell offers for the flag's value, where the placeholder does not say it. */
+  completes?: readonly Completion[];
   /** The flag rejects a lower number. From another source, it gets at least a warning. */
   flagMin?: number;
   /** The flag is only accepted together with this one, which is not a setting. `RULES` relates settings. */
@@ -45,9 +48,9 @@ export const LOG_LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', '
 /** By the heading under which help lists the flags. These groups belong to many commands. */
 export const SHARED_GROUPS = {
   CLUSTER: {
-    context: declare(text('NAME'), '', 'context to use from the config file', { char: 'c' }),
+    context: declare(text('NAME'), '', 'context to use from the config file', { char: 'c', completes: ['contexts'] }),
     node: declare(types.repeated('[ID=]URL'), [], 'Redis node of the cluster (repeatable)'),
-    on: declare(optional(types.NODE_IDS), undefined, 'use only these nodes'),
+    on: declare(optional(types.NODE_IDS), undefined, 'use only these nodes', { completes: ['nodes'] }),
     lane: declare(types.LANE, DEFAULT_LANE, 'lane to use (an independent chain on the same nodes)', { common: true }),
     timeout: declare(DURATION, 10_000, 'timeout of the whole command', COMMON),
     'node-timeout': declare(DURATION, DEFAULT_TIMING.nodeTimeoutMs, 'timeout of one request to a node', EVERYWHERE),
@@ -179,7 +182,10 @@ export const RUN_GROUPS = {
   },
   LANE: {
     lanes: declare(text('PATTERN[,PATTERN]'), '', 'run every lane that matches, including lanes added later (* and ?)'),
-    group: declare(text('NAME'), '', 'with --lanes: store and execute only the lanes of this group', SERVICE),
+    group: declare(text('NAME'), '', 'with --lanes: store and execute only the lanes of this group', {
+      ...SERVICE,
+      completes: ['groups'],
+    }),
     capacity: declare(COUNT, 1, "with --lanes: weight that sets this process's share of the lanes", {
       ...SERVICE,
       flagMin: 1,

@@ -6,6 +6,7 @@ import { confirmRecovery, recoveryOf } from '../../cli/compose/recovery.js';
 import { askOptions, startAgain } from '../../cli/compose/target.js';
 import { lanesRecoveryResult, recoveryResult } from '../../cli/present/cluster/recover.js';
 import type { Result } from '../../cli/present/result.js';
+import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { unconfirmed } from '../../core/base/given-step.js';
@@ -54,13 +55,16 @@ export default class ClusterRecover extends ChangeCommand {
     ...ACT_FLAGS,
     ...EVERY_LANE_FLAGS,
     ...CALLER_FLAGS,
-    'old-server-is-gone': Flags.string({
-      multiple: true,
-      multipleNonGreedy: true,
-      helpGroup: 'CHANGE',
-      helpValue: 'ID[,ID]',
-      description: 'confirm that the previous server of this node is permanently stopped',
-    }),
+    'old-server-is-gone': completes(
+      ['nodes'],
+      Flags.string({
+        multiple: true,
+        multipleNonGreedy: true,
+        helpGroup: 'CHANGE',
+        helpValue: 'ID[,ID]',
+        description: 'confirm that the previous server of this node is permanently stopped',
+      }),
+    ),
     peer: Flags.string({
       multiple: true,
       multipleNonGreedy: true,

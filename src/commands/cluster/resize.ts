@@ -3,6 +3,7 @@ import { ChangeCommand } from '../../cli/command/change-command.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { membersChange } from '../../cli/present/cluster/members.js';
 import type { Result } from '../../cli/present/result.js';
+import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
 import { parseNodeFlag } from '../../cli/support/node-url.js';
@@ -35,7 +36,7 @@ export default class ClusterResize extends ChangeCommand {
       description: 'add this empty Redis server as a node',
       exclusive: ['remove'],
     }),
-    remove: Flags.string({ helpValue: 'ID', description: 'remove this node' }),
+    remove: completes(['nodes'], Flags.string({ helpValue: 'ID', description: 'remove this node' })),
   };
   protected kind = 'cluster.resize';
 

@@ -1,6 +1,7 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { Result } from '../../cli/present/result.js';
-import { commandTree, completionScript } from '../../cli/start/completion.js';
+import { completionScript } from '../../cli/start/completion.js';
+import { SELF } from '../../lab/plan.js';
 
 export default class CompletionBash extends SeqCommand {
   static override summary = 'Print the completion script for bash';
@@ -10,7 +11,7 @@ export default class CompletionBash extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     await this.parse(CompletionBash);
-    const script = completionScript('bash', commandTree(this.config.commands));
+    const script = completionScript('bash', SELF);
     return { data: { shell: 'bash', script }, text: script, asIs: true };
   }
 }

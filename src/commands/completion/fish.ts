@@ -1,6 +1,7 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { Result } from '../../cli/present/result.js';
-import { commandTree, completionScript } from '../../cli/start/completion.js';
+import { completionScript } from '../../cli/start/completion.js';
+import { SELF } from '../../lab/plan.js';
 
 export default class CompletionFish extends SeqCommand {
   static override summary = 'Print the completion script for fish';
@@ -10,7 +11,7 @@ export default class CompletionFish extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     await this.parse(CompletionFish);
-    const script = completionScript('fish', commandTree(this.config.commands));
+    const script = completionScript('fish', SELF);
     return { data: { shell: 'fish', script }, text: script, asIs: true };
   }
 }

@@ -1,6 +1,7 @@
 import { SeqCommand } from '../../cli/command/base-command.js';
 import type { Result } from '../../cli/present/result.js';
-import { commandTree, completionScript } from '../../cli/start/completion.js';
+import { completionScript } from '../../cli/start/completion.js';
+import { SELF } from '../../lab/plan.js';
 
 export default class CompletionZsh extends SeqCommand {
   static override summary = 'Print the completion script for zsh';
@@ -10,7 +11,7 @@ export default class CompletionZsh extends SeqCommand {
 
   protected async perform(): Promise<Result> {
     await this.parse(CompletionZsh);
-    const script = completionScript('zsh', commandTree(this.config.commands));
+    const script = completionScript('zsh', SELF);
     return { data: { shell: 'zsh', script }, text: script, asIs: true };
   }
 }

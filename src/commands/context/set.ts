@@ -4,10 +4,13 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextFromFlags } from '../../cli/config/context-edit.js';
+import { completes } from '../../cli/support/completes.js';
 
 export default class ContextSet extends SeqCommand {
   static override summary = 'Create a context, or change some of its settings';
-  static override args = { name: Args.string({ required: true, description: 'name of the context' }) };
+  static override args = {
+    name: completes(['contexts'], Args.string({ required: true, description: 'name of the context' })),
+  };
   static override flags = {
     use: Flags.boolean({ description: 'also make it the default context' }),
     cluster: Flags.string({

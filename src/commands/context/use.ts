@@ -4,11 +4,14 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextNotFound } from '../../cli/config/config-errors.js';
+import { completes } from '../../cli/support/completes.js';
 
 export default class ContextUse extends SeqCommand {
   static override summary = 'Set the default context';
   static override examples = ['<%= config.bin %> context use prod'];
-  static override args = { name: Args.string({ required: true, description: 'name of the context' }) };
+  static override args = {
+    name: completes(['contexts'], Args.string({ required: true, description: 'name of the context' })),
+  };
   protected readonly kind = 'context.use';
 
   protected async perform(): Promise<Result> {

@@ -6,6 +6,7 @@ import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
 import { withoutSettings } from '../../lab/environment.js';
 import { demoText, fleetDemoResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
+import { completes } from '../../cli/support/completes.js';
 import { positiveFlag } from '../../cli/support/flags.js';
 import { EXIT } from '../../core/base/errors.js';
 import { chooseDemoFile } from '../../lab/demo-file.js';
@@ -27,7 +28,9 @@ export default class LabDemo extends SeqCommand {
     '<%= config.bin %> lab demo /usr/share/dict/words',
     '<%= config.bin %> lab demo --lanes 100',
   ];
-  static override args = { file: Args.string({ description: 'a text file (default: the system package log)' }) };
+  static override args = {
+    file: completes(['files'], Args.string({ description: 'a text file (default: the system package log)' })),
+  };
   static override flags = {
     lanes: positiveFlag({ description: `number of lanes to use, from seq lab up --lanes (up to ${DEMO_LANES})` }),
   };

@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import { Args, Flags } from '@oclif/core';
 import { advice, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { resolveName } from '../../cli/compose/lab.js';
 import type { Result } from '../../cli/present/result.js';
@@ -16,7 +17,10 @@ export default class LabKill extends SeqCommand {
     '<%= config.bin %> lab kill seq-a --signal SIGTERM',
   ];
   static override args = {
-    name: Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+    name: completes(
+      [{ word: 'leader' }, 'processes'],
+      Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+    ),
   };
   static override flags = {
     signal: Flags.string({ helpValue: 'SIGNAL', description: 'signal to send (default: SIGKILL)' }),

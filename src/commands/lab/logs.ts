@@ -1,5 +1,6 @@
 import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
+import { completes } from '../../cli/support/completes.js';
 import { countFlag } from '../../cli/support/flags.js';
 import type { Result } from '../../cli/present/result.js';
 import { find } from '../../lab/act.js';
@@ -10,7 +11,9 @@ import { labDirectory, openState } from '../../lab/state.js';
 export default class LabLogs extends SeqCommand {
   static override summary = 'Show the log of a process of the lab';
   static override examples = ['<%= config.bin %> lab logs seq-a', '<%= config.bin %> lab logs r1 --lines 5 --follow'];
-  static override args = { name: Args.string({ required: true, description: 'a node (r1) or a sequencer (seq-a)' }) };
+  static override args = {
+    name: completes(['processes'], Args.string({ required: true, description: 'a node (r1) or a sequencer (seq-a)' })),
+  };
   static override flags = {
     follow: Flags.boolean({ char: 'f', description: 'keep running, and print new lines' }),
     lines: countFlag({ description: 'number of lines from the end (default: 50)' }),

@@ -6,12 +6,16 @@ import { actResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { labPause } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
+import { completes } from '../../cli/support/completes.js';
 
 export default class LabPause extends SeqCommand {
   static override summary = 'Freeze a process of the lab (SIGSTOP), so that it stays connected but does not respond';
   static override examples = ['<%= config.bin %> lab pause leader', '<%= config.bin %> lab pause r1'];
   static override args = {
-    name: Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+    name: completes(
+      [{ word: 'leader' }, 'processes'],
+      Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+    ),
   };
   static override deadline = false;
   protected readonly kind = 'lab.pause';

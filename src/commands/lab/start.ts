@@ -5,11 +5,14 @@ import { actResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { labStart } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
+import { completes } from '../../cli/support/completes.js';
 
 export default class LabStart extends SeqCommand {
   static override summary = 'Restart a dead process of the lab, with the same name, port and data';
   static override examples = ['<%= config.bin %> lab start seq-a'];
-  static override args = { name: Args.string({ required: true, description: 'a node (r1) or a sequencer (seq-a)' }) };
+  static override args = {
+    name: completes(['processes'], Args.string({ required: true, description: 'a node (r1) or a sequencer (seq-a)' })),
+  };
   static override deadline = false;
   static override graceMs = 3000;
   protected readonly kind = 'lab.start';

@@ -6,12 +6,16 @@ import { actResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { labUnpause } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
+import { completes } from '../../cli/support/completes.js';
 
 export default class LabUnpause extends SeqCommand {
   static override summary = 'Resume a paused process of the lab (SIGCONT)';
   static override examples = ['<%= config.bin %> lab unpause r1'];
   static override args = {
-    name: Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+    name: completes(
+      [{ word: 'leader' }, 'processes'],
+      Args.string({ required: true, description: 'a node (r1), a sequencer (seq-a), or leader' }),
+    ),
   };
   static override deadline = false;
   protected readonly kind = 'lab.unpause';

@@ -5,11 +5,14 @@ import { actResult } from '../../cli/present/lab.js';
 import type { Result } from '../../cli/present/result.js';
 import { labWipe } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
+import { completes } from '../../cli/support/completes.js';
 
 export default class LabWipe extends SeqCommand {
   static override summary = 'Kill a node of the lab, delete its data and start it empty';
   static override examples = ['<%= config.bin %> lab wipe r3'];
-  static override args = { node: Args.string({ required: true, description: 'a node, such as r3' }) };
+  static override args = {
+    node: completes(['lab nodes'], Args.string({ required: true, description: 'a node, such as r3' })),
+  };
   static override deadline = false;
   static override graceMs = 3000;
   protected readonly kind = 'lab.wipe';

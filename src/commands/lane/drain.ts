@@ -2,6 +2,7 @@ import { Args, Flags } from '@oclif/core';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { Result } from '../../cli/present/result.js';
 import { drainedResult, drainEffect } from '../../cli/present/cluster/steer.js';
+import { completes } from '../../cli/support/completes.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { drainProcess, undoDrain } from '../../core/change/steer/drain-process.js';
 
@@ -20,7 +21,9 @@ export default class LaneDrain extends SteerCommand {
     '<%= config.bin %> lane drain seq-a --wait --yes --reason "kernel update"',
     '<%= config.bin %> lane drain seq-a --dry-run',
   ];
-  static override args = { id: Args.string({ required: true, description: 'id of the process to drain' }) };
+  static override args = {
+    id: completes(['sequencers'], Args.string({ required: true, description: 'id of the process to drain' })),
+  };
   static override flags = {
     ...STEER_FLAGS,
     yes: ACT_FLAGS.yes,

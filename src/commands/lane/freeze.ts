@@ -1,6 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
 import type { Result } from '../../cli/present/result.js';
+import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag } from '../../cli/support/flags.js';
 import { advice } from '../../core/base/steps.js';
@@ -23,7 +24,9 @@ export default class LaneFreeze extends FreezeCommand {
     "<%= config.bin %> lane freeze --lanes '*' --for 30s --dry-run",
     '<%= config.bin %> lane freeze orders --undo',
   ];
-  static override args = { lane: Args.string({ description: 'lane to freeze; omit it for the default lane' }) };
+  static override args = {
+    lane: completes(['lanes'], Args.string({ description: 'lane to freeze; omit it for the default lane' })),
+  };
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],
     yes: ACT_FLAGS.yes,

@@ -1,6 +1,7 @@
 import { Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { refuseLaneFlag } from '../../cli/command/lane-names.js';
+import { completes } from '../../cli/support/completes.js';
 import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
 import { listResult } from '../../cli/present/cluster/overview.js';
 import type { Result } from '../../cli/present/result.js';
@@ -29,7 +30,10 @@ export default class LaneLs extends SeqCommand {
       options: ['name', 'trouble', 'rate'],
       description: 'sort order (name)',
     }),
-    leader: Flags.string({ helpValue: 'ID', description: 'list only the lanes that this sequencer leads' }),
+    leader: completes(
+      ['sequencers'],
+      Flags.string({ helpValue: 'ID', description: 'list only the lanes that this sequencer leads' }),
+    ),
   };
   protected readonly kind = 'lane.ls';
 

@@ -5,6 +5,7 @@ import type { Result } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
+import { completes, type Completion } from '../../cli/support/completes.js';
 
 export default class LaneMove extends SteerCommand {
   static override summary = 'Move lanes to another seq run --lanes process';
@@ -23,14 +24,18 @@ export default class LaneMove extends SteerCommand {
   ];
   static override usage = 'lane move LANE... --to ID';
   static override strict = false;
+  static completesRest: Completion[] = ['lanes'];
   static override flags = {
     ...STEER_FLAGS,
     ...ACROSS_GROUPS_FLAG,
-    to: Flags.string({
-      required: true,
-      helpValue: 'ID',
-      description: 'id of the process that should lead the lanes, or name of a group',
-    }),
+    to: completes(
+      ['sequencers', 'groups'],
+      Flags.string({
+        required: true,
+        helpValue: 'ID',
+        description: 'id of the process that should lead the lanes, or name of a group',
+      }),
+    ),
   };
   protected readonly kind = 'lane.move';
 

@@ -5,6 +5,7 @@ import type { Result } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
+import { completes, type Completion } from '../../cli/support/completes.js';
 
 export default class LanePin extends SteerCommand {
   static override summary = 'Pin lanes to one seq run --lanes process, which then leads them';
@@ -18,9 +19,13 @@ export default class LanePin extends SteerCommand {
   static override examples = ['<%= config.bin %> lane pin tile-7 --to seq-b --reason "close to its players"'];
   static override usage = 'lane pin LANE... --to ID';
   static override strict = false;
+  static completesRest: Completion[] = ['lanes'];
   static override flags = {
     ...STEER_FLAGS,
-    to: Flags.string({ required: true, helpValue: 'ID', description: 'id of the process that should lead the lanes' }),
+    to: completes(
+      ['sequencers'],
+      Flags.string({ required: true, helpValue: 'ID', description: 'id of the process that should lead the lanes' }),
+    ),
   };
   protected readonly kind = 'lane.pin';
 

@@ -2,6 +2,7 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { fleetOf } from '../../core/fleet/lane-access.js';
 import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
+import type { Completion } from '../../cli/support/completes.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';
 import type { Result } from '../../cli/present/result.js';
@@ -32,6 +33,7 @@ export default class LaneRm extends ChangeCommand {
   ];
   static override usage = 'lane rm LANE...';
   static override strict = false;
+  static completesRest: Completion[] = ['lanes'];
   static override ownTimeoutMs = 30_000;
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],

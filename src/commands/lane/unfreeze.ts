@@ -1,6 +1,7 @@
 import { Args, Flags } from '@oclif/core';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
 import type { Result } from '../../cli/present/result.js';
+import { completes } from '../../cli/support/completes.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 
 export default class LaneUnfreeze extends FreezeCommand {
@@ -11,7 +12,9 @@ export default class LaneUnfreeze extends FreezeCommand {
     '<%= config.bin %> lane unfreeze orders',
     "<%= config.bin %> lane unfreeze --lanes '*' --dry-run",
   ];
-  static override args = { lane: Args.string({ description: 'lane to unfreeze; omit it for the default lane' }) };
+  static override args = {
+    lane: completes(['lanes'], Args.string({ description: 'lane to unfreeze; omit it for the default lane' })),
+  };
   static override flags = {
     'dry-run': ACT_FLAGS['dry-run'],
     yes: ACT_FLAGS.yes,

@@ -4,6 +4,7 @@ import type { Result } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
+import type { Completion } from '../../cli/support/completes.js';
 
 export default class LaneUnpin extends SteerCommand {
   static override summary = 'Return pinned or moved lanes to automatic placement';
@@ -15,6 +16,7 @@ export default class LaneUnpin extends SteerCommand {
   static override examples = ['<%= config.bin %> lane unpin tile-7 tile-8'];
   static override usage = 'lane unpin LANE...';
   static override strict = false;
+  static completesRest: Completion[] = ['lanes'];
   static override flags = STEER_FLAGS;
   protected readonly kind = 'lane.unpin';
 

@@ -7,6 +7,7 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { checkServiceSettings, omittedSettings, runFlagsOf } from '../../cli/run/flags.js';
 import { groupOf } from '../../cli/run/settings.js';
 import { setting, settingText, withoutEmptyProtection } from '../../cli/config/settings.js';
+import { completes } from '../../cli/support/completes.js';
 import { RUN_GROUPS, type SettingName } from '../../cli/support/settings-table.js';
 import {
   backupWarnings,
@@ -54,7 +55,10 @@ export default class ServicePrint extends SeqCommand {
       exclusive: ['lane'],
       description: 'run every matching lane in each process',
     }),
-    group: Flags.string({ helpValue: 'NAME', description: 'with --lanes: the group of the sequencers' }),
+    group: completes(
+      ['groups'],
+      Flags.string({ helpValue: 'NAME', description: 'with --lanes: the group of the sequencers' }),
+    ),
     http: Flags.string({ helpValue: 'HOST:PORT', description: 'address of the HTTP server (127.0.0.1:7070)' }),
     'http-token-file': Flags.string({ helpValue: 'FILE', description: 'path of the bearer token file on the host' }),
     'http-cert': Flags.string({

@@ -2,6 +2,7 @@ import { Args } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { rosterAt } from '../../core/change/auto-recover.js';
 import type { Result } from '../../cli/present/result.js';
+import type { Completion } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
@@ -40,6 +41,7 @@ export default class StoreForget extends ChangeCommand {
     '<%= config.bin %> store forget seq-c --yes --reason "its disk has failed"',
   ];
   static override strict = false;
+  static completesRest: Completion[] = ['sequencers'];
   static override deadline = false;
   static override args = { store: Args.string({ description: 'ids of the stores, or of their sequencers' }) };
   static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
