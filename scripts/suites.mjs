@@ -65,7 +65,7 @@ export const LONG = {
   'test/released/journal.test.ts': COMMANDS,
   'test/released/metadata.test.ts': COMMANDS,
   'test/released/mixed.test.ts': LEASES,
-  'test/released/surface.test.ts': COMMANDS,
+  'test/released/live-surface.test.ts': COMMANDS,
   'test/cli/alert-situations.test.ts': COMMANDS,
   'test/cli/alerts.test.ts': COMMANDS,
   'test/cli/client-package.test.ts': COMMANDS,

@@ -8,7 +8,7 @@ import { onlyDefaultLane, type Scope } from '../core/inspect/survey/scope.js';
 import { checkNode, rulesWithoutNodes, type Cluster } from '../cli/compose/open-cluster.js';
 import { nodeFreeBytes } from '../cli/support/disk-room.js';
 import { aclResult, doctorResult, type DoctorData } from '../cli/present/cluster/doctor.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { retentionFindings, statusFindings } from '../core/inspect/report/doctor-lanes.js';
 import { diagnose, factsOf } from '../core/inspect/report/doctor.js';
 import type { CheckedNode, DoctorFinding } from '../core/inspect/report/doctor-finding.js';
@@ -16,7 +16,7 @@ import type { NodePort } from '../core/base/ports.js';
 import { EXIT, SeqError } from '../core/base/errors.js';
 import type { NodeProbe } from '../core/nodes/node-probe.js';
 
-export default class Doctor extends SeqCommand {
+export default class Doctor extends SeqCommand<'doctor'> {
   static override summary = 'Check the Redis servers and the sequencers for risky settings, and print the fixes';
   static override description = [
     'Reports everything that `seq status` finds, and also checks persistence, eviction, memory, disk ' +
@@ -50,7 +50,7 @@ export default class Doctor extends SeqCommand {
     }
   }
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'doctor'>> {
     const { flags } = await this.parse(Doctor);
     const scope = await (flags.acl ? this.scopeIfNamed() : this.scope(flags.lanes));
     if (scope === null) return aclResult(await rulesWithoutNodes([{}], flags.lane ?? DEFAULT_LANE));

@@ -2,6 +2,7 @@
 // with @ts-expect-error are checked by `npm run check:types`.
 import { describe, expect, test } from 'vitest';
 import type { Data } from '../../src/cli/output/outputs.js';
+import type { Presented } from '../../src/cli/output/presented.js';
 import { allKeys } from '../../src/cli/present/all-keys.js';
 import { envelope } from '../../src/cli/present/envelope.js';
 import { KindedResult, type ResultOf } from '../../src/cli/present/result.js';
@@ -84,4 +85,23 @@ test('a presenter compiles only while the engine has every declared field', () =
   // @ts-expect-error The data is of another kind.
   KindedResult.of('lane.rm', result);
   expect(KindedResult.of('lane.add', result).result.data).toEqual({ lanes: [lane], dryRun: false });
+});
+
+test('the same holds for a field at the fourth level', () => {
+  interface Stage<Name extends string> {
+    disk?: Record<'p50Ms' | Name, number>;
+  }
+  interface Summary<Name extends string> {
+    latency: Stage<Name>;
+  }
+  interface Row<Name extends string> {
+    load?: Summary<Name>;
+  }
+  type Declared = Presented<{ load?: { latency?: { disk?: { p50Ms?: number; p99Ms?: number } } } }>;
+  const today: Row<'p99Ms'> = {};
+  const renamed: Row<'worstMs'> = {};
+
+  // @ts-expect-error `p99Ms` is missing.
+  allKeys(renamed) satisfies Declared;
+  expect(allKeys(today) satisfies Declared).toBe(today);
 });

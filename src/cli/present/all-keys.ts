@@ -8,9 +8,14 @@ type AllKeys<T, Keys extends PropertyKey = KeysOfAny<T>> = unknown extends T
     ? T
     : T extends readonly (infer Entry)[]
       ? readonly AllKeys<Entry>[]
-      : string extends keyof T
-        ? { [Key in keyof T]: AllKeys<T[Key]> }
-        : { [Key in Keys]: Key extends keyof T ? AllKeys<T[Key]> : undefined };
+      : [Keys] extends [keyof T]
+        ? Unboxed<Boxed<T>>
+        : Unboxed<Boxed<T>> & Record<Exclude<Keys, keyof T>, undefined>;
+
+// `-?` would also remove `undefined` from a value, which the box prevents. Both types must map over `keyof T`, or
+// the compiler takes their instances for one recursive type, and stops comparing at the third level.
+type Boxed<T> = { [Key in keyof T]-?: [T[Key]] };
+type Unboxed<T extends Record<keyof T, [unknown]>> = { [Key in keyof T]: AllKeys<T[Key][0]> };
 
 /**
  * Returns an engine's value unchanged, typed as if its optional fields were all named, at any depth. A presenter must

@@ -4,7 +4,7 @@ import { advice, seq, type NextStep } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { isStoreDeleted } from '../../cli/compose/deleted-store.js';
 import { marginText } from '../../core/inspect/view/restart-safety.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { agreedGiven, firstSettings, laneSettingFlags } from '../../cli/run/agreed-given.js';
 import { givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
@@ -13,7 +13,7 @@ import { firstHttpAddress, runStep } from '../../core/inspect/view/findings/fact
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
 import { setting } from '../../cli/config/settings.js';
 
-export default class ClusterInit extends SeqCommand {
+export default class ClusterInit extends SeqCommand<'cluster.init'> {
   static override summary = 'Create a cluster on empty Redis servers';
   static override description = [
     'The recommended set-up is --auto-recover, so that the cluster comes back by itself after a power cut, and ' +
@@ -45,7 +45,7 @@ export default class ClusterInit extends SeqCommand {
   };
   protected readonly kind = 'cluster.init';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cluster.init'>> {
     const { flags } = await this.parse(ClusterInit);
     const around = await this.surroundings();
     const agreed = agreedGiven('cluster init', around.sources);

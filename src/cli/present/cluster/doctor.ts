@@ -3,17 +3,17 @@ import { duration } from '../../../core/base/duration.js';
 import { mib } from '../../../core/inspect/report/doctor-memory.js';
 import type { DoctorFinding, Severity } from '../../../core/inspect/report/doctor-finding.js';
 import type { CheckedFacts } from '../../../core/inspect/report/doctor.js';
-import type { Result } from '../result.js';
+import type { ResultOf, Table } from '../result.js';
 
 export interface DoctorData {
-  verdict: Severity | 'OK';
+  verdict: Exclude<Severity, 'INFO'> | 'OK';
   findings: readonly (Omit<DoctorFinding, 'fix'> & { fix: string })[];
   nodes: readonly CheckedFacts[];
   nodesChecked: number;
   aclRules: readonly string[];
 }
 
-export function doctorResult(data: DoctorData, asked: number): Result {
+export function doctorResult(data: DoctorData, asked: number): ResultOf<'doctor'> {
   const { findings, nodes, nodesChecked } = data;
   return {
     data,
@@ -42,13 +42,13 @@ export function doctorResult(data: DoctorData, asked: number): Result {
 }
 
 /** `--acl`: the rules alone, as they are given to Redis. Nothing was judged. */
-export function aclResult(aclRules: readonly string[]): Result {
+export function aclResult(aclRules: readonly string[]): ResultOf<'doctor'> {
   const text = aclRules.map((rule) => `${rule}\n`).join('');
   const data: DoctorData = { verdict: 'UNKNOWN', findings: [], nodes: [], nodesChecked: 0, aclRules };
   return { data, texts: { table: text, wide: text, plain: text } };
 }
 
-function serverTable(nodes: readonly CheckedFacts[]): NonNullable<Result['tables']>[number] {
+function serverTable(nodes: readonly CheckedFacts[]): Table {
   return {
     columns: [
       { key: 'node' },
