@@ -1,11 +1,12 @@
 // What does a start cost, compared with bare node? `--version` and `--help`, commands that need no Redis, `status` with
 // three nodes; in turns, in new processes. Then what does idling cost: processor time and memory of `seq run`, and of
-// the live screen (bench/watch.ts).
+// the live screen (bench/watch.ts). `--only release` compares the start with that of the previous release.
 import { spawn } from 'node:child_process';
 import { resolve } from 'node:path';
 import { PrivateCluster } from '../src/lab/private-cluster.js';
 import { interleave } from './harness/rounds.js';
 import { atMost, type Bench, type Measuring } from './harness/words.js';
+import { besideRelease } from './startup/beside-release.js';
 import { usage } from './support/process.js';
 import { runNode, runSeq } from './support/program.js';
 
@@ -154,14 +155,17 @@ async function screen(on: Measuring): Promise<void> {
 
 export const bench: Bench = {
   title: 'start-up over bare node, and what idling costs',
-  limitS: 240,
+  limitS: 300,
   async run(on) {
-    const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000 });
-    try {
-      if (on.wants('start')) await starts(on, cluster.nodeFlags);
-      if (on.wants('idle')) await idle(on, cluster);
-    } finally {
-      await cluster.close();
+    if (on.wants('release')) await besideRelease(on);
+    if (on.wants('start') || on.wants('idle')) {
+      const cluster = await PrivateCluster.start({ nodes: 3, sequencers: 2, ttlMs: 3000, blockTimeMs: 1000 });
+      try {
+        if (on.wants('start')) await starts(on, cluster.nodeFlags);
+        if (on.wants('idle')) await idle(on, cluster);
+      } finally {
+        await cluster.close();
+      }
     }
     if (on.wants('watch')) await screen(on);
   },

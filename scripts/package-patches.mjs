@@ -1,6 +1,10 @@
 // The changes that the build makes to bundled packages. None of them changes what `seq` prints. The build fails if a
 // patched file is no longer bundled, or if a passage does not occur exactly once in it.
-import { readFileSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
+import { join, relative, resolve } from 'node:path';
+import { root } from './paths.mjs';
+
+const PACKAGES = realpathSync(join(root, 'node_modules'));
 
 /** @typedef {Record<string, [original: string | RegExp, replacement: string][]>} Patches by path in node_modules */
 
@@ -154,21 +158,27 @@ export const INK_PACKAGES = /node_modules[\\/](ink|@alcalzone[\\/]ansi-tokenize|
  * Another version of a package, inside the folder of a third, has another name and is not patched.
  * @param {string} path
  */
-const nameOf = (path) => path.replaceAll('\\', '/').replace(/^.*?node_modules\//, '');
+const nameOf = (path) => relative(PACKAGES, resolve(root, path)).replaceAll('\\', '/');
+
+/**
+ * @param {string} name the file's path in node_modules
+ * @param {string} text
+ */
+export function applyPatches(name, text) {
+  return (PATCHES[name] ?? []).reduce((contents, [original, replacement]) => {
+    const parts = contents.split(original);
+    if (parts.length !== 2) throw new Error(`${name} has changed; update scripts/package-patches.mjs`);
+    return parts.join(replacement);
+  }, text);
+}
 
 /**
  * Returns undefined for a file that has no patch.
  * @param {string} path
  */
 export function readPatched(path) {
-  return PATCHES[nameOf(path)]?.reduce(
-    (contents, [original, replacement]) => {
-      const parts = contents.split(original);
-      if (parts.length !== 2) throw new Error(`${path} has changed; update scripts/package-patches.mjs`);
-      return parts.join(replacement);
-    },
-    readFileSync(path, 'utf8'),
-  );
+  const name = nameOf(path);
+  return Object.hasOwn(PATCHES, name) ? applyPatches(name, readFileSync(path, 'utf8')) : undefined;
 }
 
 /** @type {import('esbuild').Plugin} */
