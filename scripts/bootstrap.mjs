@@ -104,12 +104,7 @@ function build() {
   const built = newest(join(root, 'dist', 'cli', 'start', 'main.js'));
   if (
     existsSync(join(root, 'oclif.manifest.json')) &&
-    built >=
-      Math.max(
-        newest(join(root, 'src')),
-        newest(join(root, 'scripts', 'build.mjs')),
-        newest(join(root, 'package.json')),
-      )
+    built >= Math.max(newest(join(root, 'src')), newest(join(root, 'scripts')), newest(join(root, 'package.json')))
   )
     return;
   say('building (npm run build)');

@@ -76,6 +76,7 @@ export const LONG = {
   'test/integration/page-cache.test.ts': LEASES,
   'test/cli/launcher.test.ts': COMMANDS,
   'test/cli/package.test.ts': COMMANDS,
+  'test/cli/package-patches.test.ts': 'bundles and runs the screen twice',
   'test/cli/production-checklist.test.ts': COMMANDS,
   'test/cli/runbooks.test.ts': COMMANDS,
   'test/integration/acl.test.ts': COMMANDS,
