@@ -91,11 +91,11 @@ fi
 `;
 }
 
+/** Unlike the other shells, fish hides the words to the right of the cursor from a completion function. */
 function fish(launcher: string): string {
   return `# seq completion for fish: seq completion fish | source
 function __seq_complete
   set -lx COMP_HEAD (commandline -pc | string collect)
-  set -lx COMP_TAIL (commandline -p | string join ' ' | string sub -s (math 1 + (string length -- "$COMP_HEAD")))
   set -l program (commandline -opc | string match -rv '^\\w+=')[1]
   set -l reply
   type -q -- "$program"; and set reply ($program completion line fish -o plain 2>/dev/null </dev/null)
