@@ -213,6 +213,7 @@ export const LONG = {
   'test/integration/tls-causes.test.ts': COMMANDS,
   'test/cli/habits.test.ts': COMMANDS,
   'test/cli/completion.test.ts': COMMANDS,
+  'test/terminal/completion.test.ts': COMMANDS,
   'test/cli/outcomes.test.ts': COMMANDS,
   'test/terminal/small-screens.test.ts': COMMANDS,
   'test/released/kit.test.ts': 'builds an earlier release',
