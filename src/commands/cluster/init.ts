@@ -11,6 +11,7 @@ import { usageError } from '../../cli/support/failure.js';
 import { bootstrap } from '../../core/change/operate/bootstrap.js';
 import { firstHttpAddress, runStep } from '../../core/inspect/view/findings/facts.js';
 import { systemClock, systemRandom } from '../../core/nodes/system-clock.js';
+import { lowValues } from '../../cli/config/rules.js';
 import { setting } from '../../cli/config/settings.js';
 
 export default class ClusterInit extends SeqCommand<'cluster.init'> {
@@ -95,7 +96,7 @@ export default class ClusterInit extends SeqCommand<'cluster.init'> {
           rows: made.nodes.map((n) => ({ node: n.id, before: n.before, url: n.url, version: n.version, run: n.runId })),
         },
       ],
-      warnings: made.warnings,
+      warnings: [...lowValues(around.sources, ['dedup-items']), ...made.warnings],
       next: [
         made.how === 'planned'
           ? givenCommand('cluster:init', this.argv)
