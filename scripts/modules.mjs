@@ -61,25 +61,26 @@ export const DEPENDENCIES = {
   'cli/support': 'cli/present core/nodes',
   'cli/config': 'cli/support',
   'cli/present': `
-    cli/output core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/stream
-    core/inspect/view core/read core/submit lab`,
-  'cli/stream': 'cli/present cli/support',
-  'cli/submit': 'cli/present cli/support core/nodes core/submit',
+    cli/output core/adapters/bundle core/backup core/bench core/change core/fleet core/fuel core/inspect
+    core/inspect/stream core/inspect/view core/read core/submit lab`,
+  'cli/stream': 'cli/output cli/present cli/support',
+  'cli/submit': 'cli/output cli/present cli/support core/nodes core/submit',
   'cli/cluster': 'cli/config cli/support core/nodes',
   'cli/run': `
     cli/cluster cli/config cli/support core/adapters/log core/adapters/serve core/backup core/fleet core/host
     core/nodes lab`,
   'cli/compose': `
-    cli/cluster cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/present cli/run cli/support
-    core/adapters/backup core/adapters/bundle core/adapters/lock core/adapters/log core/adapters/produce
+    cli/cluster cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/output cli/present cli/run
+    cli/support core/adapters/backup core/adapters/bundle core/adapters/lock core/adapters/log core/adapters/produce
     core/adapters/serve core/adapters/service core/adapters/snapshot core/adapters/store core/backup core/change
-    core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/produce core/read core/replay lab`,
+    core/fleet core/fuel core/host core/inspect/view core/lane core/lock core/nodes core/produce core/read core/replay
+    lab`,
   'cli/compose/open-cluster.ts': `
     cli/cluster cli/compose/machine.ts cli/config core/adapters/redis core/fuel core/nodes`,
   'cli/compose/machine.ts': 'core/adapters/redis core/adapters/store core/nodes',
   'cli/command': `
-    cli/cluster cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/present cli/stream
-    cli/support core/backup core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes`,
+    cli/cluster cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/output cli/present
+    cli/stream cli/support core/backup core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes`,
   'cli/start': `
     cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support
     core/fleet core/nodes`,
@@ -88,10 +89,10 @@ export const DEPENDENCIES = {
   lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/submit',
   tui: 'core/fleet core/inspect core/inspect/view core/nodes',
   commands: `
-    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/present
-    cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle core/adapters/log
-    core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect core/inspect/stream
-    core/inspect/view core/lock core/nodes core/read core/replay core/submit lab tui`,
+    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/deploy cli/output
+    cli/present cli/run cli/start cli/stream cli/submit cli/support core/adapters/backup core/adapters/bundle
+    core/adapters/log core/adapters/serve core/backup core/bench core/change core/fleet core/fuel core/inspect
+    core/inspect/stream core/inspect/view core/lock core/nodes core/read core/replay core/submit lab tui`,
   client: 'core/nodes core/submit',
   'index.ts': 'client',
   app: '',

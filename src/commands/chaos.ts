@@ -9,14 +9,14 @@ import { completes } from '../cli/support/completes.js';
 import { usageError } from '../cli/support/failure.js';
 import { countFlag, durationFlag, positiveFlag } from '../cli/support/flags.js';
 import { chaosResult } from '../cli/present/chaos.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { EXIT } from '../core/base/errors.js';
 import { defaultFaults, FAULTS } from '../lab/chaos/faults/index.js';
 import { runChaos } from '../lab/chaos/run.js';
 
 const NAMES = FAULTS.map(({ name }) => name);
 
-export default class Chaos extends SeqCommand {
+export default class Chaos extends SeqCommand<'chaos'> {
   static override summary =
     'Inject random faults into a private cluster, and check that no item is lost, duplicated or reordered';
   static override description = [
@@ -82,7 +82,7 @@ export default class Chaos extends SeqCommand {
   static override graceMs = 15_000;
   protected readonly kind = 'chaos';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'chaos'>> {
     const { flags } = await this.parse(Chaos);
     const named = (['context', 'node', 'on', 'lane'] as const).find((flag) => flags[flag] !== undefined);
     if (named !== undefined)

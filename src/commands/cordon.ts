@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { CORDON_ARGS, CORDON_FLAGS, CordonCommand } from '../cli/command/cordon-command.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 
 export default class Cordon extends CordonCommand {
   static override summary = 'Move leadership off a sequencer for maintenance';
@@ -21,7 +21,7 @@ export default class Cordon extends CordonCommand {
     undo: Flags.boolean({ description: 'remove the cordon, as seq uncordon does' }),
   };
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cordon'>> {
     const { flags, args } = await this.parse(Cordon);
     return this.changeCordon(args.id, flags);
   }

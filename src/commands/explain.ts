@@ -3,12 +3,12 @@ import { seq } from '../core/base/steps.js';
 import { SeqError } from '../core/base/errors.js';
 import { masked } from '../core/base/redact.js';
 import { SeqCommand } from '../cli/command/base-command.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { allCodes, explain, inReadingOrder, lookUp, oldCodes, type Explained } from '../cli/codes/codes.js';
 import { completes } from '../cli/support/completes.js';
 import { suggest } from '../cli/support/suggest.js';
 
-export default class Explain extends SeqCommand {
+export default class Explain extends SeqCommand<'explain'> {
   static override summary = 'Explain an error code, a term or a message';
   static override description =
     'Looks up a code, a term, a node state or a column heading. For any other text, it shows the closest matches. ' +
@@ -29,7 +29,7 @@ export default class Explain extends SeqCommand {
   ];
   protected readonly kind = 'explain';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'explain'>> {
     const { argv } = await this.parse(Explain);
     const text = argv.join(' ');
     if (text === '') return this.list();
@@ -49,7 +49,7 @@ export default class Explain extends SeqCommand {
     return { data: { codes: found }, items: found, text: inReadingOrder(found).map(entryText).join('\n\n') };
   }
 
-  private list(): Result {
+  private list(): ResultOf<'explain'> {
     const codes = [...allCodes().values()].sort((a, b) => a.code.localeCompare(b.code));
     const withOld = [...codes, ...oldCodes().values()];
     return {

@@ -5,12 +5,12 @@ import { usageError } from '../cli/support/failure.js';
 import { seq } from '../core/base/steps.js';
 import { ACT_FLAGS } from '../cli/support/flags.js';
 import { freedLocksResult, freeLocksEffect, stepdownEffect, stepdownResult } from '../cli/present/cluster/stepdown.js';
-import type { Result } from '../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../cli/present/result.js';
 import { startCommands } from '../cli/compose/target.js';
 import { freeLocks } from '../core/change/operate/free-locks.js';
 import { stepDown } from '../core/change/operate/stepdown.js';
 
-export default class Stepdown extends ChangeCommand {
+export default class Stepdown extends ChangeCommand<'stepdown'> {
   static override summary = 'Hand leadership over to another sequencer';
   static override description = [
     'Asks the leader to step down, and waits until its successor has committed a block. ID is the ' +
@@ -46,9 +46,9 @@ export default class Stepdown extends ChangeCommand {
     ),
     revoke: Flags.boolean({ description: 'delete the locks of a leader that does not respond' }),
   };
-  protected kind = 'stepdown';
+  protected readonly kind = 'stepdown';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'stepdown'> | KindedResult> {
     const { args, flags } = await this.parse(Stepdown);
     const to = flags.to ?? args.id;
     if (args.id !== undefined && args.id !== to)
@@ -76,8 +76,7 @@ export default class Stepdown extends ChangeCommand {
         })
       : null;
     if (freed !== null) {
-      this.kind = 'stepdown.revoke';
-      return freedLocksResult(freed, Boolean(flags['dry-run']), this.asGiven);
+      return this.switchKind('stepdown.revoke')(freedLocksResult(freed, Boolean(flags['dry-run']), this.asGiven));
     }
     const outcome = await stepDown({
       ...common,

@@ -5,7 +5,7 @@ import { shellWord } from '../core/base/step-lines.js';
 import { completes } from '../cli/support/completes.js';
 import { withoutSecrets } from '../cli/support/node-url.js';
 import { durationFlag } from '../cli/support/flags.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import { sequencedNow, submitResult } from '../cli/present/submit.js';
 import { checkAddresses, sequencersOf } from '../cli/submit/addresses.js';
 import { submitJob } from '../cli/submit/plan.js';
@@ -15,7 +15,7 @@ import { submitItems } from '../core/submit/submit.js';
 import { requireLane } from '../cli/compose/require-lane.js';
 import { CALLER_FLAGS, HTTP_FLAG, readCallerFiles } from '../cli/compose/caller.js';
 
-export default class Submit extends SeqCommand {
+export default class Submit extends SeqCommand<'submit'> {
   static override summary = 'Submit each line of a file or stdin as an item';
   static override description = [
     'The items are committed in order, and each one only once. Each line is one item, without its newline. ' +
@@ -69,7 +69,7 @@ export default class Submit extends SeqCommand {
   };
   protected readonly kind = 'submit';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'submit'> | null> {
     const { flags, args } = await this.parse(Submit);
     checkAddresses(flags.http);
     const warnings: string[] = [];
@@ -124,7 +124,7 @@ export default class Submit extends SeqCommand {
       warnings.push(...outcomes.warnings());
       const told = submitResult(summary, job.keyPrefix, warnings, (from, to) => readFrom(from, to, { ...flags, http }));
       const result = { ...told, ...sequencers.meta() };
-      if (flags.results) result.data = { ...(told.data as object), results: outcomes.gathered };
+      if (flags.results) result.data = { ...told.data, results: outcomes.gathered };
       const refusal = outcomes.refusal(sequencedNow(summary));
       if (refusal === null && !outcomes.streams) return result;
       for (const text of warnings) this.warning(text);

@@ -1,5 +1,5 @@
 import { CORDON_ARGS, CORDON_FLAGS, CordonCommand } from '../cli/command/cordon-command.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 
 export default class Uncordon extends CordonCommand {
   static override summary = 'Let a cordoned sequencer lead again (same as cordon --undo)';
@@ -10,7 +10,7 @@ export default class Uncordon extends CordonCommand {
   static override args = CORDON_ARGS;
   static override flags = CORDON_FLAGS;
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cordon'>> {
     const { flags, args } = await this.parse(Uncordon);
     return this.changeCordon(args.id, { ...flags, undo: true });
   }

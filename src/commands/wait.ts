@@ -4,7 +4,7 @@ import { advice, distinct, isSeq } from '../core/base/steps.js';
 import { SeqCommand } from '../cli/command/base-command.js';
 import { completes } from '../cli/support/completes.js';
 import { usageError } from '../cli/support/failure.js';
-import type { Result } from '../cli/present/result.js';
+import type { ResultOf } from '../cli/present/result.js';
 import type { Scope } from '../core/inspect/survey/scope.js';
 import { LANES_FLAG } from '../cli/support/flags.js';
 import { formatDuration } from '../cli/support/units.js';
@@ -15,7 +15,7 @@ import { EXIT, SeqError } from '../core/base/errors.js';
 
 const CONDITIONS = ['leader', 'height=H', 'follower=ID', 'healthy', 'restart-safe', 'epoch>E'];
 
-export default class Wait extends SeqCommand {
+export default class Wait extends SeqCommand<'wait'> {
   static override summary = 'Wait until the cluster meets a condition';
   static override description = [
     'leader: there is a leader. height=H: block H is committed. follower=ID: that sequencer is a ready follower, at ' +
@@ -44,7 +44,7 @@ export default class Wait extends SeqCommand {
   };
   protected readonly kind = 'wait';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'wait'>> {
     const { flags } = await this.parse(Wait);
     const condition = parseCondition(flags.for);
     if (condition === null)

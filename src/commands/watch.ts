@@ -5,6 +5,7 @@ import { BUNDLE_FLAG, durationFlag, LANES_FLAG, positiveFlag } from '../cli/supp
 import { usageError } from '../cli/support/failure.js';
 import { asLane } from '../cli/support/setting-types.js';
 import { Interrupted, noteCtrlCKey } from '../cli/support/interrupt.js';
+import { allKeys } from '../cli/present/all-keys.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { startCommands } from '../cli/compose/target.js';
 import { watchedLane } from '../cli/compose/watched-lane.js';
@@ -203,7 +204,7 @@ export default class Watch extends SeqCommand<'status'> {
           ? fleetSourceOf((allLanes ??= await this.fleet('*', { withUnlisted: true })))
           : this.sourceOf(await this.cluster({ lane }), { clock: systemClock }),
       runAction: flags['allow-actions'] ? (action) => runAction(action, actionOptions) : undefined,
-      saveSnapshot: saveWatchSnapshot,
+      saveSnapshot: (snapshot) => saveWatchSnapshot(allKeys(snapshot)),
     });
     if (end === 'interrupt') noteCtrlCKey();
     const signalExit = signal.reason instanceof Interrupted ? signal.reason.exit : EXIT.ok;

@@ -23,7 +23,7 @@ interface SessionOptions
   /** Present with --allow-actions. */
   runAction: RunAction | undefined;
   /** Returns the path of the new file. */
-  saveSnapshot(data: unknown): Promise<string>;
+  saveSnapshot: (snapshot: ReturnType<typeof snapshotOf>) => Promise<string>;
 }
 
 export async function runSession(options: SessionOptions): Promise<SessionEnd> {
@@ -72,7 +72,8 @@ function exitSummary(state: WatchState, now: number): string[] {
   return tabs.length < 2 ? lines : [...lines, `lanes: ${tabs.join(', ')}`];
 }
 
-function snapshotOf(reading: Reading): unknown {
+/** The type is inferred, so that the command can check it against the declaration of `watch.snapshot`. */
+function snapshotOf(reading: Reading) {
   const { lane, fleet, report, cluster: view, polls } = reading;
   const nodes = (lane?.nodes ?? []).map(({ id, url, good, rtts, entries }) => ({
     id,

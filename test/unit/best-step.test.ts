@@ -1,7 +1,7 @@
 // What a terminal shows of a status: the verdict, one step, the warnings, and then the rest.
 import { expect, test } from 'vitest';
 import { asSummary, bestStep } from '../../src/cli/present/best-step.js';
-import type { Result } from '../../src/cli/present/result.js';
+import type { AnyResult } from '../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
 import { advice, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
 import { restartSteps } from '../../src/core/inspect/view/findings/facts.js';
@@ -31,7 +31,7 @@ test.each<[string, NextStep[], unknown[], number]>([
 const STYLE: TextStyle = { format: 'table', width: 80, colour: false, quiet: false, fields: [] };
 const WARNINGS = ['a', 'b', 'c', 'd', 'e'];
 const HEAD = 'CRIT  bad\nnext: seq repair\n      (-o wide shows 1 more step)\n';
-const status = (reasonCode: string): Result => ({
+const status = (reasonCode: string): AnyResult => ({
   data: {},
   verdict: { verdict: 'CRIT', reasonCode, reason: 'bad' },
   facts: [['leader', 'none']],

@@ -5,13 +5,13 @@ import { seq } from '../../src/core/base/steps.js';
 import { type TextStyle } from '../../src/cli/present/text.js';
 import { renderText } from '../support/render-text.js';
 import { wrapTo } from '../../src/cli/present/wrap.js';
-import type { Result } from '../../src/cli/present/result.js';
+import type { AnyResult } from '../../src/cli/present/result.js';
 import { historyResult } from '../../src/cli/present/cluster/history.js';
 import type { Term } from '../../src/core/inspect/report/term-timeline.js';
 import type { ClusterView } from '../../src/core/inspect/view/cluster-view.js';
 import { drawTable } from '../../src/cli/present/draw-table.js';
 
-const CHECKS: Result = {
+const CHECKS: AnyResult = {
   data: null,
   verdict: { verdict: 'WARN', reason: 'nobody would take over if seq-a fails', reasonCode: 'NO_STANDBY' },
   tables: [
@@ -27,7 +27,7 @@ const CHECKS: Result = {
   ],
   next: [seq('status', { c: 'lab' })],
 };
-const TERMS: Result = {
+const TERMS: AnyResult = {
   data: null,
   tables: [
     {
@@ -36,7 +36,7 @@ const TERMS: Result = {
     },
   ],
 };
-const lines = (result: Result, width: number, height: number, format: TextStyle['format'] = 'table'): string[] =>
+const lines = (result: AnyResult, width: number, height: number, format: TextStyle['format'] = 'table'): string[] =>
   renderText(result, {
     format,
     width,
@@ -112,7 +112,7 @@ const admitted = (minute: number, more: Record<string, string> = {}): Record<str
   outcome: 'done',
   ...more,
 });
-const historyOf = (terms: Term[], changes: Record<string, string>[] = []): Result =>
+const historyOf = (terms: Term[], changes: Record<string, string>[] = []): AnyResult =>
   historyResult({
     view: {
       verdict: 'OK',

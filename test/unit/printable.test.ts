@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { nagiosText, prometheusText } from '../../src/cli/present/cluster/check.js';
 import { renderError } from '../../src/cli/present/error-text.js';
-import type { Result } from '../../src/cli/present/result.js';
+import type { AnyResult } from '../../src/cli/present/result.js';
 import { isoTime } from '../../src/cli/present/text.js';
 import { renderText } from '../support/render-text.js';
 import { csvCell, printableDocument } from '../../src/core/base/printable.js';
@@ -20,7 +20,7 @@ const HOSTILE = 'a\u001b[2J\u009b1m\u0007\u007f\r\u202e|b\nnext: forged';
 // eslint-disable-next-line no-control-regex
 const OBEYED = /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u202e]/;
 
-function resultWith(text: string): Result {
+function resultWith(text: string): AnyResult {
   return {
     data: null,
     verdict: { verdict: 'WARN', reason: text, reasonCode: 'HELD' },

@@ -5,6 +5,7 @@ import type { BackupTarget, Watcher } from '../../core/backup/target.js';
 import { openTarget } from '../compose/backups.js';
 import { SeqCommand } from './base-command.js';
 import { completes } from '../support/completes.js';
+import type { Kind } from '../output/outputs.js';
 
 export const TARGET_ARG = {
   target: completes(
@@ -19,7 +20,7 @@ export const TARGET_ARG = {
  */
 const HEAP_GROWTH = '--heap-growing-percent=100';
 
-export abstract class BackupCommand extends SeqCommand {
+export abstract class BackupCommand<K extends Kind> extends SeqCommand<K> {
   static override deadline = false;
 
   protected async openTarget(name: string): Promise<BackupTarget> {

@@ -39,7 +39,7 @@ import { declarationOf, type SettingName, type SettingValue } from '../support/s
 import { unknownVariables } from '../config/variables.js';
 import type { Meta } from '../output/envelope.js';
 import type { Kind } from '../output/outputs.js';
-import { KindedResult, type AnyResult, type Display, type ResultOf } from '../present/result.js';
+import { KindedResult, type Display, type ResultOf } from '../present/result.js';
 import { prose, whole } from '../present/text.js';
 import { StreamProgress } from '../stream/progress.js';
 import { resolveInChildProcesses } from '../support/child-lookup.js';
@@ -60,9 +60,9 @@ type AnyFlags = Record<string, unknown>;
 type ShownResult = Pick<KindedResult, 'kind' | 'result'>;
 
 /** A result of the command's own kind, or of one that it has switched to. */
-export type Answer<K extends string> = (K extends Kind ? ResultOf<K> : AnyResult) | KindedResult;
+type CommandResult<K extends Kind> = ResultOf<K> | KindedResult;
 
-export abstract class SeqCommand<K extends string = string> extends Command {
+export abstract class SeqCommand<K extends Kind> extends Command {
   static override baseFlags = GLOBAL_FLAGS;
   /** false: no --timeout unless one is given (run, submit, tail --follow, watch, lab, chaos, bench). */
   static deadline = true;
@@ -82,7 +82,7 @@ export abstract class SeqCommand<K extends string = string> extends Command {
     options?: Interfaces.LoadOptions,
   ): Promise<ReturnType<T['run']>> {
     const config = options instanceof Config ? options : await Config.load(options);
-    return (new this(argv ?? process.argv.slice(2), config) as unknown as SeqCommand)._run();
+    return (new this(argv ?? process.argv.slice(2), config) as unknown as SeqCommand<Kind>)._run();
   }
 
   /** Set before it runs, where its nodes and stores are not those of this machine. */
@@ -91,7 +91,7 @@ export abstract class SeqCommand<K extends string = string> extends Command {
   /** `kind` of the envelope. */
   protected abstract readonly kind: K;
   /** One use case. Null: the command has already written everything. */
-  protected abstract perform(): Promise<Answer<K> | null>;
+  protected abstract perform(): Promise<CommandResult<K> | null>;
 
   private readonly startedAt = performance.now();
   /** `run` and `lock` cut the command of their child off `argv`. A corrected command line needs it. */
@@ -363,19 +363,19 @@ export abstract class SeqCommand<K extends string = string> extends Command {
     }
   }
 
-  private async performAndSync(): Promise<Answer<K> | null> {
+  private async performAndSync(): Promise<CommandResult<K> | null> {
     const result = await this.perform();
     await this.nodes.syncStores();
     return result;
   }
 
   /** Shows a result and sets the exit code. A command calls it only to show a partial answer before it throws. */
-  protected async present(answer: Answer<K>): Promise<void> {
+  protected async present(answer: CommandResult<K>): Promise<void> {
     await this.show(this.withKind(answer));
   }
 
-  private withKind(answer: Answer<K>): ShownResult {
-    return answer instanceof KindedResult ? answer : { kind: this.switchedKind ?? (this.kind as Kind), result: answer };
+  private withKind(answer: CommandResult<K>): ShownResult {
+    return answer instanceof KindedResult ? answer : { kind: this.kind, result: answer };
   }
 
   private async show({ kind, result }: ShownResult): Promise<void> {
@@ -387,7 +387,7 @@ export abstract class SeqCommand<K extends string = string> extends Command {
    * Shows what is known before the command fails. Text formats show it before the error. JSON and YAML are one
    * document, so the error and what is known go into the same one.
    */
-  protected async presentBeforeFailure(answer: Answer<K>): Promise<void> {
+  protected async presentBeforeFailure(answer: CommandResult<K>): Promise<void> {
     const { kind, result } = this.withKind(answer);
     this.known = { kind, result: { ...result, warnings: [] } };
     if (!['table', 'wide', 'plain'].includes(await this.format())) return;
@@ -405,7 +405,7 @@ export abstract class SeqCommand<K extends string = string> extends Command {
     process.exitCode = error.exit;
     // Reads the raw arguments, because parsing may have failed.
     const colour = !this.argv.includes('--no-color') && takesColour(process.env, process.stderr);
-    const kind = this.known?.kind ?? this.switchedKind ?? (this.kind as Kind);
+    const kind = this.known?.kind ?? this.switchedKind ?? this.kind;
     await showFailure(
       error,
       await this.failureFormat(),
@@ -459,7 +459,7 @@ export abstract class SeqCommand<K extends string = string> extends Command {
     return (await this.setting('timeout')).value;
   }
 
-  private async answer(result: Answer<K> | null): Promise<void> {
+  private async answer(result: CommandResult<K> | null): Promise<void> {
     if (result) return this.present(result);
     for (const warning of this.warnings) this.note(`warning: ${printable(warning)}`);
     process.exitCode ??= EXIT.ok;
@@ -473,7 +473,7 @@ export abstract class SeqCommand<K extends string = string> extends Command {
   private async watch(): Promise<void> {
     const screen =
       process.stdout.isTTY && ['table', 'wide'].includes(await this.format()) && process.env['TERM'] !== 'dumb';
-    await watchLoop<Answer<K> | null>({
+    await watchLoop<CommandResult<K> | null>({
       intervalMs: (await this.setting('interval')).value,
       count: (this.given['count'] as number | undefined) ?? Infinity,
       signal: this.signal,

@@ -9,6 +9,7 @@ import { operatorOf } from '../support/operator.js';
 import { SeqCommand } from './base-command.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import type { GivenStep } from '../../core/base/steps.js';
+import type { Kind } from '../output/outputs.js';
 
 /** The values of ACT_FLAGS. */
 export interface ChangeFlags {
@@ -26,7 +27,7 @@ interface LanesFlags {
   'leave-lanes'?: boolean | undefined;
 }
 
-export abstract class ChangeCommand<K extends string = string> extends SeqCommand<K> {
+export abstract class ChangeCommand<K extends Kind> extends SeqCommand<K> {
   /** The command as it was given. A refusal repeats it with one flag more. */
   protected get asGiven(): GivenStep {
     return givenCommand(this.id ?? '', this.argv);

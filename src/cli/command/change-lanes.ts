@@ -25,17 +25,14 @@ export interface PresentedChange<Done, HomeData> extends ClusterChange<Done> {
   /** The question for the home lane alone. Null: nothing needs to be asked. */
   question(planned: Done): Change | null;
   /** The answer for the home lane. `isLast`: no other lane counts a server that it leaves. */
-  answer(
-    done: Done,
-    around: { isLast: boolean; nodes: readonly NodeAt[]; digest: string | null },
-  ): Result<HomeData, never>;
+  answer(done: Done, around: { isLast: boolean; nodes: readonly NodeAt[]; digest: string | null }): Result<HomeData>;
 }
 
 export async function changeInLanes<Done extends { warnings: string[] }, HomeData>(
   cluster: Cluster,
   change: PresentedChange<Done, HomeData>,
   request: LanesRequest,
-): Promise<Result<WithLanes<HomeData>, never> | KindedResult> {
+): Promise<Result<WithLanes<HomeData>> | KindedResult> {
   const { pattern, command, dryRun } = request;
   const { what, node } = change;
   const confirm = async (plan: readonly LaneOutcome<Done>[], digest: string | null): Promise<void> => {

@@ -4,7 +4,7 @@ import { setCordon } from '../../core/change/cordon/cordon.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { HangingServers } from '../../core/inspect/survey/hanging.js';
 import { cordonEffect, cordonResult } from '../present/cluster/cordon.js';
-import type { Result } from '../present/result.js';
+import type { ResultOf } from '../present/result.js';
 import { completes } from '../support/completes.js';
 import { ACT_FLAGS } from '../support/flags.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
@@ -15,13 +15,13 @@ export const CORDON_ARGS = {
 };
 export const CORDON_FLAGS = { ...STEER_FLAGS, yes: ACT_FLAGS.yes };
 
-export abstract class CordonCommand extends ChangeCommand {
+export abstract class CordonCommand extends ChangeCommand<'cordon'> {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
   static override baseFlags = ChangeCommand.baseFlags;
   static override ownTimeoutMs = 60_000;
   protected readonly kind = 'cordon';
 
-  protected async changeCordon(id: string, flags: ChangeFlags & { undo: boolean }): Promise<Result> {
+  protected async changeCordon(id: string, flags: ChangeFlags & { undo: boolean }): Promise<ResultOf<'cordon'>> {
     const timeoutMs = (await this.ownTimeout()).value;
     const cluster = await this.cluster();
     const result = await setCordon({

@@ -5,7 +5,7 @@ import { freezeLanes } from '../../core/change/freeze-lanes.js';
 import { scopeOf } from '../../core/change/members/cluster-change.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { freezeQuestion, freezeResult } from '../present/cluster/freeze.js';
-import type { Result } from '../present/result.js';
+import type { ResultOf } from '../present/result.js';
 import { usageError } from '../support/failure.js';
 import { asLane } from '../support/setting-types.js';
 import { ChangeCommand, type ChangeFlags } from './change-command.js';
@@ -15,14 +15,18 @@ interface FreezeFlags extends ChangeFlags {
   lanes?: string | undefined;
 }
 
-export abstract class FreezeCommand extends ChangeCommand {
+export abstract class FreezeCommand extends ChangeCommand<'lane.freeze'> {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
   static override baseFlags = ChangeCommand.baseFlags;
   static override ownTimeoutMs = 60_000;
   protected readonly kind = 'lane.freeze';
 
   /** A `forMs` of null ends the freeze. */
-  protected async changeFreeze(named: string | undefined, forMs: number | null, flags: FreezeFlags): Promise<Result> {
+  protected async changeFreeze(
+    named: string | undefined,
+    forMs: number | null,
+    flags: FreezeFlags,
+  ): Promise<ResultOf<'lane.freeze'>> {
     const { lanes: pattern } = flags;
     if (named !== undefined && (pattern !== undefined || (flags.lane ?? named) !== named))
       throw usageError('LANE cannot be combined with --lane or --lanes', [advice('give only one of them')]);

@@ -19,7 +19,8 @@ import { expectationOf } from '../support/expectation.js';
 import { LANES_FLAG } from '../support/flags.js';
 import { operatorOf } from '../support/operator.js';
 import { planLines, repairedResult } from '../present/stream/repair.js';
-import type { Result } from '../present/result.js';
+import type { Kind } from '../output/outputs.js';
+import type { ResultOf } from '../present/result.js';
 import { askOptions } from '../compose/target.js';
 import { CALLER_FLAGS } from '../compose/caller.js';
 import type { ChangeFlags } from './change-command.js';
@@ -86,7 +87,7 @@ export type ApplyFlags = RepairFlags & ChangeFlags;
 
 type Against = NonNullable<Change['against']>;
 
-export abstract class RepairCommand extends SeqCommand {
+export abstract class RepairCommand<K extends Kind> extends SeqCommand<K> {
   static override deadline = false;
 
   protected evidenceOptions(
@@ -189,7 +190,7 @@ export abstract class RepairCommand extends SeqCommand {
   }
 
   /** Plan, show, confirm, apply, verify. */
-  protected async repair(flags: ApplyFlags): Promise<Result> {
+  protected async repair(flags: ApplyFlags): Promise<ResultOf<'repair'>> {
     const { options, command, endProgress, cluster } = await this.applyOptions(flags, null);
     const repaired: Repaired = await applyRepair(options);
     endProgress();

@@ -5,6 +5,7 @@ import { refuseLaneFlag } from './lane-names.js';
 import { ACT_FLAGS } from '../support/flags.js';
 import { ChangeCommand } from './change-command.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import type { Kind } from '../output/outputs.js';
 
 export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.reason };
 
@@ -12,7 +13,7 @@ export const ACROSS_GROUPS_FLAG = {
   'across-groups': Flags.boolean({ description: 'allow lanes to change their group, which copies their history' }),
 };
 
-export abstract class SteerCommand<K extends string = string> extends ChangeCommand<K> {
+export abstract class SteerCommand<K extends Kind> extends ChangeCommand<K> {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.
   static override baseFlags = ChangeCommand.baseFlags;
   static override ownTimeoutMs = 60_000;

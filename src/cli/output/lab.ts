@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import {
   anyJson,
+  base64,
   boolean,
   count,
   deprecated,
@@ -69,7 +70,7 @@ const demoComparison = fields({
   duplicates: count.describe('How many copies of lines are too many in total.'),
   unexpected: count.describe('Items that are not a line of the file.'),
   identical: boolean.describe('True when the items, in their order, are the file.'),
-  firstDifference: fields({ at: count, sent: text.nullable(), read: text.nullable() })
+  firstDifference: fields({ at: count, sent: base64.nullable(), read: base64.nullable() })
     .nullable()
     .describe(
       'First position (0-based) where the two differ, with both sides; null when identical. A side that ' +

@@ -85,7 +85,7 @@ export interface Display {
   exit?: ExitCode;
 }
 
-export interface Result<Data = unknown, Line = unknown> extends Display {
+export interface Result<Data, Line = never> extends Display {
   /** `data` of the JSON document. */
   data: Data;
   /** What `-o ndjson` prints, one line each. Without it, ndjson is the envelope on one line. */
@@ -102,8 +102,6 @@ export type AnyResult = Result<unknown, unknown>;
 export class KindedResult {
   /** Keeps an object literal from passing as an instance. */
   declare private readonly isChecked: true;
-  /** For the commands that are not typed by their kind yet. */
-  declare readonly data: unknown;
 
   private constructor(
     readonly kind: Kind,

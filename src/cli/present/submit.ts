@@ -3,7 +3,7 @@
 import { advice, type NextStep } from '../../core/base/steps.js';
 import type { SubmitSummary } from '../../core/submit/submit.js';
 import { allKeys } from './all-keys.js';
-import type { Result } from './result.js';
+import type { ResultOf } from './result.js';
 
 /** `read`: the command that shows what was sequenced between two heights. */
 export function submitResult(
@@ -11,7 +11,7 @@ export function submitResult(
   keyPrefix: string,
   warnings: string[],
   read: (from: number, to: number) => NextStep,
-): Result<unknown> {
+): ResultOf<'submit'> {
   const { items, resumed, duplicates, resent, refused, bytes, first, last, retries, elapsedMs } = summary;
   const fresh = sequencedNow(summary);
   const perSecond = Math.round((items - resumed) / Math.max(0.001, elapsedMs / 1000));

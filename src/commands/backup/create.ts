@@ -4,7 +4,7 @@ import { storeSource } from '../../cli/compose/backups.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 import { warnOfAcceptedLoss } from '../../cli/compose/stores.js';
 import { presentSaved } from '../../cli/present/backup.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { WATCH_FLAGS } from '../../cli/support/flags.js';
 import { peerSource } from '../../core/adapters/backup/peer-source.js';
 import { nothingToSave, outerTarget } from '../../core/backup/errors.js';
@@ -13,7 +13,7 @@ import { hasTombstones } from '../../core/backup/source.js';
 import { namesText } from '../../core/base/names-text.js';
 import { systemClock } from '../../core/nodes/system-clock.js';
 
-export default class BackupCreate extends BackupCommand {
+export default class BackupCreate extends BackupCommand<'backup.create'> {
   static override summary = 'Back up the chains of a store or a running sequencer';
   static override description = [
     'Copies every lane into immutable, compressed files, together with the newest snapshot of its child ' +
@@ -41,7 +41,7 @@ export default class BackupCreate extends BackupCommand {
   protected readonly kind = 'backup.create';
   private writer: BackupWriter | undefined;
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'backup.create'>> {
     const { args, flags } = await this.parse(BackupCreate);
     const target = await this.openTarget(args.target);
     const asOfMs = systemClock.wall();

@@ -2,7 +2,7 @@ import { Flags } from '@oclif/core';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { asAge } from '../../cli/support/setting-types.js';
 import { pruneQuestion, presentPruned } from '../../cli/present/backup-prune.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { confirmChange, givenCommand } from '../../cli/support/confirm.js';
 import { usageError } from '../../cli/support/failure.js';
 import { shortBackupAgeWarning } from '../../cli/support/short-age.js';
@@ -12,7 +12,7 @@ import { estimatePrune, planPrune, pruneBackup } from '../../core/backup/prune.j
 import { systemClock } from '../../core/nodes/system-clock.js';
 import { withFlags } from '../../core/base/given-step.js';
 
-export default class BackupPrune extends BackupCommand {
+export default class BackupPrune extends BackupCommand<'backup.prune'> {
   static override summary = 'Compact a backup, and optionally delete old blocks';
   static override description = [
     'Compacts small files into larger ones. A file is deleted only after its replacement has been read back. ' +
@@ -37,7 +37,7 @@ export default class BackupPrune extends BackupCommand {
   };
   protected readonly kind = 'backup.prune';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'backup.prune'>> {
     const { args, flags } = await this.parse(BackupPrune);
     if (flags.lane !== undefined)
       throw usageError('seq backup prune does not accept --lane, because it always covers every lane', []);

@@ -2,12 +2,12 @@ import { Flags } from '@oclif/core';
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { restoreBackup } from '../../cli/compose/backup-restore.js';
 import { presentRestored } from '../../cli/present/backup.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { heightFlag } from '../../cli/support/flags.js';
 import { parseTime } from '../../cli/support/time-window.js';
 import { parseCount } from '../../cli/support/units.js';
 
-export default class BackupRestore extends BackupCommand {
+export default class BackupRestore extends BackupCommand<'backup.restore'> {
   static override summary = 'Restore a backup into a new store';
   static override description = [
     'Restores every lane, or those selected by --lane or --lanes, with their idempotency keys and settings. ' +
@@ -47,7 +47,7 @@ export default class BackupRestore extends BackupCommand {
   };
   protected readonly kind = 'backup.restore';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'backup.restore'>> {
     const { args, flags } = await this.parse(BackupRestore);
     const from = flags['from-height'];
     const fromHeight =

@@ -1,11 +1,11 @@
 import { BackupCommand, TARGET_ARG } from '../../cli/command/backup-command.js';
 import { presentVerified } from '../../cli/present/backup.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { requireCatalog } from '../../core/backup/catalog.js';
 import { mustHaveBegun } from '../../core/backup/restore-plan.js';
 import { verifyBackup } from '../../core/backup/verify.js';
 
-export default class BackupVerify extends BackupCommand {
+export default class BackupVerify extends BackupCommand<'backup.verify'> {
   static override summary = 'Check a backup for damaged or missing data';
   static override description =
     'Reads every file and checks all block hashes and links. It does not connect to a cluster. If anything is ' +
@@ -14,7 +14,7 @@ export default class BackupVerify extends BackupCommand {
   static override args = TARGET_ARG;
   protected readonly kind = 'backup.verify';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'backup.verify'>> {
     const { args, flags } = await this.parse(BackupVerify);
     const target = await this.openTarget(args.target);
     const catalog = await requireCatalog(target, { lane: flags.lane, readsAllNotes: true });

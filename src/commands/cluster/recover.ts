@@ -5,7 +5,7 @@ import { chosen } from '../../cli/cluster/settings.js';
 import { confirmRecovery, recoveryOf } from '../../cli/compose/recovery.js';
 import { askOptions, startAgain } from '../../cli/compose/target.js';
 import { lanesRecoveryResult, recoveryResult } from '../../cli/present/cluster/recover.js';
-import type { Result } from '../../cli/present/result.js';
+import { KindedResult, type ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
@@ -28,7 +28,7 @@ import { inspectCluster } from '../../core/inspect/view/inspect.js';
 import { findUnusedCluster } from '../../cli/compose/unused-cluster.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 
-export default class ClusterRecover extends ChangeCommand {
+export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
   static override summary = 'Restore the cluster after a quorum of nodes has restarted or lost its data';
   static override description = [
     'Reads every node and every reachable store, and plans to rebuild the nodes from the most ' +
@@ -87,9 +87,9 @@ export default class ClusterRecover extends ChangeCommand {
       description: 'continue although acknowledged items may be lost',
     }),
   };
-  protected kind = 'cluster.recover';
+  protected readonly kind = 'cluster.recover';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cluster.recover'> | KindedResult> {
     const { flags } = await this.parse(ClusterRecover);
     const fenceAbove = fenceFlag(flags['fence-above']);
     const unused = await findUnusedCluster(await this.surroundings(), {
@@ -159,7 +159,9 @@ export default class ClusterRecover extends ChangeCommand {
         ? [...former, restart, seq('status')]
         : [];
     const showing = { dryRun, next, isBrief: (await this.format()) === 'table' };
-    return flags.lanes === undefined ? recoveryResult(done, view, showing) : lanesRecoveryResult(done, showing);
+    return flags.lanes === undefined
+      ? recoveryResult(done, view, showing)
+      : KindedResult.of('lanes.change', lanesRecoveryResult(done, showing));
   }
 }
 

@@ -2,7 +2,7 @@ import { Flags } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { changeInLanes } from '../../cli/command/change-lanes.js';
 import { membersChange } from '../../cli/present/cluster/members.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, EVERY_LANE_FLAGS } from '../../cli/support/flags.js';
@@ -10,7 +10,7 @@ import { parseNodeFlag } from '../../cli/support/node-url.js';
 import { blank, seq } from '../../core/base/steps.js';
 import { resizing } from '../../core/change/members/lane-changes.js';
 
-export default class ClusterResize extends ChangeCommand {
+export default class ClusterResize extends ChangeCommand<'cluster.resize'> {
   static override summary = 'Add or remove one node while the cluster is running';
   static override description = [
     'A new server has no vote until it has been backfilled and admitted. The change is recorded between two ' +
@@ -38,9 +38,9 @@ export default class ClusterResize extends ChangeCommand {
     }),
     remove: completes(['nodes'], Flags.string({ helpValue: 'ID', description: 'remove this node' })),
   };
-  protected kind = 'cluster.resize';
+  protected readonly kind = 'cluster.resize';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'cluster.resize'> | KindedResult> {
     const { flags } = await this.parse(ClusterResize);
     const cluster = await this.lanesCluster(flags);
     const { id, url } = flags.remove === undefined ? parseAdded(flags.add) : { id: flags.remove, url: null };

@@ -1,7 +1,7 @@
 import { Args } from '@oclif/core';
 import { surroundings } from '../../cli/cluster/settings.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { offerFor, type TypedFlags } from '../../cli/start/completion-candidates.js';
 import { lookUpNames } from '../../cli/start/completion-ids.js';
 import { readLine } from '../../cli/start/completion-line.js';
@@ -9,7 +9,7 @@ import { completionReply, SHELLS, type Shell } from '../../cli/start/completion.
 import type { NameKind } from '../../cli/support/completes.js';
 import { resolveInChildProcesses } from '../../cli/support/child-lookup.js';
 
-export default class CompletionLine extends SeqCommand {
+export default class CompletionLine extends SeqCommand<'completion.line'> {
   static override summary = 'Print what fits at the cursor, for the completion scripts';
   static override description = 'COMP_HEAD holds the command line up to the cursor, and COMP_TAIL the rest.';
   static override hidden = true;
@@ -18,7 +18,7 @@ export default class CompletionLine extends SeqCommand {
   static override args = { shell: Args.string({ required: true, options: [...SHELLS] }) };
   protected readonly kind = 'completion.line';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'completion.line'>> {
     const { args } = await this.parse(CompletionLine);
     const { env } = process;
     const line = readLine(env['COMP_HEAD'] ?? '', env['COMP_TAIL'] ?? '', {

@@ -1,12 +1,12 @@
 import { Args } from '@oclif/core';
 import { blank, seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextNotFound } from '../../cli/config/config-errors.js';
 import { completes } from '../../cli/support/completes.js';
 
-export default class ContextRm extends SeqCommand {
+export default class ContextRm extends SeqCommand<'context.rm'> {
   static override summary = 'Remove a context from the config file';
   static override examples = ['<%= config.bin %> context rm staging'];
   static override args = {
@@ -14,7 +14,7 @@ export default class ContextRm extends SeqCommand {
   };
   protected readonly kind = 'context.rm';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'context.rm'>> {
     const { args } = await this.parse(ContextRm);
     const path = configPath();
     let wasCurrent = false;

@@ -1,12 +1,13 @@
 import { Args, Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import { allKeys } from '../../cli/present/all-keys.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextFromFlags } from '../../cli/config/context-edit.js';
 import { completes } from '../../cli/support/completes.js';
 
-export default class ContextSet extends SeqCommand {
+export default class ContextSet extends SeqCommand<'context.set'> {
   static override summary = 'Create a context, or change some of its settings';
   static override args = {
     name: completes(['contexts'], Args.string({ required: true, description: 'name of the context' })),
@@ -58,7 +59,7 @@ export default class ContextSet extends SeqCommand {
   static override needsConfig = false;
   protected readonly kind = 'context.set';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'context.set'>> {
     const { args, flags } = await this.parse(ContextSet);
     const path = configPath();
     let created = false;
@@ -74,7 +75,7 @@ export default class ContextSet extends SeqCommand {
     });
     const entry = config.contexts[args.name];
     return {
-      data: { name: args.name, created, current: config.current === args.name, path, context: entry },
+      data: { name: args.name, created, current: config.current === args.name, path, context: allKeys(entry!) },
       facts: [
         [created ? 'created' : 'changed', args.name],
         ['nodes', entry?.nodes.length],

@@ -1,12 +1,12 @@
 import { Args } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { configPath, updateConfig } from '../../cli/config/file.js';
 import { contextNotFound } from '../../cli/config/config-errors.js';
 import { completes } from '../../cli/support/completes.js';
 
-export default class ContextUse extends SeqCommand {
+export default class ContextUse extends SeqCommand<'context.use'> {
   static override summary = 'Set the default context';
   static override examples = ['<%= config.bin %> context use prod'];
   static override args = {
@@ -14,7 +14,7 @@ export default class ContextUse extends SeqCommand {
   };
   protected readonly kind = 'context.use';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'context.use'>> {
     const { args } = await this.parse(ContextUse);
     const path = configPath();
     let before: string | undefined;

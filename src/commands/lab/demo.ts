@@ -5,7 +5,7 @@ import { inspectLab, openLabCluster } from '../../cli/compose/lab.js';
 import { LAB_CONTEXT } from '../../cli/config/lab-context.js';
 import { withoutSettings } from '../../lab/environment.js';
 import { demoText, fleetDemoResult } from '../../cli/present/lab.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/completes.js';
 import { positiveFlag } from '../../cli/support/flags.js';
 import { EXIT } from '../../core/base/errors.js';
@@ -18,7 +18,7 @@ import { labDirectory, openState } from '../../lab/state.js';
 const STATUS_LIMIT_MS = 15_000;
 const DEMO_LANES = 100;
 
-export default class LabDemo extends SeqCommand {
+export default class LabDemo extends SeqCommand<'lab.demo'> {
   static override summary = 'Submit a file, kill the leader halfway, and check that no line is lost or duplicated';
   static override description =
     'In a lab with lanes, the demo spreads the lines over the lanes, kills the process that leads the most lanes, ' +
@@ -36,9 +36,9 @@ export default class LabDemo extends SeqCommand {
   };
   static override deadline = false;
   static override graceMs = 500;
-  protected kind = 'lab.demo';
+  protected readonly kind = 'lab.demo';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lab.demo'> | KindedResult> {
     const { args, flags } = await this.parse(LabDemo);
     const directory = labDirectory();
     const state = flags.lanes === undefined ? openState(directory) : labWithLanes(directory, flags.lanes);
@@ -49,10 +49,10 @@ export default class LabDemo extends SeqCommand {
     this.changing('some');
     const scene = { directory, file, report: (line: string) => this.note(line), signal: this.signal };
     if (state.settings.lanes !== undefined) {
-      this.kind = 'lab.demo.lanes';
+      const asLanes = this.switchKind('lab.demo.lanes');
       const lanes = flags.lanes ?? Math.min(DEMO_LANES, state.settings.lanes);
       const opener = await cluster.lanes();
-      return fleetDemoResult(await fleetDemo({ ...scene, lanes, openLane: (lane) => opener.open(lane, '') }));
+      return asLanes(fleetDemoResult(await fleetDemo({ ...scene, lanes, openLane: (lane) => opener.open(lane, '') })));
     }
     const report = await labDemo({
       ...scene,

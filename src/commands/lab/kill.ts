@@ -5,11 +5,11 @@ import { SeqCommand } from '../../cli/command/base-command.js';
 import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { resolveName } from '../../cli/compose/lab.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { labKill } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 
-export default class LabKill extends SeqCommand {
+export default class LabKill extends SeqCommand<'lab.kill'> {
   static override summary = 'Kill a process of the lab (SIGKILL), or send it another signal';
   static override examples = [
     '<%= config.bin %> lab kill leader',
@@ -29,7 +29,7 @@ export default class LabKill extends SeqCommand {
   static override graceMs = 500;
   protected readonly kind = 'lab.kill';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lab.kill'>> {
     const { args, flags } = await this.parse(LabKill);
     const signal = signalOf(flags.signal ?? 'SIGKILL');
     const name = await resolveName(labDirectory(), args.name, this.signal, flags.lane);

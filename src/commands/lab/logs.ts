@@ -2,13 +2,13 @@ import { Args, Flags } from '@oclif/core';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { completes } from '../../cli/support/completes.js';
 import { countFlag } from '../../cli/support/flags.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { find } from '../../lab/act.js';
 import { pathsOf } from '../../lab/plan.js';
 import { followLog, lastLines, logEnd } from '../../lab/processes.js';
 import { labDirectory, openState } from '../../lab/state.js';
 
-export default class LabLogs extends SeqCommand {
+export default class LabLogs extends SeqCommand<'lab.logs'> {
   static override summary = 'Show the log of a process of the lab';
   static override examples = ['<%= config.bin %> lab logs seq-a', '<%= config.bin %> lab logs r1 --lines 5 --follow'];
   static override args = {
@@ -21,7 +21,7 @@ export default class LabLogs extends SeqCommand {
   static override deadline = false;
   protected readonly kind = 'lab.logs';
 
-  protected async perform(): Promise<Result | null> {
+  protected async perform(): Promise<ResultOf<'lab.logs'> | null> {
     const { args, flags } = await this.parse(LabLogs);
     const directory = labDirectory();
     const file = pathsOf(directory, find(openState(directory), args.name).name).log;

@@ -2,12 +2,12 @@ import { Args } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { actResult } from '../../cli/present/lab.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { labStart } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 import { completes } from '../../cli/support/completes.js';
 
-export default class LabStart extends SeqCommand {
+export default class LabStart extends SeqCommand<'lab.start'> {
   static override summary = 'Restart a dead process of the lab, with the same name, port and data';
   static override examples = ['<%= config.bin %> lab start seq-a'];
   static override args = {
@@ -17,7 +17,7 @@ export default class LabStart extends SeqCommand {
   static override graceMs = 3000;
   protected readonly kind = 'lab.start';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lab.start'>> {
     const { args } = await this.parse(LabStart);
     this.step(`starting ${args.name}`);
     return actResult('started', 'already running', await labStart(labDirectory(), args.name, this.signal), [

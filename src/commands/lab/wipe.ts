@@ -2,12 +2,12 @@ import { Args } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { SeqCommand } from '../../cli/command/base-command.js';
 import { actResult } from '../../cli/present/lab.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { labWipe } from '../../lab/act.js';
 import { labDirectory } from '../../lab/state.js';
 import { completes } from '../../cli/support/completes.js';
 
-export default class LabWipe extends SeqCommand {
+export default class LabWipe extends SeqCommand<'lab.wipe'> {
   static override summary = 'Kill a node of the lab, delete its data and start it empty';
   static override examples = ['<%= config.bin %> lab wipe r3'];
   static override args = {
@@ -17,7 +17,7 @@ export default class LabWipe extends SeqCommand {
   static override graceMs = 3000;
   protected readonly kind = 'lab.wipe';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lab.wipe'>> {
     const { args } = await this.parse(LabWipe);
     this.step(`wiping ${args.node}`);
     return actResult('wiped and started', '', await labWipe(labDirectory(), args.node, this.signal), [

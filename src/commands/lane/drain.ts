@@ -1,12 +1,12 @@
 import { Args, Flags } from '@oclif/core';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { drainedResult, drainEffect } from '../../cli/present/cluster/steer.js';
 import { completes } from '../../cli/support/completes.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { drainProcess, undoDrain } from '../../core/change/steer/drain-process.js';
 
-export default class LaneDrain extends SteerCommand {
+export default class LaneDrain extends SteerCommand<'lane.drain'> {
   static override summary = 'Move all lanes off a process, and shut it down';
   static override description = [
     'The process hands over all its lanes, including pinned ones, and redirects its clients to the new leaders. ' +
@@ -35,7 +35,7 @@ export default class LaneDrain extends SteerCommand {
   };
   protected readonly kind = 'lane.drain';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.drain'>> {
     const { flags, args } = await this.parse(LaneDrain);
     const options = await this.steering(flags);
     if (flags.undo) return drainedResult(await undoDrain({ ...options, id: args.id }), options, !options.dryRun);

@@ -1,6 +1,6 @@
 import { Args, Flags } from '@oclif/core';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS, durationFlag } from '../../cli/support/flags.js';
@@ -44,7 +44,7 @@ export default class LaneFreeze extends FreezeCommand {
     }),
   };
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.freeze'>> {
     const { flags, args } = await this.parse(LaneFreeze);
     const { for: forMs = null } = flags;
     if (!flags.undo && (!forMs || forMs > MAX_FREEZE_MS))

@@ -4,13 +4,13 @@ import { refuseLaneFlag } from '../../cli/command/lane-names.js';
 import { completes } from '../../cli/support/completes.js';
 import { LANES_FLAG, WATCH_FLAGS } from '../../cli/support/flags.js';
 import { listResult } from '../../cli/present/cluster/overview.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { overviewOf, type LaneOrder } from '../../core/inspect/survey/overview.js';
 
 const RATE_MS = 250;
 const SORTED_RATE_MS = 2000;
 
-export default class LaneLs extends SeqCommand {
+export default class LaneLs extends SeqCommand<'lane.ls'> {
   static override summary = 'List the lanes with their leader, height and health';
   static override description = [
     'Each open lane gets the same verdict as in seq status. The default lane and removed lanes are not listed.',
@@ -37,7 +37,7 @@ export default class LaneLs extends SeqCommand {
   };
   protected readonly kind = 'lane.ls';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.ls'>> {
     const { flags } = await this.parse(LaneLs);
     refuseLaneFlag(flags);
     const fleet = await this.fleet(flags.lanes ?? '*');

@@ -1,13 +1,13 @@
 import { Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { ACROSS_GROUPS_FLAG, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 import { completes, type Completion } from '../../cli/support/completes.js';
 
-export default class LaneMove extends SteerCommand {
+export default class LaneMove extends SteerCommand<'lane.move'> {
   static override summary = 'Move lanes to another seq run --lanes process';
   static override description = [
     'Records the new placement on the nodes, and the current leaders then hand the lanes over. The lanes stay ' +
@@ -39,7 +39,7 @@ export default class LaneMove extends SteerCommand {
   };
   protected readonly kind = 'lane.move';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.move'>> {
     const { flags, argv } = await this.parse(LaneMove);
     const names = laneNames(argv as string[], undefined, [seq('lane ls')]);
     const options = await this.steering(flags);

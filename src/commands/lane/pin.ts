@@ -1,13 +1,13 @@
 import { Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 import { completes, type Completion } from '../../cli/support/completes.js';
 
-export default class LanePin extends SteerCommand {
+export default class LanePin extends SteerCommand<'lane.pin'> {
   static override summary = 'Pin lanes to one seq run --lanes process, which then leads them';
   static override description = [
     'Works like seq lane move, but seq lane balance does not undo a pin. While the chosen process is ' +
@@ -29,7 +29,7 @@ export default class LanePin extends SteerCommand {
   };
   protected readonly kind = 'lane.pin';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.pin'>> {
     const { flags, argv } = await this.parse(LanePin);
     const names = laneNames(argv as string[], undefined, [seq('lane ls')]);
     const options = await this.steering(flags);

@@ -5,7 +5,7 @@ import { laneNames, refuseLaneFlag } from '../../cli/command/lane-names.js';
 import type { Completion } from '../../cli/support/completes.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { removedResult, removeEffect, removeText } from '../../cli/present/cluster/lanes.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { removeLanes } from '../../core/change/members/remove-lanes.js';
 import { DEFAULT_LANE } from '../../core/base/default-lane.js';
 import { levelOf } from '../../core/format/level.js';
@@ -14,7 +14,7 @@ import { acceptedViews } from '../../core/nodes/found-cluster.js';
 /** How long running stores get to delete the lanes before the result lists them as pending. */
 const DELETION_MS = 5000;
 
-export default class LaneRm extends ChangeCommand {
+export default class LaneRm extends ChangeCommand<'lane.rm'> {
   static override summary = 'Remove lanes, and delete their blocks from the nodes';
   static override description = [
     'Closes the lanes and waits up to --timeout (30s) for their sequencers to stop. It then retires the lanes, ' +
@@ -46,7 +46,7 @@ export default class LaneRm extends ChangeCommand {
   };
   protected readonly kind = 'lane.rm';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.rm'>> {
     const { flags, argv } = await this.parse(LaneRm);
     refuseLaneFlag(flags);
     const names = laneNames(argv as string[], undefined);

@@ -1,6 +1,6 @@
 import { Args, Flags } from '@oclif/core';
 import { FreezeCommand } from '../../cli/command/freeze-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { completes } from '../../cli/support/completes.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 
@@ -26,7 +26,7 @@ export default class LaneUnfreeze extends FreezeCommand {
     }),
   };
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.freeze'>> {
     const { flags, args } = await this.parse(LaneUnfreeze);
     return this.changeFreeze(args.lane, null, flags);
   }

@@ -1,12 +1,12 @@
 import { seq } from '../../core/base/steps.js';
 import { STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
 import { placeLanes } from '../../core/change/steer/place-lanes.js';
 import type { Completion } from '../../cli/support/completes.js';
 
-export default class LaneUnpin extends SteerCommand {
+export default class LaneUnpin extends SteerCommand<'lane.unpin'> {
   static override summary = 'Return pinned or moved lanes to automatic placement';
   static override description = [
     'Each lane moves to the process that automatic balancing assigns to it.',
@@ -20,7 +20,7 @@ export default class LaneUnpin extends SteerCommand {
   static override flags = STEER_FLAGS;
   protected readonly kind = 'lane.unpin';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'lane.unpin'>> {
     const { flags, argv } = await this.parse(LaneUnpin);
     const names = laneNames(argv as string[], undefined, [seq('lane ls')]);
     const options = await this.steering(flags);

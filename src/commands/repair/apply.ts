@@ -1,8 +1,8 @@
 import { ACT_FLAGS } from '../../cli/support/flags.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
 
-export default class RepairApply extends RepairCommand {
+export default class RepairApply extends RepairCommand<'repair.apply'> {
   static override summary = 'Carry out a repair plan, and verify the nodes afterwards';
   static override description = [
     'The plan is computed again, and refused with exit code 76 if it differs from the confirmed one. If there is a ' +
@@ -19,7 +19,7 @@ export default class RepairApply extends RepairCommand {
   static override flags = { ...ACT_FLAGS, ...REPAIR_FLAGS };
   protected readonly kind = 'repair.apply';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'repair.apply'>> {
     const { flags } = await this.parse(RepairApply);
     return this.repair(flags);
   }

@@ -1,8 +1,8 @@
 import { ACT_FLAGS } from '../../cli/support/flags.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
 
-export default class Repair extends RepairCommand {
+export default class Repair extends RepairCommand<'repair'> {
   static override summary = 'Repair nodes that lack blocks or hold wrong ones: plan, confirm, apply and verify';
   static override description = [
     'Runs `repair plan`, `repair apply` and `repair verify` in one step. If the plan only copies ' +
@@ -21,7 +21,7 @@ export default class Repair extends RepairCommand {
   static override flags = { ...ACT_FLAGS, ...REPAIR_FLAGS };
   protected readonly kind = 'repair';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'repair'>> {
     const { flags } = await this.parse(Repair);
     return this.repair(flags);
   }

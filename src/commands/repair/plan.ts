@@ -1,11 +1,11 @@
 import { READ_FLAGS } from '../../cli/support/flags.js';
 import { planResult } from '../../cli/present/stream/repair.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
 
-export default class RepairPlan extends RepairCommand {
+export default class RepairPlan extends RepairCommand<'repair.plan'> {
   static override summary =
     'Show which blocks need a repair, what each step would write, and which heights cannot be ' +
     'repaired automatically';
@@ -20,16 +20,16 @@ export default class RepairPlan extends RepairCommand {
     '<%= config.bin %> repair plan -o json',
   ];
   static override flags = { ...READ_FLAGS, ...REPAIR_LANES_FLAG, ...REPAIR_FLAGS };
-  protected kind = 'repair.plan';
+  protected readonly kind = 'repair.plan';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'repair.plan'> | KindedResult> {
     const { flags } = await this.parse(RepairPlan);
     if (flags.lanes === undefined) return this.plan(await this.cluster(), flags);
-    this.kind = 'lanes';
-    return this.eachLane(flags.lanes, (lane) => this.plan(lane, flags));
+    const asLanes = this.switchKind('lanes');
+    return asLanes(await this.eachLane(flags.lanes, (lane) => this.plan(lane, flags)));
   }
 
-  private async plan(cluster: Cluster, flags: RepairFlags): Promise<Result> {
+  private async plan(cluster: Cluster, flags: RepairFlags): Promise<ResultOf<'repair.plan'>> {
     this.step('reading the blocks of every node');
     const options = this.evidenceOptions(cluster, flags);
     const { plan, evidence } = await plannedRepair(options);

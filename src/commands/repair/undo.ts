@@ -1,12 +1,12 @@
 import { Flags } from '@oclif/core';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
 import { undoneResult } from '../../cli/present/stream/repair.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, RepairCommand } from '../../cli/command/repair-command.js';
 import { undoRepair } from '../../core/change/repair/undo.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
-export default class RepairUndo extends RepairCommand {
+export default class RepairUndo extends RepairCommand<'repair.undo'> {
   static override summary =
     "Undo the last repair's choice between two conflicting blocks, if nothing depends on that choice " + 'yet';
   static override description = [
@@ -37,7 +37,7 @@ export default class RepairUndo extends RepairCommand {
   };
   protected readonly kind = 'repair.undo';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'repair.undo'>> {
     const { flags } = await this.parse(RepairUndo);
     const { options, command } = await this.applyOptions(flags, {
       rule: 'a block that is committed must not be replaced',

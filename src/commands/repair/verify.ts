@@ -1,13 +1,13 @@
 import { READ_FLAGS } from '../../cli/support/flags.js';
 import { provenResult } from '../../cli/present/stream/repair.js';
-import type { Result } from '../../cli/present/result.js';
+import type { KindedResult, ResultOf } from '../../cli/present/result.js';
 import { REPAIR_FLAGS, REPAIR_LANES_FLAG, RepairCommand, type RepairFlags } from '../../cli/command/repair-command.js';
 import type { Cluster } from '../../cli/compose/open-cluster.js';
 import { plannedRepair } from '../../core/change/repair/repair.js';
 import { verifyStreams } from '../../core/inspect/stream/verify.js';
 import { CALLER_FLAGS } from '../../cli/compose/caller.js';
 
-export default class RepairVerify extends RepairCommand {
+export default class RepairVerify extends RepairCommand<'repair.verify'> {
   static override summary = 'Verify that nothing is left to repair';
   static override description =
     'Exits with 0 if every node is admitted and all streams are valid and identical, and with 1 otherwise. An ' +
@@ -23,16 +23,16 @@ export default class RepairVerify extends RepairCommand {
     store: REPAIR_FLAGS.store,
     ...CALLER_FLAGS,
   };
-  protected kind = 'repair.verify';
+  protected readonly kind = 'repair.verify';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'repair.verify'> | KindedResult> {
     const { flags } = await this.parse(RepairVerify);
     if (flags.lanes === undefined) return this.verify(await this.cluster(), flags);
-    this.kind = 'lanes';
-    return this.eachLane(flags.lanes, (lane) => this.verify(lane, flags));
+    const asLanes = this.switchKind('lanes');
+    return asLanes(await this.eachLane(flags.lanes, (lane) => this.verify(lane, flags)));
   }
 
-  private async verify(cluster: Cluster, flags: RepairFlags): Promise<Result> {
+  private async verify(cluster: Cluster, flags: RepairFlags): Promise<ResultOf<'repair.verify'>> {
     const options = this.evidenceOptions(cluster, flags);
     this.step('reading the blocks of every node');
     const { plan, evidence } = await plannedRepair(options);

@@ -22,7 +22,7 @@ import { composeFile } from '../../cli/deploy/compose.js';
 import { DEFAULT_VOLUME_BYTES, kubernetesFile } from '../../cli/deploy/kubernetes.js';
 import { systemdUnit } from '../../cli/deploy/systemd.js';
 import { serviceOf, secretComments, type Service } from '../../cli/deploy/service.js';
-import type { Result } from '../../cli/present/result.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import { usageError } from '../../cli/support/failure.js';
 import { positiveFlag, sizeFlag } from '../../cli/support/flags.js';
 import { checkListen, parseListen } from '../../core/adapters/serve/listen.js';
@@ -30,7 +30,7 @@ import { checkListen, parseListen } from '../../core/adapters/serve/listen.js';
 const KINDS = ['systemd', 'compose', 'kubernetes'] as const;
 const MIN_VOLUME_BYTES = 2 ** 30;
 
-export default class ServicePrint extends SeqCommand {
+export default class ServicePrint extends SeqCommand<'service.print'> {
   static override summary = 'Print a systemd unit, Compose file or Kubernetes manifests';
   static override description = [
     'Generates a service definition that runs sequencers for this cluster. The nodes, lane, timing, retention, ' +
@@ -103,7 +103,7 @@ export default class ServicePrint extends SeqCommand {
   static override strict = false;
   protected readonly kind = 'service.print';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'service.print'>> {
     const { args, argv, flags } = await this.parse(ServicePrint);
     const child = (argv as string[]).slice(1);
     if (child.length > 0 && !this.argv.includes('--'))
@@ -171,7 +171,12 @@ export default class ServicePrint extends SeqCommand {
         .filter(({ group }) => group in RUN_GROUPS)
         .map(({ fileKey, from }) => `the setting ${fileKey} (from ${from}) is left out of the service`),
     ];
-    return { data: { kind: args.kind, name: service.name, text }, text, asIs: true, warnings };
+    return {
+      data: { kind: args.kind as (typeof KINDS)[number], name: service.name, text },
+      text,
+      asIs: true,
+      warnings,
+    };
   }
 }
 

@@ -1,7 +1,8 @@
 import { Args } from '@oclif/core';
 import { ChangeCommand } from '../../cli/command/change-command.js';
 import { rosterAt } from '../../core/change/auto-recover.js';
-import type { Result } from '../../cli/present/result.js';
+import type { Data } from '../../cli/output/outputs.js';
+import type { ResultOf } from '../../cli/present/result.js';
 import type { Completion } from '../../cli/support/completes.js';
 import { usageError } from '../../cli/support/failure.js';
 import { ACT_FLAGS } from '../../cli/support/flags.js';
@@ -23,7 +24,7 @@ import type { OpenCluster } from '../../core/nodes/found-cluster.js';
 import { seatText } from '../../core/nodes/roster-posts.js';
 import { openForks } from '../../core/protocol/roster.js';
 
-export default class StoreForget extends ChangeCommand {
+export default class StoreForget extends ChangeCommand<'store.forget'> {
   static override summary = 'Stop automatic recovery from waiting for a permanently lost store';
   static override description = [
     'Automatic recovery waits for every store on its list, the roster. Use this command when a store ' +
@@ -45,9 +46,9 @@ export default class StoreForget extends ChangeCommand {
   static override deadline = false;
   static override args = { store: Args.string({ description: 'ids of the stores, or of their sequencers' }) };
   static override flags = { 'dry-run': ACT_FLAGS['dry-run'], yes: ACT_FLAGS.yes, reason: ACT_FLAGS.reason };
-  protected kind = 'store.forget';
+  protected readonly kind = 'store.forget';
 
-  protected async perform(): Promise<Result> {
+  protected async perform(): Promise<ResultOf<'store.forget'>> {
     const { flags, argv } = await this.parse(StoreForget);
     const dryRun = Boolean(flags['dry-run']);
     if (argv.length === 0 && !dryRun)
@@ -73,7 +74,7 @@ export default class StoreForget extends ChangeCommand {
       const record = { what: 'store forget', before: what, after: 'off the roster', outcome: 'forgotten' };
       warnings.push(...(await auditChange({ ...this.changeOptions(flags, cluster), ...at }, record)));
     }
-    const stores = [...seen.roster.stores].map(([id, { name, host, dir }]) => {
+    const stores: Data<'store.forget'>['stores'] = [...seen.roster.stores].map(([id, { name, host, dir }]) => {
       const post = seen.posts.find((one) => one.id === id && one.isLive);
       const running = post?.joined ? 'running' : 'joining';
       const isGone = !dryRun && gone.some((one) => one.id === id);
@@ -89,7 +90,7 @@ export default class StoreForget extends ChangeCommand {
     return {
       data: { dryRun, forgets: ids, stores },
       facts: [[dryRun ? 'would forget' : 'forgot', ids.join(', ') || 'no store']],
-      tables: [{ columns, rows: stores }],
+      tables: [{ columns, rows: [...stores] }],
       warnings: [...(refusal ? [refusal.message] : []), ...warnings],
       next: refusal?.steps ?? (dryRun && ids.length > 0 ? apply : [seq('status')]),
     };

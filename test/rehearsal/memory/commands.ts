@@ -5,16 +5,18 @@ import type { SeqCommand } from '../../../src/cli/command/base-command.js';
 import { waitForLock } from '../../../src/cli/compose/lock.js';
 import { runHost } from '../../../src/cli/compose/run-host.js';
 import type { RunMachine } from '../../../src/cli/compose/run-machine.js';
+import type { Kind } from '../../../src/cli/output/outputs.js';
 import { runSettings } from '../../../src/cli/run/settings.js';
 import { identify } from '../../../src/cli/start/command-index.js';
 import { operatorOf } from '../../../src/cli/support/operator.js';
 import Lock from '../../../src/commands/lock.js';
 import Run from '../../../src/commands/run.js';
 import type { SeqLog } from '../../../src/core/adapters/log/log.js';
+import { documentProblems } from '../../support/declared-output.js';
 import type { Ended, Published } from '../stage.js';
 import type { Life } from './time.js';
 
-export type Commands = Record<string, new (argv: string[], config: Config) => SeqCommand>;
+export type Commands = Record<string, new (argv: string[], config: Config) => SeqCommand<Kind>>;
 
 export interface Process {
   machine: RunMachine;
@@ -28,6 +30,14 @@ export interface Process {
 
 const CONFIG = { bin: 'seq', version: 'rehearsal', runHook: async () => ({ successes: [] }) } as unknown as Config;
 
+interface Message {
+  steps: Published['steps'];
+  data?: Pick<Published, 'dataLoss'> | null;
+  /** What `-o json` would print. */
+  document: unknown;
+}
+
+const undeclared: string[] = [];
 let written = '';
 let published: Published = { steps: [] };
 
@@ -40,7 +50,8 @@ export function captureOutput(): void {
   };
   for (const stream of [process.stdout, process.stderr]) Object.assign(stream, { write, isTTY: false });
   subscribe('seq:answer', (message) => {
-    const { steps, data } = message as { steps: Published['steps']; data: Pick<Published, 'dataLoss'> | null };
+    const { steps, data, document } = message as Message;
+    undeclared.push(...documentProblems(document));
     published = { steps, dataLoss: data?.dataLoss };
   });
 }
@@ -123,5 +134,6 @@ export async function runCommand(commands: Commands, words: readonly string[], o
   } catch (error) {
     await inner.catch(error);
   }
+  if (undeclared.length > 0) throw new Error(`undeclared output of seq ${id}: ${undeclared.splice(0).join('; ')}`);
   return own.life.isOver ? { exit: undefined, text: '', steps: [] } : ended;
 }

@@ -39,7 +39,7 @@ export function laneDetails(
   view: ClusterView,
   cluster: ClusterFacts,
   only: readonly string[] | null,
-): Result<LaneData, never> {
+): Result<LaneData> {
   const { restart, powerCut } = cluster;
   const nodes = view.nodes.filter((n) => only === null || only.includes(n.id));
   const { leader, committed, pending, hold, format } = view;

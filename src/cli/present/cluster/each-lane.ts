@@ -39,7 +39,7 @@ export function eachLaneResult(
 export function wholeResult<Details>(
   { verdict, reason, reasonCode, next, counts, troubles }: Whole,
   data: Details,
-): Result<Pick<Whole, 'counts' | 'troubles'> & Details, never> {
+): Result<Pick<Whole, 'counts' | 'troubles'> & Details> {
   return { data: { counts, troubles, ...data }, verdict: { verdict, reason, reasonCode }, next };
 }
 

@@ -42,13 +42,13 @@ type LaneItems = Data<'lanes.change'>['lanes'];
 export type WithLanes<HomeData> = HomeData & { lanes: LaneItems | undefined };
 
 /** The result of a change for the home lane alone, to which `withLanes` adds the other lanes. */
-export type HomeResult<K extends Kind> = Result<Omit<Data<K>, 'lanes'>, never>;
+export type HomeResult<K extends Kind> = Result<Omit<Data<K>, 'lanes'>>;
 
 /** The answer without `--lanes`: that of the home lane, and the other lanes where there are any. */
 export function withLanes<HomeData>(
-  home: Result<HomeData, never>,
+  home: Result<HomeData>,
   { lanes, warnings }: EveryLaneDone,
-): Result<WithLanes<HomeData>, never> {
+): Result<WithLanes<HomeData>> {
   if (lanes.length === 1) return { ...home, data: { ...home.data, lanes: undefined }, warnings };
   return {
     ...home,

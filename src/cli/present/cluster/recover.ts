@@ -107,7 +107,7 @@ function planResult(
   plan: RecoveryPlan,
   { digest, doubts, warnings }: Recovery,
   { dryRun, isBrief, next }: Showing,
-): Result<HomeData, never> {
+): Result<HomeData> {
   const { chain, top, cluster, epoch, stores } = plan;
   const nodes = plan.nodes.map(({ id, url, action, finding }) => ({ id, url, action, finding }));
   const evidence: Display['facts'] = [
@@ -166,7 +166,7 @@ export function notNeededResult(
   rejoined: string[],
   view: ClusterView,
   steps: NextStep[],
-): Result<HomeData, never> {
+): Result<HomeData> {
   const { cluster, admitted } = decision;
   const waiting = decision.rejoin.map(({ id }) => id).filter((id) => !rejoined.includes(id));
   const stands = saidByAll(view);

@@ -113,7 +113,7 @@ function ownLaneDetails(
   { own, others, report }: Status,
   facts: ClusterFacts,
   display: StatusDisplay,
-): Result<Omit<Data<'status'>, keyof ClusterData>, never> {
+): Result<Omit<Data<'status'>, keyof ClusterData>> {
   const full = laneDetails(own.view, facts, display.on ?? null);
   const details = display.isBrief ? briefDetails(full, own.view, facts) : full;
   const data = { findings: allKeys(report.counted), ...details.data, lanes: undefined };
