@@ -191,8 +191,8 @@ export const CONCEPTS: Record<string, Term[]> = {
     term(
       'idempotency key, key, de-duplication, de-duplication window, dedup, dedup window, exactly once',
       'A name that the client gives an item so that a retry is safe. An item that is sent again under the same ' +
-        'key gets its original position and is not added twice. Keys are remembered within the de-duplication window, ' +
-        'which `--dedup-window` and `--dedup-items` limit.',
+        'key gets its original position and is not added twice. Keys are remembered within the de-duplication ' +
+        'window, which `--dedup-window` and `--dedup-items` limit.',
     ),
     term(
       'unknown outcome',

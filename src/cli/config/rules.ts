@@ -32,7 +32,8 @@ export function lowValues(sources: Sources, used: readonly SettingName[]): strin
     const { flagMin } = declarationOf(name);
     const given = flagMin === undefined ? undefined : setting(sources, name);
     if (given === undefined || Number(given.value) >= flagMin!) return [];
-    return `${describe(name, given)} is ${Number(given.value)}, which does not mean "no limit"; use at least ${flagMin}`;
+    const value = Number(given.value);
+    return `${describe(name, given)} is ${value}, which does not mean "no limit"; use at least ${flagMin}`;
   });
 }
 
@@ -44,15 +45,17 @@ function violationOf(sources: Sources, rule: Rule, used: readonly SettingName[])
   const other = findGiven(sources, otherName, rule.otherValue);
   if (isNeeded === (other !== undefined)) return undefined;
   const relation = isNeeded ? 'needs' : 'cannot be combined with';
-  const message = `${describe(rule.setting, own, rule.value)} ${relation} ${describe(otherName, other, rule.otherValue)}`;
+  const ownText = describe(rule.setting, own, rule.value);
+  const otherText = describe(otherName, other, rule.otherValue);
+  const message = `${ownText} ${relation} ${otherText}`;
   const isServing = used.includes('http') && findGiven(sources, 'http') !== undefined;
   const isFlag = own.origin === 'flag';
   const isRefused = { always: true, 'with --http': isFlag || isServing, 'as a flag': isFlag, never: false }[
     rule.refused
   ];
   const next = [
-    advice(`${isNeeded ? 'add' : 'remove'} ${describe(otherName, other, rule.otherValue)}`),
-    advice(`or remove ${describe(rule.setting, own, rule.value)}`),
+    advice(`${isNeeded ? 'add' : 'remove'} ${otherText}`),
+    advice(`or remove ${ownText}`),
     ...(isFlag ? [] : [seq('config show', { origin: true })]),
   ];
   const error = (): SeqError =>

@@ -1,5 +1,5 @@
-// Looks up the names that completion offers. Contexts come from the config file, a lab's processes from its record, codes
-// from the catalogue of `explain`, and the rest from the nodes (completion-nodes.ts).
+// Looks up the names that completion offers. Contexts come from the config file, a lab's processes from its record,
+// codes from the catalogue of `explain`, and the rest from the nodes (completion-nodes.ts).
 import type { Surroundings } from '../cluster/settings.js';
 import type { NameKind } from '../support/completes.js';
 

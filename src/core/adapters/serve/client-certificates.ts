@@ -1,5 +1,5 @@
-// Enforces `--http-client-ca` for as long as a connection or a TLS session lasts. OpenSSL verifies a certificate only in
-// a full handshake, but the certificate or one of its issuers may expire later, and its CA may be removed.
+// Enforces `--http-client-ca` for as long as a connection or a TLS session lasts. OpenSSL verifies a certificate only
+// in a full handshake, but the certificate or one of its issuers may expire later, and its CA may be removed.
 import { randomBytes, X509Certificate } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, TLSSocket } from 'node:tls';

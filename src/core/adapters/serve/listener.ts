@@ -200,7 +200,8 @@ function refuseUnread(socket: Duplex, id: string, error: { code?: string; messag
   );
   socket.end(
     `HTTP/1.1 ${status}\r\n${ID_HEADER}: ${id}\r\nDate: ${new Date(systemClock.wall()).toUTCString()}\r\n` +
-      `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\nConnection: close\r\n\r\n${body}`,
+      `Content-Type: application/json\r\nContent-Length: ${Buffer.byteLength(body)}\r\n` +
+      `Connection: close\r\n\r\n${body}`,
   );
 }
 
