@@ -14,6 +14,7 @@ export default defineConfig({
     server: { deps: { inline: [INK_PACKAGES] } },
     include: ['test/**/*.test.ts', 'test/**/*.test.tsx'],
     globalSetup: 'test/support/temporary-folder.ts',
+    setupFiles: 'test/support/check-responses.ts',
     disableConsoleIntercept: true,
     pool: 'forks',
     fileParallelism: false,

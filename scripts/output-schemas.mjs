@@ -1,4 +1,4 @@
-// Generates schemas/ from the declarations in src/cli/output. schemas/openapi.json comes from the route table instead.
+// Generates schemas/ from the declarations in src/cli/output, and schemas/openapi.json from src/core/format/http.
 import { join } from 'node:path';
 import { importSource } from './import-source.mjs';
 
@@ -8,5 +8,6 @@ import { importSource } from './import-source.mjs';
  */
 export async function outputSchemas(folder) {
   const { schemaFiles } = await importSource('src/cli/output/json-schemas.ts');
-  return [...schemaFiles()].map(([name, text]) => [join(folder, name), text]);
+  const { openApiText } = await importSource('src/core/format/http/openapi.ts');
+  return [...schemaFiles(), ['openapi.json', openApiText()]].map(([name, text]) => [join(folder, name), text]);
 }

@@ -3,6 +3,7 @@
 import { isErrorCode } from '../core/base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../core/base/errors.js';
 import { refusedOnTheWay } from '../core/base/http-answer.js';
+import type { RouteQuery } from '../core/format/http/routes.js';
 import { callRoute, type Reply, type RouteCall } from '../core/nodes/call-route.js';
 import { hostOf, Probes } from '../core/nodes/probes.js';
 import { LANE_ADDRESS } from '../core/nodes/sequencer-client.js';
@@ -14,7 +15,7 @@ import { Patience } from './retry.js';
 type LaneRoute = 'addLane' | 'removeLane';
 type Failure = Exclude<Reply<unknown>, { outcome: 'accepted' }>;
 type Refusal = Extract<Failure, { outcome: 'refused' }>;
-type LaneCall = Pick<RouteCall, 'query'> & { id: string; signal: AbortSignal };
+type LaneCall = Pick<RouteCall<LaneRoute>, 'query'> & { id: string; signal: AbortSignal };
 
 /** A removal waits for the lane's leader to stop, and a purge also waits for a store. */
 const CHANGE_TIMEOUT_MS = 30_000;
@@ -80,7 +81,7 @@ export class LaneChanger {
       const probe = await this.#probes.ask(url, { token, tls, agents, gateway }, STATUS_MS, call.signal);
       if (!probe.answered && probe.timedOut) return { outcome: 'not-sent', why: probe.why };
     }
-    const query = { ...call.query, cluster: this.sequencers.cluster };
+    const query = { ...call.query, cluster: this.sequencers.cluster } as RouteQuery<Route>;
     // The request has a connection of its own, so that "not sent" is certain.
     return callRoute(route, {
       ...call,

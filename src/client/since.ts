@@ -33,7 +33,7 @@ function momentOf(since: unknown): Moment | undefined {
 /** Reads fail as a feed does, with BLOCK_TRIMMED or PEER_UNREACHABLE. */
 export function remoteTimestamps(
   status: RemoteStatus,
-  call: RouteCall,
+  call: RouteCall<'getBlock'>,
   onRefusal: (error: SequencerError) => void,
 ): TimestampSource {
   return {

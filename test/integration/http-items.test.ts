@@ -56,7 +56,7 @@ test.each([
   expect(lines.map((line) => line.cursor)).toEqual([0, 1, 2].map((index) => cursorText(block, index)));
   expect(lines[1][field] === data.toString(encoding)).toBe(true);
   expect((await (await openFeed(`${url}/v1/blocks?from=1&to=1`)).ended) === `${blockLine(block)}\n`).toBe(true);
-  for (const form of [BLOCK_FEED, itemFeed(AS_EVENTS, undefined, 1)]) {
+  for (const form of [BLOCK_FEED, itemFeed(AS_EVENTS, undefined)]) {
     const parts = [...form.piecesOf(block)].flatMap((piece) => [...piece]);
     expect(Math.max(...parts.map((part) => part.length))).toBeLessThan(300_000);
   }
@@ -194,6 +194,22 @@ test('items: the lane is drained → the last line, and then a redirect, name wh
   ]);
   const { status, headers } = await fetch(`${url}/lanes/t-1/v1/items?from=2`, { redirect: 'manual' });
   expect([status, headers.get('location')]).toEqual([307, `${there}/v1/items?from=2`]);
+});
+
+test.each([
+  ['items?from=5&to=9&chain=test.1/t-1&unknown=1', 'items?from=5&to=9&chain=test.1%2Ft-1'],
+  ['blocks?from=5&since=8h&to=9&removed=true', 'blocks?from=5&to=9&removed=true'],
+  ['blocks?since=4000000000&removed=true', 'blocks?since=4000000000000&removed=true'],
+])('the lane of the feed %s is drained → it continues with its declared parameters', async (target, resumed) => {
+  const { api } = chain(laneNamed('t-1'));
+  const drain = new AbortController();
+  const { url } = await serveLanes([api], { lanes: { ...directoryOf([api]), draining: drain.signal } });
+  const feed = await openFeed(`${url}/lanes/t-1/v1/${target}`);
+  api.become({ lane: 't-1', role: 'follower', leader: { id: 'seq-b', epoch: 8, url: 'http://127.0.0.1:1' } });
+  drain.abort();
+  expect(linesOf(await feed.ended).at(-1).error.next).toEqual([
+    `send the same request to http://127.0.0.1:1/v1/${resumed}`,
+  ]);
 });
 
 test('items: an EventSource meets a full server, a stop and the last height → each item once, and it ends', async () => {

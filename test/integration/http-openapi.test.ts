@@ -1,5 +1,5 @@
 // The OpenAPI document is the one in the package, and a client that an outside generator makes from it works.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import openapiTS, { astToString } from 'openapi-typescript';
@@ -8,15 +8,22 @@ import { expect, onTestFinished, test } from 'vitest';
 import { FakeSequencer } from '../support/fake-sequencer.js';
 import { serveLanes } from '../support/http-callers.js';
 import { startLab } from '../support/lab.js';
-import { fetch } from '../support/openapi.js';
+import { bodyProblems, fetch } from '../support/openapi.js';
 
 const root = resolve(import.meta.dirname, '../..');
 
-test('openapi: the route gives schemas/openapi.json (`npx vitest run FILE -u` writes it anew)', async () => {
+test('openapi: the route gives schemas/openapi.json', async () => {
   const { url } = await serveLanes(new FakeSequencer());
-  await expect(await (await fetch(`${url}/v1/openapi.json`)).text()).toMatchFileSnapshot(
-    join(root, 'schemas/openapi.json'),
-  );
+  const served = await (await fetch(`${url}/v1/openapi.json`)).text();
+  expect(served).toBe(readFileSync(join(root, 'schemas/openapi.json'), 'utf8'));
+});
+
+test('openapi: the check of the fixtures rejects an added field and a missing one', async () => {
+  const { url } = await serveLanes(new FakeSequencer());
+  const response = await fetch(`${url}/v1/status`);
+  const status = (await response.json()) as { inbox: object };
+  const bodies = [status, { ...status, inbox: { ...status.inbox, added: 1 } }, { ...status, id: undefined }];
+  expect(bodies.map((body) => bodyProblems('GET', response, JSON.stringify(body)).length)).toEqual([0, 1, 1]);
 });
 
 const PROGRAM = `

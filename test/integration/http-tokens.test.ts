@@ -5,8 +5,8 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { ROUTES } from '../../src/core/adapters/serve/routes.js';
 import { TokenFile } from '../../src/core/adapters/serve/tokens.js';
+import { ROUTES } from '../../src/core/format/http/routes.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
 import { fetch } from '../support/openapi.js';
 import { until } from '../support/patience.js';
@@ -79,9 +79,9 @@ const OF_THE_PROCESS = {
 test('tokens: the tables below have every route', () => {
   const asked = [...Object.values(OF_A_LANE).flat(), ...Object.keys(OF_THE_PROCESS), 'GET /livez'];
   // http-lane-admin.test.ts has the table for the scope `lanes`.
-  const routes = ROUTES.filter(({ needs }) => needs !== 'lanes').map(
-    ({ method, path }) => `${method} ${path.replace(/:\w+/, '1')}`,
-  );
+  const routes = Object.values(ROUTES)
+    .filter(({ needs }) => needs !== 'lanes')
+    .map(({ method, path }) => `${method} ${path.replace(/:\w+/, '1')}`);
   expect(asked.map((request) => request.split('?')[0])).toEqual(expect.arrayContaining(routes));
 });
 

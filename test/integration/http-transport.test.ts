@@ -2,12 +2,10 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { pathsOf, ROUTES } from '../../src/core/adapters/serve/routes.js';
 import { httpCall, type HttpCall } from '../../src/core/base/http-call.js';
 import { MalformedResponse, ResponseParser } from '../../src/core/base/http-parser.js';
 import { Agents } from '../../src/core/base/http-pool.js';
 import { HttpStream } from '../../src/core/base/http-stream.js';
-import { CLIENT_ROUTES } from '../../src/core/nodes/sequencer-routes.js';
 import { until } from '../support/patience.js';
 
 const OK = 'HTTP/1.1 200 OK\r\n';
@@ -134,10 +132,4 @@ test('stream: the reader stops → the socket is paused, and later all of the bo
   for (let chunk = await stream.read(); chunk; chunk = await stream.read()) sizes.push(chunk.length);
   expect(sizes[0]).toBeLessThan(MIB);
   expect(sizes.reduce((sum, size) => sum + size)).toBe(8 * MIB);
-});
-
-test("routes: every route of the client's table is the server's route of that name", () => {
-  const served = ROUTES.map((route) => `${route.id} ${route.method} ${pathsOf(route)[0]!.replace(/:\w+/, ':id')}`);
-  const called = Object.entries(CLIENT_ROUTES).map(([name, { method, path }]) => `${name} ${method} ${path}`);
-  expect(served).toEqual(expect.arrayContaining(called));
 });

@@ -3,7 +3,7 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SequencerClient } from '../../src/client/client.js';
 import type { FollowItemsOptions } from '../../src/client/types.js';
 import { toOutgoing } from '../../src/core/adapters/serve/relay/message.js';
-import { ROUTES } from '../../src/core/adapters/serve/routes.js';
+import { RequestParameters } from '../../src/core/adapters/serve/request-parameters.js';
 import { cursorText } from '../../src/core/format/cursor.js';
 import { encodeItems } from '../../src/core/format/items.js';
 import { FakeSequencer } from '../support/fake-sequencer.js';
@@ -128,8 +128,8 @@ describe.each(['blocks', 'items'])('GET /v1/%s', (route) => {
     const response = await fetch(url + path + since, { redirect: 'manual' });
     expect(response.headers.get('location')).toBe(`http://127.0.0.1:1/v1/${route}?to=6&since=${sent}`);
     const request = { url: path + since, query: { since }, headers: {}, socket: {}, raw: { socket: {} } };
-    const relayed = ROUTES.find((one) => one.path === `/${route}`)!;
-    expect(toOutgoing(request as never, relayed, 't-1', 'c.1').path).toBe(path + sent);
+    const relayed = new RequestParameters(request as never, route === 'items' ? 'followItems' : 'followBlocks');
+    expect(toOutgoing(relayed, 't-1', 'c.1').path).toBe(path + sent);
   });
 
   test.each(['', 'yesterday', '2026-02-30T12:00Z', '1&since=2'])('since=%s → 400', async (since) => {

@@ -1,7 +1,7 @@
 // A `fetch` that holds every answer of a sequencer against the OpenAPI document: its status, its type, and its JSON, of
 // which no field may be undescribed. The lines of a feed are checked as they are read.
+import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import { openApiText } from '../../src/core/adapters/serve/openapi/document.js';
 import { laneUrl } from '../../src/core/adapters/serve/lanes.js';
 
 interface Operation {
@@ -10,7 +10,8 @@ interface Operation {
 
 const closed = (_name: string, value: { type?: unknown; properties?: unknown }) =>
   value?.type !== undefined && value.properties !== undefined ? { ...value, additionalProperties: false } : value;
-const { paths, components } = JSON.parse(openApiText().replaceAll('"#/components', '"api#/components'), closed) as {
+const document = readFileSync(new URL('../../schemas/openapi.json', import.meta.url), 'utf8');
+const { paths, components } = JSON.parse(document.replaceAll('"#/components', '"api#/components'), closed) as {
   paths: Record<string, Record<string, Operation>>;
   components: object;
 };
@@ -24,12 +25,29 @@ function operationAt(method: string, path: string): Operation | undefined {
   return paths[Object.keys(paths).find(fits) ?? '']?.[method.toLowerCase()];
 }
 
+function pathOf(response: Response): string {
+  return laneUrl(new URL(response.url).pathname.replace(/%[67]\w/g, decodeURIComponent));
+}
+
+/** The violations in a complete body. Unlike `fetch`, it accepts an error with any status. */
+export function bodyProblems(method: string, response: Response, body: string): string[] {
+  const type = response.headers.get('content-type')?.split(';')[0] ?? '';
+  const path = pathOf(response);
+  // OPTIONS is answered as GET is.
+  const responses = operationAt(method === 'OPTIONS' ? 'GET' : method, path)?.responses;
+  const schema = responses?.[response.status]?.content?.[type]?.schema ?? (response.ok ? undefined : ERROR);
+  if (schema === undefined || !type.endsWith('json')) return [];
+  return (type === 'application/json' ? [body] : body.split('\n'))
+    .filter((json) => json !== '' && !ajv.validate(schema, JSON.parse(json)))
+    .map((json) => `${method} ${path} → ${response.status} is not as declared: ${json.slice(0, 1000)}`);
+}
+
 export async function fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
   const response = await globalThis.fetch(input, init);
   const { status, headers } = response;
   const method = init?.method ?? (input instanceof Request ? input.method : 'GET');
   if (!headers.has('seq-id') || method === 'HEAD') return response;
-  const path = laneUrl(new URL(response.url).pathname.replace(/%[67]\w/g, decodeURIComponent));
+  const path = pathOf(response);
   const type = headers.get('content-type')?.split(';')[0] ?? '';
   const what = `${method} ${path} → ${status} ${type}`;
   const responses = operationAt(method, path)?.responses;

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
 import { afterEach, expect, test, vi } from 'vitest';
+import { RequestParameters } from '../../src/core/adapters/serve/request-parameters.js';
 import { parseChildLine, readChildLine } from '../../src/core/produce/child-messages.js';
 import { readInTurns } from '../../src/core/adapters/produce/output-turns.js';
 import { shownCommand } from '../../src/core/adapters/produce/shown-command.js';
@@ -13,6 +14,8 @@ import { hashResults } from '../../src/core/format/state-history.js';
 afterEach(() => vi.restoreAllMocks());
 
 const DEEP = '['.repeat(2_200_000) + ']'.repeat(2_200_000);
+
+const parametersOf = (query: object) => new RequestParameters({ query, headers: {} } as FastifyRequest, 'submit');
 
 test.each([
   ['a result', `{"type":"ack","lane":"","results":[1,${DEEP}]}`, { type: 'ack', results: { count: 2 } }],
@@ -97,7 +100,7 @@ test.each([
     });
     const api = { machine: { results: async () => [{ unknown: 'y', code: own }] } } as unknown as SequencerApi;
     const { resultCode, askAgain } = JSON.parse(
-      await withResults(line, api, { query, headers: {} } as FastifyRequest, new Pace(10, new Rest()), 0),
+      await withResults(line, api, parametersOf(query), new Pace(10, new Rest()), 0),
     );
     expect([resultCode, askAgain]).toEqual(right);
   },
@@ -114,7 +117,7 @@ test('results: repeated keys of two blocks in turns → each block is visited on
   const turn = vi.spyOn(pace, 'turn');
   const receipts = places.map((place) => JSON.stringify({ ...place, epoch: 1 })).join('\n');
   const api = { machine: { results } } as unknown as SequencerApi;
-  const answer = await withResults(receipts, api, { query: {}, headers: {} } as FastifyRequest, pace, 0);
+  const answer = await withResults(receipts, api, parametersOf({}), pace, 0);
   const given = answer.split('\n').map((line) => JSON.parse(line).result);
   expect(given).toEqual(places.map(({ height, index }) => `${height}:${index}`));
   expect(

@@ -14,9 +14,12 @@ test.each([
   ['the answer needs no leader', B, '/blocks/7', 'served'],
 ])('moved: %s', (_, leader, path, expected) => {
   const api = { status: () => ({ id: 'a', lane: 'x', role: 'follower', leader }) } as SequencerApi;
+  const routeOptions = { url: `/v1/lanes/:lane${path.replace('7', ':height')}` };
+  const method = path === '/submit' ? 'POST' : 'GET';
+  const request = { method, url: `/v1/lanes/x${path}`, routeOptions, query: {}, headers: {} };
   let answer: unknown = 'served';
   try {
-    refuseMoved({ url: `/v1/lanes/x${path}`, headers: {} } as FastifyRequest, api);
+    refuseMoved(request as FastifyRequest, api);
   } catch (error) {
     const { status, location } = (error as HttpError).failure;
     answer = [status, location];

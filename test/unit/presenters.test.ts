@@ -2,7 +2,7 @@
 // with @ts-expect-error are checked by `npm run check:types`.
 import { describe, expect, test } from 'vitest';
 import type { Data } from '../../src/cli/output/outputs.js';
-import type { Presented } from '../../src/cli/output/presented.js';
+import type { Presented } from '../../src/core/format/presented.js';
 import { allKeys } from '../../src/cli/present/all-keys.js';
 import { envelope } from '../../src/cli/present/envelope.js';
 import { KindedResult, type ResultOf } from '../../src/cli/present/result.js';

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { schemaFiles } from '../../src/cli/output/json-schemas.js';
+import { openApiText } from '../../src/core/format/http/openapi.js';
 import { outputProblems } from '../support/declared-output.js';
 import { publishedProblems } from '../support/schemas.js';
 
@@ -23,8 +24,8 @@ test('schemas: only the body of a request forbids added fields', () => {
 });
 
 test('schemas: the files are those that `npm run build` generates from the declarations', () => {
-  const generated = schemaFiles();
-  const names = readdirSync(folder).filter((name) => name !== 'openapi.json');
+  const generated = schemaFiles().set('openapi.json', openApiText());
+  const names = readdirSync(folder);
   expect(names.sort()).toEqual([...generated.keys()].sort());
   expect(names.filter((name) => readFileSync(join(folder, name), 'utf8') !== generated.get(name))).toEqual([]);
 });

@@ -18,7 +18,6 @@ import { folderTarget } from '../../src/core/adapters/backup/folder-target.js';
 import { BackedSnapshots } from '../../src/core/backup/snapshots.js';
 import { snapshotFolder } from '../../src/core/adapters/snapshot/folder.js';
 import type { SnapshotSource, SnapshotManifest } from '../../src/core/base/snapshots.js';
-import { encodeManifest } from '../../src/core/format/snapshot.js';
 
 const CHAIN = { cluster: 'c0ffee', lane: '' };
 const ABOUT = { height: 7, hash: 'ab'.repeat(32), by: 'a' };
@@ -99,7 +98,9 @@ test('a flipped bit, a cut or a missing file in a backup → named, and installe
 
 function sourceOf(fields: Partial<SnapshotManifest> & { format?: number }, content = 'x') {
   const files = [{ path: 'file', bytes: 1, sha256: sha256(Buffer.from('x')) }];
-  const { id, bytes } = encodeManifest({ ...CHAIN, ...ABOUT, folders: [], files, ...fields });
+  const manifest = { format: 1, ...CHAIN, ...ABOUT, folders: [], files, ...fields };
+  const bytes = Buffer.from(JSON.stringify(manifest));
+  const id = `${String(manifest.height).padStart(16, '0')}-${sha256(bytes).slice(0, 32)}`;
   const source: SnapshotSource = {
     name: 'a source',
     list: async () => [id],

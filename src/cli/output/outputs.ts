@@ -1,6 +1,7 @@
 // Every kind of output, with its declaration. The build writes schemas/ from this table. Commands import only its
 // types, so that none of them loads zod.
 import type { z } from 'zod';
+import type { Presented } from '../../core/format/presented.js';
 import { APPLICATION_OUTPUTS } from './application.js';
 import { BACKUPS_OUTPUTS } from './backups.js';
 import { DIAGNOSIS_OUTPUTS } from './diagnosis.js';
@@ -14,7 +15,6 @@ import { REPAIR_OUTPUTS } from './repair.js';
 import { STATUS_OUTPUTS } from './status.js';
 import { STREAMS_OUTPUTS } from './streams.js';
 import { WATCH_OUTPUTS } from './watch.js';
-import type { Presented } from './presented.js';
 
 export const OUTPUTS = {
   ...APPLICATION_OUTPUTS,

@@ -1,4 +1,4 @@
-import type { Scalar } from '../output/presented.js';
+import type { Scalar } from '../../core/format/presented.js';
 
 type KeysOfAny<T> = T extends Scalar | readonly unknown[] ? never : keyof T;
 

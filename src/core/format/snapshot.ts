@@ -7,6 +7,7 @@ import { parseObject } from '../base/http-answer.js';
 import { advice } from '../base/steps.js';
 import type { Dispute } from '../protocol/divergence.js';
 import type { Height } from '../protocol/types.js';
+import { presentBody } from './http/present-body.js';
 import { formatNewer } from './newer.js';
 import type { SnapshotFile, SnapshotManifest } from '../base/snapshots.js';
 
@@ -37,7 +38,11 @@ export function givenOut(ids: readonly string[], dispute: Dispute | null): strin
 }
 
 export function encodeManifest(manifest: SnapshotManifest): { id: string; bytes: Buffer } {
-  const bytes = Buffer.from(`${JSON.stringify({ format: SNAPSHOT_FORMAT, ...manifest })}\n`);
+  const { cluster, lane, height, state, hash, version, trustedFrom, by, folders } = manifest;
+  const files = manifest.files.map(({ path, bytes, sha256 }) => ({ path, bytes, sha256 }));
+  const fields = { cluster, lane, height, state, hash, version, trustedFrom, by, folders, files };
+  // The HTTP API serves these bytes unchanged.
+  const bytes = Buffer.from(`${JSON.stringify(presentBody('Manifest', { format: SNAPSHOT_FORMAT, ...fields }))}\n`);
   return { id: idOf(manifest.height, bytes), bytes };
 }
 

@@ -8,13 +8,17 @@ import {
   type SequencerError,
 } from '../base/http-answer.js';
 import { httpCall, type HttpCall } from '../base/http-call.js';
+import { formatTarget, ROUTES, type RouteQuery } from '../format/http/routes.js';
 import { CLIENT_ROUTES, type ClientRoute, type RouteName, type RouteValue } from './sequencer-routes.js';
 
-export interface RouteCall extends Omit<HttpCall, 'path' | 'method' | 'maxReplyBytes' | 'limitMs' | 'connectMs'> {
-  /** Replaces `:id` in the route's path. */
+export interface RouteCall<Name extends RouteName> extends Omit<
+  HttpCall,
+  'path' | 'method' | 'maxReplyBytes' | 'limitMs' | 'connectMs'
+> {
+  /** The value of the parameter in the route's path. */
   id?: string | number;
   /** Undefined values are left out. */
-  query?: Readonly<Record<string, string | number | boolean | undefined>>;
+  query?: RouteQuery<Name>;
   timeoutMs: number;
   /** The default is `timeoutMs`. */
   connectMs?: number;
@@ -29,7 +33,10 @@ export type Reply<Value> =
   | Exclude<HttpAnswer, Answered>;
 
 /** Never rejects. */
-export async function callRoute<Name extends RouteName>(name: Name, call: RouteCall): Promise<Reply<RouteValue<Name>>> {
+export async function callRoute<Name extends RouteName>(
+  name: Name,
+  call: RouteCall<NoInfer<Name>>,
+): Promise<Reply<RouteValue<Name>>> {
   const response = await sendToRoute(name, call);
   if (response.outcome !== 'answered') return response;
   const route = CLIENT_ROUTES[name] as ClientRoute<RouteValue<Name>>;
@@ -42,12 +49,10 @@ export async function callRoute<Name extends RouteName>(name: Name, call: RouteC
 }
 
 /** As `callRoute`, for callers that relay or record the response without decoding it. */
-export function sendToRoute(name: RouteName, call: RouteCall): Promise<HttpAnswer> {
-  const { id = '', query = {}, timeoutMs, connectMs = timeoutMs, ...rest } = call;
-  const { method, path, maxReplyBytes } = CLIENT_ROUTES[name];
-  const search = new URLSearchParams();
-  for (const [key, value] of Object.entries(query)) if (value !== undefined) search.set(key, String(value));
-  const queryText = search.toString();
-  const target = path.replace(':id', encodeURIComponent(id)) + (queryText && `?${queryText}`);
-  return httpCall({ ...rest, method, path: target, maxReplyBytes, limitMs: timeoutMs, connectMs });
+export function sendToRoute<Name extends RouteName>(name: Name, call: RouteCall<NoInfer<Name>>): Promise<HttpAnswer> {
+  const { id, query, timeoutMs, connectMs = timeoutMs, ...rest } = call;
+  const { method } = ROUTES[name];
+  const { maxReplyBytes } = CLIENT_ROUTES[name];
+  const path = formatTarget(name, { id, query });
+  return httpCall({ ...rest, method, path, maxReplyBytes, limitMs: timeoutMs, connectMs });
 }

@@ -14,6 +14,7 @@ import { HttpStream } from '../base/http-stream.js';
 import { PeerBusy, PeerLacksLane } from '../base/peer-port.js';
 import type { CommittedBlock } from '../base/ports.js';
 import { BlockTrimmed } from '../base/trimmed.js';
+import { formatTarget } from '../format/http/routes.js';
 import type { Hash, Height } from '../protocol/types.js';
 
 export interface PeerRange {
@@ -204,9 +205,8 @@ function notAFeed({ url, after, onRefusal }: PeerRange, { status, headers }: Res
 
 async function* feedLines(range: PeerRange, from: Height, to: Height | undefined): AsyncGenerator<string> {
   const { url, token, tls, gateway, signal, idleMs = 10_000 } = range;
-  let path = `/v1/blocks?from=${from}${to === undefined ? '' : `&to=${to}`}`;
-  if (range.removed) path += '&removed=true';
-  if (range.removed?.chain) path += `&chain=${encodeURIComponent(range.removed.chain)}`;
+  const query = { from, to, removed: range.removed && true, chain: range.removed?.chain || undefined };
+  const path = formatTarget('followBlocks', { query });
   const headers: Record<string, string> = range.isReplication ? { [REPLICATION_HEADER]: '1' } : {};
   const stream = new HttpStream({ url, path, token, tls, gateway, headers, idleMs, signal });
   try {

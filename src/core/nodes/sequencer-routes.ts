@@ -1,7 +1,7 @@
-// The routes of a sequencer as its callers see them: the method, the path, the largest reply, and how a reply is
-// recognised. A decoder accepts the replies of every release, so it checks only the fields that all of them send.
-import type { HttpRequest } from '../base/http-request.js';
-import type { SequencerStatus, StoredTerm } from '../base/ports.js';
+// What a caller adds to a row of the route table: the largest reply, and how a reply is recognised. A decoder accepts
+// the replies of every release, so it checks only the fields that all of them send.
+import type { Received } from '../format/http/bodies.js';
+import type { RouteId } from '../format/http/routes.js';
 import type { AddedLane, RemovedLane } from '../format/lane-change.js';
 import { isSnapshotId, MOST_MANIFEST_BYTES } from '../format/snapshot.js';
 import type { TraceAnswer } from '../format/trace.js';
@@ -9,9 +9,6 @@ import type { TraceAnswer } from '../format/trace.js';
 type Json = Record<string, unknown>;
 
 export interface ClientRoute<Value = unknown> {
-  method: NonNullable<HttpRequest['method']>;
-  /** `:id` stands for the `id` of a call. */
-  path: string;
   maxReplyBytes: number;
   /** The statuses that carry a value. The default is 200 alone. */
   statuses?: readonly number[];
@@ -19,18 +16,8 @@ export interface ClientRoute<Value = unknown> {
   decode(json: Json, body: Buffer): Value | undefined;
 }
 
-/** The answer of `/v1/status`: what the sequencer says about itself, and the limits of its HTTP server. */
-export type RemoteStatus = SequencerStatus & {
-  limits: {
-    maxBlockBytes: number;
-    maxItemBytes: number;
-    maxKeyBytes: number;
-    maxBatchItems: number;
-    maxBodyBytes: number;
-  };
-  /** What its submit route knows beyond the first two releases (docs/HTTP.md). */
-  features?: string[];
-};
+/** The reply of `/v1/status`. The first two releases have no `features`. */
+export type RemoteStatus = Omit<Received<'Status'>, 'features'> & { features?: string[] };
 
 interface LaneList {
   /** With `scope=cluster`, the lanes that have a group. */
@@ -47,32 +34,25 @@ const MIB = 1024 * KIB;
 const TERM_NUMBERS = ['epoch', 'heightFrom', 'heightTo', 'firstAt', 'lastAt'] as const;
 
 export const CLIENT_ROUTES = {
-  submit: { method: 'POST', path: '/v1/submit', maxReplyBytes: 32 * MIB, statuses: [200, 207], decode: rawBody },
-  submitAfter: {
-    method: 'POST',
-    path: '/v1/submit/after',
-    maxReplyBytes: 32 * MIB,
-    statuses: [200, 207],
-    decode: rawBody,
-  },
-  query: { method: 'POST', path: '/v1/query', maxReplyBytes: 5 * MIB, decode: rawBody },
-  sync: { method: 'GET', path: '/v1/sync', maxReplyBytes: 64 * KIB, decode: rawBody },
-  getBlock: { method: 'GET', path: '/v1/blocks/:id', maxReplyBytes: 32 * MIB, decode: decodeBlock },
-  getHead: { method: 'GET', path: '/v1/head', maxReplyBytes: 64 * KIB, decode: decodeHead },
-  getStatus: { method: 'GET', path: '/v1/status', maxReplyBytes: 256 * KIB, decode: decodeStatus },
-  listTerms: { method: 'GET', path: '/v1/terms', maxReplyBytes: MIB, decode: decodeTerms },
-  trace: { method: 'GET', path: '/v1/trace', maxReplyBytes: 256 * KIB, decode: decodeTrace },
-  listSnapshots: { method: 'GET', path: '/v1/snapshots', maxReplyBytes: MIB, decode: decodeSnapshotIds },
-  takeSnapshot: { method: 'POST', path: '/v1/snapshots', maxReplyBytes: MIB, decode: decodeSnapshot },
-  getManifest: { method: 'GET', path: '/v1/snapshots/:id', maxReplyBytes: MOST_MANIFEST_BYTES, decode: rawBody },
-  listLanes: { method: 'GET', path: '/v1/lanes', maxReplyBytes: 16 * MIB, decode: decodeLanes },
-  addLane: { method: 'PUT', path: '/v1/lanes/:id', maxReplyBytes: MIB, statuses: [200, 201], decode: decodeAdded },
-  removeLane: { method: 'DELETE', path: '/v1/lanes/:id', maxReplyBytes: MIB, decode: decodeRemoved },
-  isLive: { method: 'GET', path: '/livez', maxReplyBytes: 64 * KIB, decode: rawBody },
-  isLeader: { method: 'GET', path: '/leader', maxReplyBytes: 64 * KIB, statuses: [200, 503], decode: decodeLeader },
-} as const satisfies Record<string, ClientRoute>;
+  submit: { maxReplyBytes: 32 * MIB, statuses: [200, 207], decode: rawBody },
+  submitAfter: { maxReplyBytes: 32 * MIB, statuses: [200, 207], decode: rawBody },
+  query: { maxReplyBytes: 5 * MIB, decode: rawBody },
+  sync: { maxReplyBytes: 64 * KIB, decode: rawBody },
+  getBlock: { maxReplyBytes: 32 * MIB, decode: decodeBlock },
+  getHead: { maxReplyBytes: 64 * KIB, decode: decodeHead },
+  getStatus: { maxReplyBytes: 256 * KIB, decode: decodeStatus },
+  listTerms: { maxReplyBytes: MIB, decode: decodeTerms },
+  trace: { maxReplyBytes: 256 * KIB, decode: decodeTrace },
+  listSnapshots: { maxReplyBytes: MIB, decode: decodeSnapshotIds },
+  takeSnapshot: { maxReplyBytes: MIB, decode: decodeSnapshot },
+  getManifest: { maxReplyBytes: MOST_MANIFEST_BYTES, decode: rawBody },
+  listLanes: { maxReplyBytes: 16 * MIB, decode: decodeLanes },
+  addLane: { maxReplyBytes: MIB, statuses: [200, 201], decode: decodeAdded },
+  removeLane: { maxReplyBytes: MIB, decode: decodeRemoved },
+  isLive: { maxReplyBytes: 64 * KIB, decode: rawBody },
+  isLeader: { maxReplyBytes: 64 * KIB, statuses: [200, 503], decode: decodeLeader },
+} as const satisfies Partial<Record<RouteId, ClientRoute>>;
 
-/** Each name is also the route's `operationId` in the OpenAPI document. */
 export type RouteName = keyof typeof CLIENT_ROUTES;
 export type RouteValue<Name extends RouteName> = NonNullable<ReturnType<(typeof CLIENT_ROUTES)[Name]['decode']>>;
 
@@ -99,10 +79,10 @@ function decodeStatus(json: object): RemoteStatus | undefined {
   return isValid ? (json as RemoteStatus) : undefined;
 }
 
-function decodeTerms({ terms }: Json): StoredTerm[] | undefined {
+function decodeTerms({ terms }: Json): Received<'Terms'>['terms'] | undefined {
   const isTerm = (term: Json | null): boolean =>
     typeof term?.['leader'] === 'string' && TERM_NUMBERS.every((name) => isInteger(term[name]));
-  return Array.isArray(terms) && terms.every(isTerm) ? (terms as StoredTerm[]) : undefined;
+  return Array.isArray(terms) && terms.every(isTerm) ? (terms as Received<'Terms'>['terms']) : undefined;
 }
 
 function decodeTrace(json: object): TraceAnswer | undefined {

@@ -5,6 +5,8 @@ import type { ErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError } from '../base/errors.js';
 import { RAISE_BLOCK_LIMIT } from '../base/remedies.js';
 import { BlockTrimmed } from '../base/trimmed.js';
+import type { Body, ErrorFacts } from '../format/http/bodies.js';
+import { presentBody } from '../format/http/present-body.js';
 
 export interface HttpFailure {
   status: number;
@@ -16,8 +18,7 @@ export interface HttpFailure {
   retryAfterMs?: number;
   /** Of a redirect. */
   location?: string;
-  /** More facts for programs, e.g. `line`, `head`, `floor`. */
-  facts?: Record<string, number | string>;
+  facts?: ErrorFacts;
 }
 
 /** Thrown inside handlers; the server's error handler turns it into the reply. */
@@ -28,9 +29,12 @@ export class HttpError extends Error {
   }
 }
 
-export function envelope(failure: HttpFailure): { error: Record<string, unknown> } {
-  const { code, message, why, next, retryable, facts } = failure;
-  return { error: { code, message, why, next, retryable, ...facts } };
+/** `moved` is for the last line of a block feed. */
+export function envelope(failure: HttpFailure, moved?: Body<'Error'>['moved']): Body<'Error'> {
+  const { code, message, why, next, retryable } = failure;
+  const { line, changed, limit, head, floor, firstHeight, firstTimestamp, leader, url } = failure.facts ?? {};
+  const facts = { line, changed, limit, firstHeight, firstTimestamp, head, floor, leader, url };
+  return presentBody('Error', { moved, error: { code, message, why, next, retryable, ...facts } });
 }
 
 /** Retry-After counts whole seconds, and at least 1. */
@@ -39,12 +43,7 @@ export function retryAfter(failure: Pick<HttpFailure, 'status' | 'retryAfterMs'>
   return String(Math.max(1, Math.ceil((failure.retryAfterMs ?? 1000) / 1000)));
 }
 
-export function malformed(
-  message: string,
-  why: string,
-  next: string[] = [],
-  facts?: Record<string, number | string>,
-): HttpError {
+export function malformed(message: string, why: string, next: string[] = [], facts?: ErrorFacts): HttpError {
   return new HttpError({ status: 400, code: 'MALFORMED', message, why, next, retryable: false, facts });
 }
 

@@ -1,12 +1,13 @@
 // One batch on its way to one sequencer. Its request may be given up at any time: a former leader may keep a request
 // for long, and the keys make it safe to send the items again.
+import type { RouteQuery } from '../format/http/routes.js';
 import type { Batch } from './batch.js';
 import type { Sequencers } from './sequencers.js';
 import { WatchedPost, type PostTiming } from './watched-post.js';
 
 export interface FlightOptions {
   url: string;
-  query: string;
+  query: RouteQuery<'submitAfter'>;
   /** The name by which a later batch refers to this one. */
   id: string;
   /** It is taken only behind the batch before it. */

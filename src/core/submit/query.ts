@@ -1,5 +1,6 @@
 // Asks the application's state a query, at any sequencer that can answer it (docs/APPLICATIONS.md). A query changes
 // nothing, so it is repeated freely, except after the error that says that a child has failed at it.
+import type { RouteQuery } from '../format/http/routes.js';
 import { backoffMs, jittered } from '../protocol/backoff.js';
 import { isErrorCode } from '../base/error-codes.js';
 import { EXIT, SeqError, type ExitCode } from '../base/errors.js';
@@ -91,12 +92,12 @@ export class Querier {
 
   async #attempt({ url, status }: Target, { json, after, signal }: QueryRequest): Promise<Attempt> {
     const { forwarding, access } = this.sequencers;
-    const query = new URLSearchParams({ chain: `${status.cluster}/${status.lane}`, ...(after && { after }) });
+    const query: RouteQuery<'query'> = { chain: `${status.cluster}/${status.lane}`, after };
     throwIfAborted(signal);
     const post = new WatchedPost(this.sequencers, {
       url,
       route: 'query',
-      query: `?${query.toString()}`,
+      query,
       body: Buffer.from(json),
       contentType: 'application/json',
       timing: POST_TIMING,

@@ -7,6 +7,7 @@
 import { AsyncResource } from 'node:async_hooks';
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { RouteQuery } from '../format/http/routes.js';
 import { backoffMs, jittered } from '../protocol/backoff.js';
 import type { HttpAnswer } from '../base/http-call.js';
 import { parseRetryAfterMs } from '../base/http-dates.js';
@@ -41,8 +42,8 @@ interface Link extends Target {
   id: string;
   /** It takes a batch while earlier ones are in flight. */
   overlaps: boolean;
-  /** The query that makes a sequencer of another chain refuse the batch. '' for a sequencer that does not check it. */
-  query: string;
+  /** Makes a sequencer of another chain refuse the batch. Undefined for a sequencer that does not check it. */
+  chain: string | undefined;
   searchedAt: number;
   answeredAt: number;
 }
@@ -200,7 +201,8 @@ export class Session {
   #currentLink(): Link | undefined {
     const link = this.#link;
     // Meanwhile a sequencer of another chain may have been started at this address.
-    const isStale = link?.query === '' && performance.now() - link.answeredAt > STATUS_AGE_MS;
+    const isStale =
+      link !== undefined && link.chain === undefined && performance.now() - link.answeredAt > STATUS_AGE_MS;
     return isStale ? (this.#link = undefined) : link;
   }
 
@@ -237,7 +239,7 @@ export class Session {
       leads: role === 'leader',
       id,
       overlaps: has('chain') && has('after'),
-      query: has('chain') ? `?chain=${encodeURIComponent(`${cluster}/${lane}`)}` : '',
+      chain: has('chain') ? `${cluster}/${lane}` : undefined,
       searchedAt: now,
       answeredAt: now,
     });
@@ -249,7 +251,7 @@ export class Session {
     if (batch === undefined) return false;
     const id = `${this.#name}.${(this.#batches += 1)}`;
     const before = this.#flights.at(-1)?.options.id;
-    const query = formatQuery(link, batch, id, before);
+    const query = queryOf(link, batch, id, before);
     const isConditional = before !== undefined;
     const send = (): Flight =>
       new Flight(this.sequencers, batch, { url: link.url, query, id, isConditional, timing: this.#timing });
@@ -442,14 +444,15 @@ export class Session {
   }
 }
 
-function formatQuery(link: Link, { parts }: Batch, id: string, after: string | undefined): string {
-  let { query } = link;
-  if (parts.some(({ call }) => call.caller.wantsResults)) query += '&wait=result';
-  if (link.overlaps) query += `&batch=${id}`;
-  // Otherwise a call's later items would overtake one that is set aside, and repeating the call would reorder them.
-  if (parts.some(({ call, from }) => call.items.length - from > 1)) query += '&stop=set-aside';
-  if (after !== undefined) query += `&after=${after}`;
-  return query.replace(/^&/, '?');
+function queryOf(link: Link, { parts }: Batch, id: string, after: string | undefined): RouteQuery<'submitAfter'> {
+  return {
+    chain: link.chain,
+    wait: parts.some(({ call }) => call.caller.wantsResults) ? 'result' : undefined,
+    batch: link.overlaps ? id : undefined,
+    // Otherwise a call's later items would overtake one that is set aside, and repeating the call would reorder them.
+    stop: parts.some(({ call, from }) => call.items.length - from > 1) ? 'set-aside' : undefined,
+    after,
+  };
 }
 
 function isPassed({ caller }: Call, verdict: Verdict): boolean {

@@ -3,6 +3,7 @@
 // Silence proves nothing while the probes may be queued behind this caller's own uploads. Another sequencer that
 // answers in time rules that out.
 import { HttpExchange, transferMs, type CallStep, type HttpAnswer } from '../base/http-call.js';
+import { formatTarget, ROUTES, type RouteQuery } from '../format/http/routes.js';
 import type { Probed } from '../nodes/probes.js';
 import type { RemoteStatus } from '../nodes/sequencer-client.js';
 import { CLIENT_ROUTES } from '../nodes/sequencer-routes.js';
@@ -23,8 +24,7 @@ export interface PostTiming {
 export interface Post {
   url: string;
   route: 'submit' | 'submitAfter' | 'query';
-  /** Encoded, with its question mark. */
-  query: string;
+  query: RouteQuery<Post['route']>;
   body: Buffer;
   contentType: string;
   timing: PostTiming;
@@ -101,7 +101,8 @@ export class WatchedPost {
   async #send(): Promise<HttpAnswer> {
     const { uplink, probes, access } = this.sequencers;
     const { url, route, query, body, contentType, timing } = this.post;
-    const { method, path, maxReplyBytes } = CLIENT_ROUTES[route];
+    const { method } = ROUTES[route];
+    const { maxReplyBytes } = CLIENT_ROUTES[route];
     const { confirmations, stretch } = uplink;
     const headers: Record<string, string> = { 'content-type': contentType };
     // The body does not wait for the confirmation.
@@ -120,7 +121,7 @@ export class WatchedPost {
       agents: access.agents,
       gateway: access.gateway,
       url,
-      path: path + query,
+      path: formatTarget(route, { query }),
       method,
       body,
       headers,

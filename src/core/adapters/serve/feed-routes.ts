@@ -1,7 +1,8 @@
 // The routes whose answers may never end: `GET /v1/blocks` and `GET /v1/items`.
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
-import { parseCursor, type Cursor } from '../../format/cursor.js';
+import type { Cursor } from '../../format/cursor.js';
+import { EVENT_STREAM, JSON_TYPE } from '../../format/http/routes.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import { FINAL_HEIGHT_HEADER, REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Height } from '../../protocol/types.js';
@@ -9,7 +10,7 @@ import { failureFrom, HttpError, malformed, stopping } from '../../routing/envel
 import { RELAY_HEADER } from '../../routing/leader-port.js';
 import type { CallerMeter } from './callers/caller-meter.js';
 import { BLOCK_FEED, Feed, feedHeaders, type FeedForm, type FeedOptions, type FeedSource } from './feed.js';
-import { findFeedStart, skipBefore } from './feed-since.js';
+import { addSinceNotice, findFeedStart, skipBefore } from './feed-since.js';
 import type { FeedKind, FeedSlots } from './feed-slots.js';
 import { AS_ARRAY, AS_EVENTS, AS_LINES, itemFeed, type Framing } from './item-feed.js';
 import type { LargeBlocks } from './large-blocks.js';
@@ -17,9 +18,8 @@ import type { HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { ReadIndex } from '../../routing/read-index.js';
 import type { Pace } from './pace.js';
-import { heightOf, rangeFacts } from './read-routes.js';
-import { EVENT_STREAM, JSON_TYPE } from './routes.js';
-import { addSinceNotice, parseSince } from './since-parameter.js';
+import { rangeFacts } from './read-routes.js';
+import { RequestParameters } from './request-parameters.js';
 import { findStoredLane, requireOnStoredChain, storedSource } from './stored-feed.js';
 
 export interface FeedRouteOptions extends Pick<FeedOptions, 'stallMs' | 'heartbeatMs' | 'pace' | 'closing'> {
@@ -58,11 +58,17 @@ interface FeedLane {
   requireStart(range: Range): Promise<void> | void;
 }
 
-async function openLane(request: FastifyRequest, of: 'blocks' | 'items', options: FeedRouteOptions): Promise<FeedLane> {
+type FeedParameters = RequestParameters<'followBlocks' | 'followItems'>;
+
+async function openLane(
+  parameters: FeedParameters,
+  of: 'blocks' | 'items',
+  options: FeedRouteOptions,
+): Promise<FeedLane> {
   const { directory } = options;
-  const stored = await findStoredLane(request, directory);
+  const stored = await findStoredLane(parameters, directory);
   if (stored) {
-    refuseOtherChain(request, { status: () => ({ ...directory.status(), ...stored }) });
+    refuseOtherChain(parameters.get('chain'), { status: () => ({ ...directory.status(), ...stored }) });
     return {
       source: storedSource(stored),
       limits: options.limitsFor(stored.maxBlockBytes),
@@ -70,8 +76,8 @@ async function openLane(request: FastifyRequest, of: 'blocks' | 'items', options
       requireStart: ({ after }) => requireOnStoredChain(stored, after),
     };
   }
-  const api = options.apiOf(request);
-  if (of === 'items') refuseOtherChain(request, api);
+  const api = options.apiOf(parameters.request);
+  if (of === 'items') refuseOtherChain(parameters.get('chain'), api);
   return {
     source: api,
     sequencer: api,
@@ -92,8 +98,9 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
     method,
     url: `${prefix}/blocks`,
     async handler(request, reply) {
-      const lane = await openLane(request, 'blocks', options);
-      await serve(lane, reply, BLOCK_FEED, rangeOf(request.query), options);
+      const parameters = new RequestParameters(request, 'followBlocks');
+      const lane = await openLane(parameters, 'blocks', options);
+      await serve(lane, parameters, reply, BLOCK_FEED, rangeOf(parameters), options);
     },
   });
 
@@ -103,12 +110,13 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
     async handler(request, reply) {
       const framing = framingOf(request);
       try {
-        const lane = await openLane(request, 'items', options);
-        const range = itemRangeOf(request);
+        const parameters = new RequestParameters(request, 'followItems');
+        const lane = await openLane(parameters, 'items', options);
+        const range = itemRangeOf(parameters);
         // An array is of no use before its end.
         if (framing === AS_ARRAY && range.to === Infinity && lane.sequencer)
           range.to = Math.max(lane.sequencer.status().height, range.after?.height ?? 0);
-        await serve(lane, reply, itemFeed(framing, range.after, range.to), range, options);
+        await serve(lane, parameters, reply, itemFeed(framing, range.after), range, options);
       } catch (error) {
         await sendItemFeedError(reply, error, options.callers);
       }
@@ -127,7 +135,7 @@ export async function sendItemFeedError(reply: FastifyReply, error: unknown, cal
   if (framingOf(request) !== AS_EVENTS || !failure.retryable || isFollowed || RELAY_HEADER in request.headers)
     throw error;
   if (failure.status >= 400) callers.countError(request, failure.code);
-  const form = itemFeed(AS_EVENTS, undefined, Infinity);
+  const form = itemFeed(AS_EVENTS, undefined);
   await reply
     .code(200)
     .headers(feedHeaders(form))
@@ -141,45 +149,28 @@ function framingOf({ headers: { accept = '' } }: FastifyRequest): Framing {
 }
 
 /** Throws what is wrong with the range that a feed is asked for. */
-function rangeOf(query: unknown, defaultFrom?: string): Range {
-  const parameters = query as Record<string, unknown>;
-  const { from: first = defaultFrom, to: last } = parameters;
-  const sinceMs = parseSince(parameters);
-  const from = sinceMs === undefined ? heightOf(first, 'from') : 1;
-  const to = last === undefined ? Infinity : heightOf(last, 'to');
+function rangeOf(parameters: FeedParameters, defaultFrom?: Height): Range {
+  const sinceMs = parameters.get('since')?.ms;
+  const from = sinceMs === undefined ? (parameters.get('from') ?? defaultFrom) : 1;
+  if (from === undefined)
+    throw malformed('the parameter "from" is missing', 'a block feed starts at a height, or at the time in "since"');
+  const to = parameters.get('to') ?? Infinity;
   if (to < from) throw malformed('"to" is less than "from"', 'a block feed returns blocks in ascending order');
   return { from, to, sinceMs };
 }
 
-function itemRangeOf({ query, headers }: FastifyRequest): Range {
-  const { from, after } = query as Record<string, unknown>;
-  if (from !== undefined && after !== undefined)
+function itemRangeOf(parameters: RequestParameters<'followItems'>): Range {
+  if (parameters.has('from') && parameters.has('after'))
     throw malformed(
       'the parameters "from" and "after" are both given',
       'a block feed starts either at a height or after a cursor',
     );
-  // A slip such as ?cursor= would give the reader every item again.
-  const unknown = Object.keys(query as object).find((name) => !['since', 'to', 'chain', 'removed'].includes(name));
-  if (from === undefined && after === undefined && unknown !== undefined)
-    throw malformed(
-      `${JSON.stringify(unknown.slice(0, 40))} is not a known parameter`,
-      'unknown parameters are rejected, because a misspelt "from" or "after" would otherwise start the ' +
-        'feed at block 1',
-      ['GET /v1/items?after=CURSOR', 'GET /v1/items?from=HEIGHT'],
-    );
-  const range = rangeOf(query, '1');
+  if (!parameters.has('from') && !parameters.has('after'))
+    parameters.rejectUnknown('a misspelt "from" or "after" would start the feed at block 1');
+  const range = rangeOf(parameters, 1);
   // An EventSource connects again with its first URL.
-  const resumed = headers['last-event-id'];
-  const given = resumed || after;
-  if (given === undefined) return range;
-  const cursor = parseCursor(typeof given === 'string' ? given : '');
-  if (typeof cursor === 'string')
-    throw malformed(
-      `${resumed ? 'Last-Event-ID' : 'after'} ${cursor}`,
-      "the value must be an item's cursor, exactly as it was received",
-      ['to begin at the first block, omit the cursor'],
-    );
-  return { from: cursor.height, to: range.to, after: cursor };
+  const after = parameters.get('Last-Event-ID') ?? parameters.get('after');
+  return after === undefined ? range : { from: after.height, to: range.to, after };
 }
 
 function kindOf({ headers }: FastifyRequest, form: FeedForm, isStored: boolean): FeedKind {
@@ -190,6 +181,7 @@ function kindOf({ headers }: FastifyRequest, form: FeedForm, isStored: boolean):
 
 async function serve(
   { source, sequencer, limits, finalHeight, requireStart }: FeedLane,
+  parameters: FeedParameters,
   reply: FastifyReply,
   form: FeedForm,
   range: Range,
@@ -197,7 +189,7 @@ async function serve(
 ): Promise<void> {
   const { request } = reply;
   const { sinceMs } = range;
-  if (sinceMs !== undefined) addSinceNotice(reply);
+  if (sinceMs !== undefined) addSinceNotice(reply, parameters);
   const to = Math.min(range.to, finalHeight ?? Infinity);
   if (finalHeight !== undefined) void reply.header(FINAL_HEIGHT_HEADER, finalHeight);
   // A feed's place is for somebody who reads. HEAD reads nothing, so it gets the headers alone.
@@ -220,12 +212,13 @@ async function serve(
     const from =
       sinceMs === undefined ? range.from : await findFeedStart(source, sinceMs, { signal: closing, beforeRead });
     const authorize = (): void => options.authorize(request);
-    const feed = new Feed(source, reply, sinceMs === undefined ? form : skipBefore(sinceMs, form, range.to), {
+    const feed = new Feed(source, reply, sinceMs === undefined ? form : skipBefore(sinceMs, form), {
       ...options,
       sequencer,
       from,
       to,
       authorize,
+      resumedTarget: (start) => parameters.toResumedTarget({ ...start, to: to === Infinity ? undefined : to }),
       draining: options.draining(),
       firstStored,
       onStoreReached: () => freeBackupSlot?.(),

@@ -1,10 +1,17 @@
 // Starts a feed at a time (docs/HTTP.md).
+import type { FastifyReply } from 'fastify';
 import { findTimeStart } from '../../base/time-search.js';
 import { formatSince } from '../../base/time-text.js';
 import type { Height } from '../../protocol/types.js';
 import { stopping } from '../../routing/envelope.js';
-import { BLOCK_FEED, type FeedForm, type FeedSource } from './feed.js';
-import { movedFailure } from './moved.js';
+import type { FeedForm, FeedSource } from './feed.js';
+import type { RequestParameters } from './request-parameters.js';
+
+/** Says how `since` was read. A line in the feed would break its readers, so this is a header. */
+export function addSinceNotice(reply: FastifyReply, parameters: RequestParameters): void {
+  const notice = parameters.tryGet('since')?.notice;
+  if (notice !== undefined) void reply.header('seq-notice', `since=${notice}`);
+}
 
 /** The first height at or after the time, or the height above the head. `beforeRead` may throw to end the search. */
 export async function findFeedStart(
@@ -23,9 +30,7 @@ export async function findFeedStart(
 }
 
 /** Older blocks still arrive after the search if the time is in the future, or if this sequencer lags. */
-export function skipBefore(sinceMs: number, form: FeedForm, to: Height): FeedForm {
-  const end = to === Infinity ? '' : `&to=${to}`;
-  const path = `/${form === BLOCK_FEED ? 'blocks' : 'items'}?since=${formatSince(sinceMs)}${end}`;
+export function skipBefore(sinceMs: number, form: FeedForm): FeedForm {
   let isReached = false;
   return {
     ...form,
@@ -34,6 +39,7 @@ export function skipBefore(sinceMs: number, form: FeedForm, to: Height): FeedFor
       return isReached ? form.piecesOf(block) : [];
     },
     // Until the time is reached, no height can replace it.
-    moved: (status, from) => (isReached ? form.moved(status, from) : form.failed(movedFailure(status, path))),
+    moved: (from, redirectTo) =>
+      isReached ? form.moved(from, redirectTo) : form.failed(redirectTo({ since: formatSince(sinceMs) })),
   };
 }

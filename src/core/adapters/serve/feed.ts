@@ -7,14 +7,14 @@ import type { FastifyReply } from 'fastify';
 import { quorumOf } from '../../base/config.js';
 import type { ErrorCode } from '../../base/error-codes.js';
 import type { CommittedBlock, SequencerApi, SequencerStatus } from '../../base/ports.js';
+import { NDJSON } from '../../format/http/routes.js';
 import { asBuffer } from '../../format/items.js';
 import type { Height } from '../../protocol/types.js';
 import { envelope, failureFrom, unavailable, type HttpFailure } from '../../routing/envelope.js';
 import { jsonLine } from './json-line.js';
 import type { BlockLease, BlockRequest, LargeBlocks } from './large-blocks.js';
-import { movedLine, onMoved } from './moved.js';
+import { movedFailure, movedLine, onMoved } from './moved.js';
 import type { Pace } from './pace.js';
-import { NDJSON } from './routes.js';
 
 /** A reader shows that it is alive by taking this much. */
 export const PIECE_BYTES: number = 64 * 1024;
@@ -27,6 +27,9 @@ const BURST_MS = 1;
 
 /** Whole lines, in parts. */
 export type Piece = readonly string[] | Generator<string>;
+
+/** Where a feed continues at another sequencer. */
+type FeedStart = { from: Height } | { after: string } | { since: string };
 
 export interface FeedForm {
   type: string;
@@ -41,7 +44,7 @@ export interface FeedForm {
   piecesOf(block: CommittedBlock): Iterable<Piece>;
   /** The last line of a feed that fails, whose lane has moved, and whose sequencer stops. */
   failed(failure: HttpFailure): string;
-  moved(status: SequencerStatus, from: Height): string;
+  moved(from: Height, redirectTo: (start: FeedStart) => HttpFailure): string;
   stopped?(): string;
 }
 
@@ -75,7 +78,7 @@ export const BLOCK_FEED: FeedForm = {
   type: NDJSON,
   piecesOf: (block) => [block.data.length > SLICE_BYTES ? longBlockLine(block) : [`${blockLine(block)}\n`]],
   failed: (failure) => (RECONNECT_CODES.has(failure.code) ? '' : `${jsonLine(envelope(failure))}\n`),
-  moved: movedLine,
+  moved: (from, redirectTo) => movedLine(redirectTo({ from }), from),
 };
 
 export interface FeedSource extends Pick<SequencerApi, 'follow'> {
@@ -100,6 +103,8 @@ export interface FeedOptions {
   onStoreReached(): void;
   /** Throws when the reader's credentials do not allow the feed any more. */
   authorize(): void;
+  /** The path and the query of the same request with another start. */
+  resumedTarget(start: FeedStart): string;
   /** Aborted when the server closes. */
   closing: AbortSignal;
   /** Aborted when the process is drained. The feed ends when its lane has moved. */
@@ -322,7 +327,9 @@ export class Feed {
 
   #lastLine(): string | undefined {
     if (this.#failure) return this.form.failed(failureFrom(this.#failure.error));
-    return this.#moved ? this.form.moved(this.#moved, this.#next) : this.form.stopped?.();
+    const status = this.#moved;
+    if (status === undefined) return this.form.stopped?.();
+    return this.form.moved(this.#next, (start) => movedFailure(status, this.options.resumedTarget(start)));
   }
 
   #drop(): void {

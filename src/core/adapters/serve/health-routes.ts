@@ -2,12 +2,15 @@
 // Redis does)? Could it lead (/readyz)? Does it lead right now (/leader: by remaining validity)?
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { quorumOf } from '../../base/config.js';
+import type { Body } from '../../format/http/bodies.js';
+import { presentBody } from '../../format/http/present-body.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { lastingFailure, replayLine, withLastWords } from '../../format/child-report.js';
 import { retryAfter } from '../../routing/envelope.js';
 import { countLanes, type ReadableLanes } from './lanes.js';
 import type { ProcessMetrics } from './metrics/process-metrics.js';
+import { presentLeader } from './status-body.js';
 
 export interface HealthRouteOptions {
   lanes: LaneDirectory;
@@ -20,35 +23,38 @@ export interface HealthRouteOptions {
   readable: ReadableLanes;
 }
 
+const NO_TERM = { epoch: undefined, fence: undefined, leaseMs: undefined };
+
 export function healthRoutes(app: FastifyInstance, options: HealthRouteOptions): void {
   const { lanes, metrics, feeds, loopAgeLimitMs, readable } = options;
   const lanesReady = lanesReadyOf(lanes, readable);
   app.get('/livez', async (_request, reply) => {
     const { loopAgeMs } = lanes.status();
-    const live = loopAgeMs <= loopAgeLimitMs;
-    return health(reply, live, { live, loopAgeMs, limitMs: loopAgeLimitMs, pid: process.pid });
+    return sendLive(reply, loopAgeMs, loopAgeLimitMs);
   });
   app.get('/readyz', async (request, reply) => {
     const { only } = lanes;
     if (only === undefined) return lanesReady(request, reply);
     const { ready, why, blocked } = only.status();
     const could = ready && blocked === '';
-    return health(reply, could, {
-      ready: could,
-      ...explained(ready ? blocked || why : why, [only], readable(request)),
-    });
+    return health(
+      reply,
+      could,
+      presentBody('Ready', {
+        ready: could,
+        ...explained(ready ? blocked || why : why, [only], readable(request)),
+        lanes: undefined,
+      }),
+    );
   });
   app.get('/leader', async (_request, reply) => {
     const { only } = lanes;
     if (only === undefined) return lanesLed(reply, lanes);
     const { role, leaseMs, epoch, fence, id, leader } = only.status();
     // A leader whose lease has run out is not a leader, even before it knows.
-    const leads = role === 'leader' && leaseMs > 0;
-    return health(
-      reply,
-      leads,
-      leads ? { leader: true, id, epoch, fence, leaseMs } : { leader: false, id, seen: leader },
-    );
+    if (role !== 'leader' || leaseMs <= 0) return sendNotLeader(reply, id, leader);
+    const body = presentBody('Leader', { leader: true, id, epoch, fence, leaseMs, seen: undefined, lanes: undefined });
+    return health(reply, true, body);
   });
   app.get('/metrics', async (_request, reply) => {
     const { type, text } = await metrics.render(lanes.status(), feeds());
@@ -82,7 +88,7 @@ function lanesReadyOf(
       apis,
       readable(request),
     );
-    return health(reply, could, { ready: could, ...told, lanes: counts });
+    return health(reply, could, presentBody('Ready', { ready: could, ...told, lanes: counts }));
   };
 }
 
@@ -96,7 +102,7 @@ function explained(
   why: string,
   apis: readonly SequencerApi[],
   mayRead: ReturnType<ReadableLanes>,
-): { why: string; replay?: string | undefined } {
+): { why: string; replay: string | undefined } {
   const failing = apis.flatMap((api) => {
     const report = api.machine?.replica?.report();
     const failure = lastingFailure(report);
@@ -124,10 +130,28 @@ function isPoisoned(api: SequencerApi): boolean {
 function lanesLed(reply: FastifyReply, lanes: LaneDirectory): FastifyReply {
   const { id } = lanes.status();
   const { leader, running } = countLanes(lanes);
-  return health(reply, leader > 0, { leader: leader > 0, id, lanes: { led: leader, running } });
+  return health(
+    reply,
+    leader > 0,
+    presentBody('Leader', { leader: leader > 0, id, ...NO_TERM, seen: undefined, lanes: { led: leader, running } }),
+  );
 }
 
-export function health(reply: FastifyReply, good: boolean, body: object): FastifyReply {
+export function sendLive(reply: FastifyReply, loopAgeMs: number, limitMs: number): FastifyReply {
+  const live = loopAgeMs <= limitMs;
+  return health(reply, live, presentBody('Live', { live, loopAgeMs, limitMs, pid: process.pid }));
+}
+
+export function sendNotLeader(reply: FastifyReply, id: string, leader: SequencerStatus['leader']): FastifyReply {
+  const seen = presentLeader(leader);
+  return health(reply, false, presentBody('Leader', { leader: false, id, ...NO_TERM, seen, lanes: undefined }));
+}
+
+export function health(
+  reply: FastifyReply,
+  good: boolean,
+  body: Body<'Live'> | Body<'Ready'> | Body<'Leader'>,
+): FastifyReply {
   if (!good) reply.header('retry-after', retryAfter({ status: 503 }) ?? '1');
   return reply
     .code(good ? 200 : 503)

@@ -6,6 +6,7 @@ import { parseObject, sequencerErrorOf, type Answered, type HttpAnswer } from '.
 import { HttpExchange, transferMs, type HttpCall } from '../../base/http-call.js';
 import { Agents } from '../../base/http-pool.js';
 import { isSameTls } from '../../base/tls-connect.js';
+import { formatTarget, ROUTES } from '../../format/http/routes.js';
 import { sendToRoute } from '../../nodes/call-route.js';
 import type { SequencerAccess } from '../../nodes/sequencer-client.js';
 import { CLIENT_ROUTES } from '../../nodes/sequencer-routes.js';
@@ -37,10 +38,11 @@ export class HttpLeaders implements LeaderPort {
   }
 
   forward(request: ForwardRequest): Promise<HttpAnswer> {
-    const { method, path, maxReplyBytes } = CLIENT_ROUTES.submit;
+    const { method } = ROUTES.submit;
+    const { maxReplyBytes } = CLIENT_ROUTES.submit;
     const headers = { [HOP_HEADER]: '1', ...request.headers };
-    const query = `?chain=${encodeURIComponent(request.chain)}`;
-    return this.send(request, { method, path: path + query, headers, maxReplyBytes });
+    const path = formatTarget('submit', { query: { chain: request.chain } });
+    return this.send(request, { method, path, headers, maxReplyBytes });
   }
 
   /** Repeats a request only after a refusal that had no effect. The outcome `not-sent` is certain. */

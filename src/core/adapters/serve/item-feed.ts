@@ -2,15 +2,13 @@
 // or in a JSON array.
 import { isUtf8 } from 'node:buffer';
 import { StringDecoder } from 'node:string_decoder';
-import type { CommittedBlock, Item, SequencerStatus } from '../../base/ports.js';
+import type { CommittedBlock, Item } from '../../base/ports.js';
 import { cursorText, type Cursor } from '../../format/cursor.js';
+import { EVENT_STREAM, JSON_TYPE, NDJSON } from '../../format/http/routes.js';
 import { asBuffer, blockUnreadable, eachItemOf, type TakenItem } from '../../format/items.js';
-import type { Height } from '../../protocol/types.js';
 import { envelope, stopping, type HttpFailure } from '../../routing/envelope.js';
 import { PIECE_BYTES, SLICE_BYTES, slicesOf, type FeedForm, type Piece } from './feed.js';
 import { jsonLine } from './json-line.js';
-import { movedFailure } from './moved.js';
-import { EVENT_STREAM, JSON_TYPE, NDJSON } from './routes.js';
 
 export interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'closing' | 'heartbeat' | 'emptyStatus'> {
   beforeItem(cursor: string, isFirst: boolean): string;
@@ -52,7 +50,7 @@ export const AS_ARRAY: Framing = {
   error: (json, isFirst) => `${isFirst ? '' : ','}${json}]`,
 };
 
-export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height): FeedForm {
+export function itemFeed(framing: Framing, after: Cursor | undefined): FeedForm {
   let isEmpty = true;
   const failed = (failure: HttpFailure): string => framing.error(jsonLine(envelope(failure)), isEmpty);
   /** The cursor of the last item that was written. */
@@ -88,10 +86,7 @@ export function itemFeed(framing: Framing, after: Cursor | undefined, to: Height
       isEmpty = false;
     },
     failed,
-    moved(status: SequencerStatus, from: Height): string {
-      const start = reached === undefined ? `from=${from}` : `after=${reached}`;
-      return failed(movedFailure(status, `/items?${start}${to === Infinity ? '' : `&to=${to}`}`));
-    },
+    moved: (from, redirectTo) => failed(redirectTo(reached === undefined ? { from } : { after: reached })),
     // Behind a proxy, a feed that was cut may look like one that is complete.
     stopped: () => failed(stopping().failure),
   };

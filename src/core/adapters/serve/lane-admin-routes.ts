@@ -1,20 +1,17 @@
 // `PUT` and `DELETE /v1/lanes/LANE`. The process that gets the request makes the change on the nodes itself. Nothing is
 // forwarded, so the sequencers' own token never needs the scope `lanes`.
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance } from 'fastify';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { EXIT, SeqError } from '../../base/errors.js';
 import { continues } from '../../format/generation.js';
-import type { AddedLane, RemovedLane } from '../../format/lane-change.js';
+import { presentBody } from '../../format/http/present-body.js';
+import { LANE_PREFIX } from '../../format/http/routes.js';
 import type { LaneActor, LaneAdmin, LaneDirectory } from '../../host/directory.js';
-import { failureFrom, HttpError, malformed, unavailable, type HttpFailure } from '../../routing/envelope.js';
+import { failureFrom, HttpError, unavailable, type HttpFailure } from '../../routing/envelope.js';
 import { laneInPath } from './lanes.js';
-import { LANE_PREFIX, routeOf } from './routes.js';
+import { RequestParameters } from './request-parameters.js';
+import { routeOf } from './route-lookup.js';
 import type { TokenAccess } from './token-access.js';
-
-interface LaneRequest {
-  Params: { lane: string };
-  Querystring: Record<string, unknown>;
-}
 
 /** A change continues after its caller has left, so the limit on connections does not bound these. */
 const MAX_CONCURRENT_CHANGES = 256;
@@ -24,19 +21,20 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
   let running = 0;
 
   async function change<Result>(
-    request: FastifyRequest<LaneRequest>,
+    parameters: RequestParameters<'addLane' | 'removeLane'>,
     apply: (admin: LaneAdmin, actor: LaneActor) => Promise<Result>,
   ): Promise<Result> {
-    const { method, params, query, ip } = request;
+    const { request } = parameters;
+    const { method, ip } = request;
     // A server without tokens has no access check before this one.
     const by = `token in line ${access.lanesLineOf(request)} from ${ip} via ${directory.status().id}`;
-    rejectUnknownParameters(request);
-    requireCluster(directory, query['cluster']);
+    parameters.rejectUnknown('a misspelt "cluster" would skip its check, and a misspelt "purge" would keep the data');
+    requireCluster(directory, parameters.get('cluster'));
     const admin = requireAdmin(directory);
     if (running >= MAX_CONCURRENT_CHANGES)
       throw unavailable('BUSY', 'too many lanes are being changed', `${running} changes are in progress here`);
-    const purge = method === 'DELETE' && query['purge'] === 'true' ? '?purge=true' : '';
-    const command = `${method} /v1/lanes/${params.lane}${purge}`;
+    const purge = parameters.get('purge') ? '?purge=true' : '';
+    const command = `${method} /v1/lanes/${parameters.get('lane')}${purge}`;
     running += 1;
     try {
       return await apply(admin, { by, host: ip, command });
@@ -47,16 +45,20 @@ export function laneAdminRoutes(app: FastifyInstance, directory: LaneDirectory, 
     }
   }
 
-  app.put<LaneRequest>(LANE_PREFIX, async (request, reply) => {
-    const { lane } = request.params;
-    const { created, warnings } = await change(request, (admin, actor) => admin.add(lane, actor));
-    return reply.code(created ? 201 : 200).send({ lane, created, warnings } satisfies AddedLane);
+  app.put(LANE_PREFIX, async (request, reply) => {
+    const parameters = new RequestParameters(request, 'addLane');
+    const lane = parameters.get('lane');
+    const { created, warnings } = await change(parameters, (admin, actor) => admin.add(lane, actor));
+    return reply.code(created ? 201 : 200).send(presentBody('AddedLane', { lane, created, warnings }));
   });
-  app.delete<LaneRequest>(LANE_PREFIX, async (request): Promise<RemovedLane> => {
-    const { lane } = request.params;
-    const purge = parsePurge(request.query['purge']);
-    const removal = await change(request, (admin, actor) => admin.remove(lane, actor, { purge }));
-    return { lane, changed: removal.changed, pendingStores: removal.pendingStores, warnings: removal.warnings };
+  app.delete(LANE_PREFIX, async (request) => {
+    const parameters = new RequestParameters(request, 'removeLane');
+    const lane = parameters.get('lane');
+    const purge = parameters.get('purge') ?? false;
+    const { changed, pendingStores, warnings } = await change(parameters, (admin, actor) =>
+      admin.remove(lane, actor, { purge }),
+    );
+    return presentBody('RemovedLane', { lane, changed, pendingStores, warnings });
   });
   if (directory.only === undefined) awaitNewLanes(app, directory);
 }
@@ -78,32 +80,12 @@ function awaitNewLanes(app: FastifyInstance, directory: LaneDirectory): void {
   });
 }
 
-/** A misspelt `purge` would otherwise keep data that the caller believes to be deleted. */
-function rejectUnknownParameters(request: FastifyRequest<LaneRequest>): void {
-  const known = Object.keys(routeOf(request)?.parameters ?? {}).filter((name) => name.startsWith('?'));
-  const unknown = Object.keys(request.query).find((name) => !known.includes(`?${name}`));
-  if (unknown === undefined) return;
-  throw malformed(
-    `the query parameter ${JSON.stringify(unknown.slice(0, 40))} is unknown`,
-    `this route accepts only ${known.join(' and ')}`,
-    ['correct or remove the parameter'],
-  );
-}
-
-function parsePurge(value: unknown): boolean {
-  if (value === undefined || value === 'false') return false;
-  if (value === 'true') return true;
-  throw malformed('purge must be true or false', 'a purge cannot be undone, so no other spelling is accepted', [
-    "send ?purge=true to delete the lane's data, or omit the parameter to keep it",
-  ]);
-}
-
 /** The generation counts, because a drill has production's cluster id. A client may have it from any of the lanes. */
-function requireCluster(directory: LaneDirectory, expected: unknown): void {
+function requireCluster(directory: LaneDirectory, expected: string | undefined): void {
   const { id, cluster } = directory.status();
   if (expected === undefined || expected === cluster) return;
   const lanes = [directory.get(DEFAULT_LANE), ...directory.list().map(({ api }) => api)];
-  if (typeof expected === 'string' && lanes.some((api) => api && continues(api.status(), expected))) return;
+  if (lanes.some((api) => api && continues(api.status(), expected))) return;
   throw new HttpError({
     status: 421,
     code: 'WRONG_CLUSTER',

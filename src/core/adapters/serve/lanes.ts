@@ -2,6 +2,8 @@
 // `http://HOST:PORT/lanes/LANE`: a caller appends `/v1/submit` to it, as to the address of any sequencer. So clients,
 // other sequencers and feeds need no other code for it.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { Body } from '../../format/http/bodies.js';
+import { presentBody } from '../../format/http/present-body.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { SequencerApi } from '../../base/ports.js';
@@ -12,6 +14,8 @@ import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import { HttpError, malformed, unavailable } from '../../routing/envelope.js';
 import { RELAY_HEADER } from '../../routing/leader-port.js';
 import { refuseMoved } from './moved.js';
+import { RequestParameters } from './request-parameters.js';
+import { presentProvenance } from './status-body.js';
 
 const ADDRESS = /^\/lanes\/([^/?]+)\/v1(?=[/?]|$)/;
 
@@ -108,8 +112,9 @@ export function laneNeeded(): never {
 export function lanesRoute(app: FastifyInstance, directory: LaneDirectory, readable: ReadableLanes): void {
   app.get('/v1/lanes', async (request) => {
     const fits = readable(request);
+    const scope = new RequestParameters(request, 'listLanes').get('scope');
     const shown = directory.list().filter(({ name }) => fits?.(name) ?? true);
-    return {
+    return presentBody('Lanes', {
       wanted: directory.wanted(fits),
       lanes: shown.map(({ name, api }) => {
         const { role, epoch, fence, height, leader, ready, why } = api.status();
@@ -117,12 +122,12 @@ export function lanesRoute(app: FastifyInstance, directory: LaneDirectory, reada
       }),
       // A part of them would pass for all that the store has.
       stored: fits === undefined ? storedRows(directory) : undefined,
-      cluster: (request.query as { scope?: unknown }).scope === 'cluster' ? clusterRows(directory, fits) : undefined,
-    };
+      cluster: scope === 'cluster' ? clusterRows(directory, fits) : undefined,
+    });
   });
 }
 
-function clusterRows(directory: LaneDirectory, fits: ReturnType<ReadableLanes>): object[] {
+function clusterRows(directory: LaneDirectory, fits: ReturnType<ReadableLanes>): Body<'Lanes'>['cluster'] {
   if (directory.only) throw malformed('this process runs one lane', 'only a process with --lanes lists all lanes');
   const entries = directory.isListed() ? directory.entries?.() : undefined;
   if (entries === undefined)
@@ -133,11 +138,17 @@ function clusterRows(directory: LaneDirectory, fits: ReturnType<ReadableLanes>):
     .map(({ name, group = null, movingFrom }) => ({ lane: name, group, movingFrom }));
 }
 
-export function storedRows(directory: LaneDirectory): object[] | undefined {
+export function storedRows(directory: LaneDirectory): Body<'Lanes'>['stored'] {
   const heads = directory.stored?.();
   return (
     heads &&
-    [...heads].map(([lane, { cluster, height, hash, provenance }]) => ({ lane, cluster, height, hash, provenance }))
+    [...heads].map(([lane, { cluster, height, hash, provenance }]) => ({
+      lane,
+      cluster,
+      height,
+      hash,
+      provenance: presentProvenance(provenance),
+    }))
   );
 }
 

@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream';
 import { Server as TlsServer, type TlsOptions } from 'node:tls';
 import Fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
 import type { ErrorCode } from '../../base/error-codes.js';
+import { pathsOf, ROUTES } from '../../format/http/routes.js';
 import { ClientCertificates } from './client-certificates.js';
 import { limitConnections } from './connections.js';
 import { deferContinue } from './continue.js';
@@ -15,7 +16,7 @@ import { enableLingeringClose } from './lingering-close.js';
 import { listenError, type Listen } from './listen.js';
 import { HEALTH_PROBES, refuseBrowsers, refuseOtherNames } from './guards.js';
 import { limitPipelining, limitUnsentAnswers } from './load.js';
-import { pathsOf, routeAt, ROUTES } from './routes.js';
+import { routeAt } from './route-lookup.js';
 import { limitSlowBodies } from './slow-bodies.js';
 import type { TokenAccess } from './token-access.js';
 import { laneUrl } from './lanes.js';
@@ -133,7 +134,7 @@ export function createApp(
   );
   app.addHook('onRoute', ({ method, url, handler }) => {
     for (const one of [method].flat())
-      if (routeAt(one, url) === undefined) throw new Error(`${one} ${url} is not in the table of routes.ts`);
+      if (routeAt(one, url) === undefined) throw new Error(`${one} ${url} is not in the route table`);
     // HAProxy's health checks use OPTIONS by default.
     if (method === 'GET' && HEALTH_PROBES.has(url)) app.options(url, handler);
   });
@@ -167,7 +168,7 @@ export function createApp(
         code: 'NO_ROUTE',
         message: `there is no ${request.method} ${request.url.slice(0, 200)}`,
         why: 'this API has no route for that path and method',
-        next: ROUTES.map((route) => `${route.method} ${pathsOf(route)[0]!.replace(/:(\w+)/, '{$1}')}`),
+        next: Object.values(ROUTES).map((route) => `${route.method} ${pathsOf(route)[0]!.replace(/:(\w+)/, '{$1}')}`),
         retryable: false,
       }),
     );

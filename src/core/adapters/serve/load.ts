@@ -8,7 +8,7 @@ import { paceChunks } from './body.js';
 import { unavailable } from '../../routing/envelope.js';
 import { laneInPath } from './lanes.js';
 import type { Pace } from './pace.js';
-import { routeAt } from './routes.js';
+import { routeAt } from './route-lookup.js';
 
 /** Requests that wait behind another one on their connection. Their refusals make Node stop reading from it. */
 const MOST_PIPELINED = 4096;

@@ -5,10 +5,8 @@ import type { FastifyRequest } from 'fastify';
 import type { SequencerApi, SequencerStatus } from '../../base/ports.js';
 import { envelope, HttpError, type HttpFailure } from '../../routing/envelope.js';
 import { HOP_HEADER } from '../../routing/leader-port.js';
-import { urlWithExplicitSince } from './since-parameter.js';
-
-/** The routes that need the leader, or would keep this process waiting. */
-const SENT_ON = /^\/v1\/lanes\/[^/]+(\/(?:submit|head|blocks|items|query|sync)(?:\?.*)?)$/;
+import { RequestParameters } from './request-parameters.js';
+import { routeOf } from './route-lookup.js';
 
 /** False while the lane is led here, or by nobody that this process knows. */
 function hasMoved({ id, role, leader }: SequencerStatus): boolean {
@@ -36,7 +34,8 @@ export function movedFailure(
 
 /** The request's path below `/v1` of its lane, if a draining process redirects it. */
 export function redirectedPath(request: FastifyRequest): string | undefined {
-  return SENT_ON.exec(urlWithExplicitSince(request))?.[1];
+  const route = routeOf(request);
+  return route?.isRedirected && new RequestParameters(request, route.id).toTarget();
 }
 
 /** Throws for a lane that has moved. A sequencer that forwards finds the leader by itself. */
@@ -48,9 +47,9 @@ export function refuseMoved(request: FastifyRequest, api: SequencerApi): void {
 }
 
 /** The last line of a feed that goes on elsewhere at `from`. It is an error, too, for readers that know only those. */
-export function movedLine(status: SequencerStatus, from: number): string {
-  const failure = movedFailure(status, `/blocks?from=${from}`);
-  return `${JSON.stringify({ moved: { ...failure.facts, from }, ...envelope(failure) })}\n`;
+export function movedLine(failure: HttpFailure, from: number): string {
+  const { leader = '', url = '' } = failure.facts ?? {};
+  return `${JSON.stringify(envelope(failure, { leader, url, from }))}\n`;
 }
 
 /** Calls `moved` when the process drains and the lane has another leader. Returns a function that stops it. */

@@ -1,14 +1,12 @@
 // A caller that keeps an address does not see when a sequencer of another cluster or generation is started there. So it
 // may name its chain in `?chain=CLUSTER/LANE`.
-import type { FastifyRequest } from 'fastify';
 import type { SequencerStatus } from '../../base/ports.js';
 import { HttpError } from '../../routing/envelope.js';
 
 export function refuseOtherChain(
-  request: FastifyRequest,
+  wanted: string | undefined,
   api: { status(): Pick<SequencerStatus, 'id' | 'cluster' | 'lane'> },
 ): void {
-  const wanted = (request.query as { chain?: unknown }).chain;
   if (wanted === undefined) return;
   const { id, cluster, lane } = api.status();
   if (wanted === `${cluster}/${lane}`) return;

@@ -4,7 +4,8 @@ import { isUtf8 } from 'node:buffer';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SequencerApi } from '../../base/ports.js';
 import type { QueryOutcome } from '../../base/state-machine.js';
-import { parseCursor } from '../../format/cursor.js';
+import type { Cursor } from '../../format/cursor.js';
+import { presentBody } from '../../format/http/present-body.js';
 import { syntaxFaultOf } from '../../format/json-syntax.js';
 import { excessOf, mostDigitsOf } from '../../format/json-text.js';
 import type { Height } from '../../protocol/types.js';
@@ -12,6 +13,7 @@ import type { BodyLane, BodyReader } from './body.js';
 import { HttpError, malformed, type HttpFailure } from '../../routing/envelope.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { ReadIndex } from '../../routing/read-index.js';
+import { RequestParameters } from './request-parameters.js';
 import type { Shares } from './shares.js';
 import { withoutByteOrderMark } from './submission.js';
 
@@ -77,9 +79,12 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
   const { apiOf, prefix, readMs, reads, bodies } = options;
   const lanes = new WeakMap<SequencerApi, LaneReads>();
 
-  async function counted<T>(request: FastifyRequest, read: (api: SequencerApi, lane: LaneReads) => Promise<T>) {
-    const api = apiOf(request);
-    refuseOtherChain(request, api);
+  async function counted<T>(
+    parameters: RequestParameters<'sync' | 'query'>,
+    read: (api: SequencerApi, lane: LaneReads) => Promise<T>,
+  ) {
+    const api = apiOf(parameters.request);
+    refuseOtherChain(parameters.get('chain'), api);
     if (!lanes.has(api)) {
       const { id, lane } = api.status();
       lanes.set(api, { id, lane, index: options.indexOf(api) });
@@ -99,25 +104,26 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
   }
 
   app.get(`${prefix}/sync`, (request, reply) =>
-    counted(request, async ({ machine }, lane) => {
+    counted(new RequestParameters(request, 'sync'), async ({ machine }, lane) => {
       const head = await lane.index.sync();
       // Its callers read what the child has written.
       const why = (await machine?.includes(head.height, readMs)) ?? '';
       if (why !== '') throw failure(lane, { outcome: machine?.doubted ? 'diverged' : 'behind', why });
       reply.header('cache-control', 'no-store');
-      return head;
+      return presentBody('Synced', { height: head.height, hash: head.hash });
     }),
   );
 
-  app.post(`${prefix}/query`, (request, reply) =>
-    counted(request, ({ machine }, lane) =>
+  app.post(`${prefix}/query`, (request, reply) => {
+    const parameters = new RequestParameters(request, 'query');
+    return counted(parameters, ({ machine }, lane) =>
       bodies.hold(request.raw, { lane: lane.lane, limits: QUERY_BODY_LIMITS }, async (body) => {
         // A slow body may have outlived its token.
         options.authorize(request);
         const json = queryOf(body);
         if (machine === undefined)
           throw failure(lane, { outcome: 'unsupported', why: 'the sequencer runs without a child process' });
-        const { after } = request.query as { after?: unknown };
+        const after = parameters.get('after');
         const outcome = await machine.query(json, await leastHeight(after, lane.index), readMs);
         if (outcome.outcome !== 'answered') throw failure(lane, outcome);
         // With `after` it answers, so that an operator can see which state is right.
@@ -125,22 +131,16 @@ export function queryRoutes(app: FastifyInstance, options: QueryRouteOptions): v
         reply.type('application/json');
         return `{"height":${outcome.height},"answer":${outcome.json}}`;
       }),
-    ),
-  );
+    );
+  });
 }
 
 /** The block that the answering state must include. */
-async function leastHeight(after: unknown, index: ReadIndex): Promise<Height> {
+async function leastHeight(after: Height | Cursor | undefined, index: ReadIndex): Promise<Height> {
   if (after === undefined) return (await index.sync()).height;
-  if (typeof after === 'string' && /^\d{1,15}$/.test(after)) return Number(after);
-  const cursor = parseCursor(typeof after === 'string' ? after : '');
-  if (typeof cursor === 'string')
-    throw malformed(
-      `the parameter "after" must be a height or a cursor, but its value ${cursor}`,
-      'pass the height of a receipt',
-    );
-  await index.requireCursor(cursor);
-  return cursor.height;
+  if (typeof after === 'number') return after;
+  await index.requireCursor(after);
+  return after.height;
 }
 
 /** The body as one line. It is not written anew, so that its numbers keep their digits. */

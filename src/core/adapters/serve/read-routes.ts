@@ -1,10 +1,13 @@
 // The HTTP routes for reading: one block, the confirmed head, and the status.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { CommittedBlock, SequencerApi } from '../../base/ports.js';
+import { presentBody } from '../../format/http/present-body.js';
 import { blockLine, type FeedSource } from './feed.js';
-import { failureFrom, HttpError, malformed, unavailable } from '../../routing/envelope.js';
-import { maxItemBytes, MAX_KEY_BYTES, type HttpLimits } from './limits.js';
+import { failureFrom, HttpError, unavailable } from '../../routing/envelope.js';
+import type { HttpLimits } from './limits.js';
 import { refuseOtherChain } from './other-chain.js';
+import { RequestParameters } from './request-parameters.js';
+import { presentStatus } from './status-body.js';
 
 export interface ReadRouteOptions {
   /** Who answers this request. Throws for a lane that does not run here. */
@@ -17,14 +20,6 @@ export interface ReadRouteOptions {
   closing: AbortSignal;
 }
 
-/** Digits only (`1e3` and `0x10` are not heights), from 1, within 2^53−1. */
-export function heightOf(text: unknown, name: string): number {
-  const height = typeof text === 'string' && /^\d{1,16}$/.test(text) ? Number(text) : NaN;
-  if (!(height >= 1 && height <= Number.MAX_SAFE_INTEGER))
-    throw malformed(`${name} is not a height`, 'a height is written in decimal digits, from 1 to 2^53-1');
-  return height;
-}
-
 export function readRoutes(app: FastifyInstance, options: ReadRouteOptions): void {
   blockRoute(app, options);
   headRoute(app, options);
@@ -32,9 +27,9 @@ export function readRoutes(app: FastifyInstance, options: ReadRouteOptions): voi
 }
 
 function blockRoute(app: FastifyInstance, { apiOf, prefix, closing }: ReadRouteOptions): void {
-  app.get<{ Params: { height: string } }>(`${prefix}/blocks/:height`, async (request, reply) => {
-    const api = apiOf(request as FastifyRequest);
-    const height = heightOf(request.params.height, 'the last part of the path');
+  app.get(`${prefix}/blocks/:height`, async (request, reply) => {
+    const api = apiOf(request);
+    const height = new RequestParameters(request, 'getBlock').get('height');
     const facts = rangeFacts(api);
     const block = height <= facts.floor ? await olderBlock(api, height, closing) : api.block(height);
     if (block) return reply.type('application/json').send(blockLine(block));
@@ -53,7 +48,8 @@ function blockRoute(app: FastifyInstance, { apiOf, prefix, closing }: ReadRouteO
 function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOptions): void {
   app.get(`${prefix}/head`, async (request) => {
     const api = apiOf(request);
-    refuseOtherChain(request, api);
+    const parameters = new RequestParameters(request, 'getHead');
+    refuseOtherChain(parameters.get('chain'), api);
     let timer: NodeJS.Timeout | undefined;
     let why = `no quorum confirmed the newest committed block within ${headMs} ms`;
     const late = new Promise<{ confirmed: false; why: string }>((resolve) => {
@@ -61,7 +57,7 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
     });
     // A power cut may take a block that no store has, and a later head would then be lower or another one.
     const stored = api.confirmHead().then(async (head) => {
-      if (!head.confirmed || (request.query as { synced?: unknown }).synced === 'false') return head;
+      if (!head.confirmed || parameters.get('synced') === false) return head;
       why = `the leader's store did not sync block ${head.height} to disk within ${headMs} ms`;
       return api.synced().then(
         () => head,
@@ -69,7 +65,7 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
       );
     });
     const head = await Promise.race([stored, late]).finally(() => clearTimeout(timer));
-    if (head.confirmed) return { height: head.height, hash: head.hash, epoch: head.epoch };
+    if (head.confirmed) return presentBody('Head', { height: head.height, hash: head.hash, epoch: head.epoch });
     const { leader, id } = api.status();
     const failure = unavailable('NOT_CONFIRMED', 'the committed head could not be confirmed', head.why).failure;
     if (leader && leader.id !== id && leader.url !== '')
@@ -81,10 +77,7 @@ function headRoute(app: FastifyInstance, { apiOf, prefix, headMs }: ReadRouteOpt
 function statusRoute(app: FastifyInstance, { apiOf, prefix, limitsOf }: ReadRouteOptions): void {
   app.get(`${prefix}/status`, async (request) => {
     const api = apiOf(request);
-    const { maxBlockBytes, maxBatchItems, maxBodyBytes, maxFeeds } = limitsOf(api);
-    const item = { maxItemBytes: maxItemBytes(maxBlockBytes, MAX_KEY_BYTES), maxKeyBytes: MAX_KEY_BYTES };
-    const limits = { maxBlockBytes, ...item, maxBatchItems, maxBodyBytes, maxFeeds };
-    return { ...api.status(), limits, features: api.submitInOrder ? ['chain', 'after'] : ['chain'] };
+    return presentStatus(api, limitsOf(api));
   });
 }
 

@@ -2,10 +2,13 @@
 // process stops, every request and every live feed is finished or cut within a bound.
 import type { ClientTls } from '../../base/http-call.js';
 import { setMaxListeners } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { SeqEvent } from '../../base/events.js';
 import type { HostLog } from '../../base/log.js';
+import { LANE_PREFIX } from '../../format/http/routes.js';
 import type { LaneDirectory } from '../../host/directory.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { consumerLimit, REQUEST_CONNECTIONS } from './connections.js';
@@ -22,10 +25,9 @@ import { FeedSlots } from './feed-slots.js';
 import { FollowerConnections } from './follower-connections.js';
 import { LargeBlocks } from './large-blocks.js';
 import { paceCostlyRoutes, paceUnreadBodies } from './load.js';
-import { openApiText } from './openapi/document.js';
 import { Pace, Rest } from './pace.js';
 import { readIndexes } from '../../routing/read-index.js';
-import { LANE_PREFIX, routeAt } from './routes.js';
+import { routeAt } from './route-lookup.js';
 import { TokenAccess } from './token-access.js';
 import { laneAdminRoutes } from './lane-admin-routes.js';
 import { heldAddress, laneNeeded, laneOf, lanesRoute } from './lanes.js';
@@ -221,7 +223,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
   laneAdminRoutes(app, directory, access);
   let description: Buffer | undefined;
   app.get('/v1/openapi.json', async (_request, reply) =>
-    reply.type('application/json').send((description ??= Buffer.from(openApiText()))),
+    reply.type('application/json').send((description ??= await readOpenApi())),
   );
   const admin = options.admin ? createApp(appOptions, access, bounds, false) : undefined;
   const apps = admin ? [app, admin] : [app];
@@ -262,6 +264,11 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     await Promise.all(apps.map((one) => one.close()));
     throw error;
   }
+}
+
+/** The build generates the file, so that the server loads no zod. */
+function readOpenApi(): Promise<Buffer> {
+  return readFile(createRequire(import.meta.url).resolve('seqctl/schemas/openapi.json'));
 }
 
 function countAnswers(app: FastifyInstance, metrics: ProcessMetrics): void {

@@ -4,8 +4,10 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { SequencerApi } from '../../base/ports.js';
 import type { SnapshotApi } from '../../base/snapshots.js';
+import { presentBody } from '../../format/http/present-body.js';
 import { digestOfSnapshot, heightOfSnapshot, noSnapshots } from '../../format/snapshot.js';
 import { failureFrom, HttpError, unavailable } from '../../routing/envelope.js';
+import { RequestParameters } from './request-parameters.js';
 
 /** Each download keeps a thread of the process busy now and then, and the store's syncs need those threads. */
 const MOST_DOWNLOADS = 8;
@@ -24,9 +26,12 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
   let downloads = 0;
 
   /** Only an id that the lane gives out ever reaches the disk. */
-  async function wanted(request: FastifyRequest): Promise<{ snapshots: SnapshotApi; id: string }> {
+  async function wanted(
+    request: FastifyRequest,
+    route: 'getManifest' | 'downloadSnapshot',
+  ): Promise<{ snapshots: SnapshotApi; id: string }> {
     const { snapshots } = apiOf(request);
-    const { id } = request.params as { id: string };
+    const id = new RequestParameters(request, route).get('id');
     if (snapshots && (await snapshots.list()).includes(id)) return { snapshots, id };
     throw new HttpError({
       status: 404,
@@ -42,15 +47,16 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
 
   app.get(path, async (request) => {
     const ids = (await apiOf(request).snapshots?.list()) ?? [];
-    return { snapshots: ids.map((id) => ({ id, height: heightOfSnapshot(id), digest: digestOfSnapshot(id) })) };
+    const snapshots = ids.map((id) => ({ id, height: heightOfSnapshot(id), digest: digestOfSnapshot(id) }));
+    return presentBody('Snapshots', { snapshots });
   });
 
   app.post(path, async (request) => {
     const { snapshots } = apiOf(request);
     try {
       if (snapshots === undefined) throw noSnapshots('this sequencer runs no child process');
-      const taken = await snapshots.take();
-      return { ...taken, digest: digestOfSnapshot(taken.id) };
+      const { id, height, files, bytes, version } = await snapshots.take();
+      return presentBody('TakenSnapshot', { id, height, files, bytes, version, digest: digestOfSnapshot(id) });
     } catch (error) {
       if (!(error instanceof SeqError) || error.exit !== EXIT.precondition) throw error;
       throw new HttpError({ ...failureFrom(error), status: 409 });
@@ -58,12 +64,12 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
   });
 
   app.get(`${path}/:id`, async (request, reply) => {
-    const { snapshots, id } = await wanted(request);
+    const { snapshots, id } = await wanted(request, 'getManifest');
     return reply.type('application/json').send(await snapshots.manifest(id).catch(asOwnFault));
   });
 
   app.get(`${path}/:id/content`, { exposeHeadRoute: false }, async (request, reply) => {
-    const { snapshots, id } = await wanted(request);
+    const { snapshots, id } = await wanted(request, 'downloadSnapshot');
     if (downloads >= MOST_DOWNLOADS)
       throw unavailable(
         'BUSY',

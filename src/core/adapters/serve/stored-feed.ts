@@ -1,32 +1,30 @@
 // The feed of a lane that the store holds and the process does not run (docs/HTTP.md, "Removed lanes"). It never waits
 // for a block, and ends without an error only at the requested height or at the lane's recorded final block.
-import type { FastifyRequest } from 'fastify';
 import { SeqError } from '../../base/errors.js';
 import { hasEnded } from '../../fleet/entries.js';
 import { cursorLost, type Cursor } from '../../format/cursor.js';
 import type { LaneDirectory, StoredLane } from '../../host/directory.js';
 import { REPLICATION_HEADER } from '../../nodes/peer-feed.js';
 import type { Hash, Height } from '../../protocol/types.js';
-import { failureFrom, HttpError, malformed, unavailable } from '../../routing/envelope.js';
+import { failureFrom, HttpError, unavailable } from '../../routing/envelope.js';
 import { RELAY_HEADER } from '../../routing/leader-port.js';
 import type { FeedSource } from './feed.js';
 import { laneInPath } from './lanes.js';
+import type { RequestParameters } from './request-parameters.js';
 
 /**
  * Undefined if the request is for a running lane, or gets the usual 404. The copy of a lane that still exists may be
  * outdated, so it is served only for a catch-up, which verifies the blocks against the nodes.
  */
 export async function findStoredLane(
-  request: FastifyRequest,
+  parameters: RequestParameters,
   directory: LaneDirectory,
 ): Promise<StoredLane | undefined> {
-  const { removed, to } = request.query as Record<string, unknown>;
-  const isCatchUp = request.headers[REPLICATION_HEADER] !== undefined && to !== undefined;
+  const { request } = parameters;
+  const isCatchUp = request.headers[REPLICATION_HEADER] !== undefined && parameters.has('to');
   const lane = laneInPath(request);
   if (lane === undefined || (directory.get(lane) !== undefined && !directory.isClosed(lane))) return undefined;
-  if (removed !== undefined && removed !== 'true' && removed !== 'false')
-    throw malformed('the parameter "removed" is invalid', 'its value must be true or false');
-  if (removed !== 'true' && !isCatchUp) return undefined;
+  if (!parameters.get('removed') && !isCatchUp) return undefined;
   const stored = await directory.openStored?.(lane).catch((error: unknown) => {
     if (!(error instanceof SeqError)) throw error;
     throw unavailable(error.code, error.message, error.why);

@@ -2,10 +2,10 @@
 import type { FastifyRequest } from 'fastify';
 import { atOnce, type Interruptible } from '../../base/interruptible.js';
 import type { SequencerApi } from '../../base/ports.js';
+import { NDJSON } from '../../format/http/routes.js';
 import { HttpError } from '../../routing/envelope.js';
 import type { HttpLimits } from './limits.js';
 import type { Pace } from './pace.js';
-import { NDJSON } from './routes.js';
 import { countLines, parseBatch, type ParsedBatch } from './submission-batch.js';
 import { LINES_AT_ONCE, parseSingle } from './submission.js';
 

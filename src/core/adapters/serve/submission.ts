@@ -2,6 +2,7 @@
 // the order of a half-taken batch would be unclear. It is strict on purpose: an unknown field (`Key`) or loose base64
 // would silently change what is sequenced.
 import { isUtf8 } from 'node:buffer';
+import type { ErrorFacts } from '../../format/http/bodies.js';
 import { itemDigest, keyProblem } from '../../format/items.js';
 import { RAISE_BLOCK_LIMIT } from '../../base/remedies.js';
 import { excessOf } from '../../format/json-text.js';
@@ -31,14 +32,14 @@ function isObject(line: string): boolean {
   return line.trimStart().startsWith('{') && line.trimEnd().endsWith('}');
 }
 
-function checkKey(key: unknown, at: string, facts?: Record<string, number>): string {
+function checkKey(key: unknown, at: string, facts?: ErrorFacts): string {
   const problem =
     typeof key === 'string' ? keyProblem(key) : '"key" must be a string; for an item without a key, omit the field';
   if (problem !== null) throw malformed(`${at}: invalid key`, problem, [], facts);
   return key as string;
 }
 
-export function checkSize(item: Item, at: string, limits: HttpLimits, facts?: Record<string, number>): void {
+export function checkSize(item: Item, at: string, limits: HttpLimits, facts?: ErrorFacts): void {
   const most = maxItemBytes(limits.maxBlockBytes, item.key === undefined ? 0 : Buffer.byteLength(item.key));
   if (item.data.length <= most) return;
   throw new HttpError({
@@ -114,12 +115,7 @@ export function parseSingle(body: Buffer, keys: readonly string[], limits: HttpL
   return item;
 }
 
-function dataOf(
-  fields: Record<string, unknown>,
-  escaped: boolean,
-  at: string,
-  facts: Record<string, number>,
-): Uint8Array {
+function dataOf(fields: Record<string, unknown>, escaped: boolean, at: string, facts: ErrorFacts): Uint8Array {
   const { data, base64 } = fields;
   if ((data === undefined) === (base64 === undefined))
     throw malformed(

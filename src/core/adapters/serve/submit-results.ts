@@ -12,12 +12,10 @@ import {
   type UnknownResult,
 } from '../../base/state-machine.js';
 import type { Height } from '../../protocol/types.js';
-import { malformed } from '../../routing/envelope.js';
 import { HOP_HEADER, RESULT_TIMEOUT_HEADER } from '../../routing/leader-port.js';
 import type { Pace } from './pace.js';
+import type { RequestParameters } from './request-parameters.js';
 
-/** On a forwarded submission, in place of `?wait=`. */
-export const WAIT_HEADER = 'seq-wait';
 /** How long a committed item waits for a child that is not working on its lane: the timeout of a small block. */
 const RESULT_MS = 10_000;
 /** From the request to the end of the wait. The response is due within 25 s, as released clients give up at 30 s. */
@@ -42,16 +40,6 @@ interface OpenReceipt {
   index: number;
 }
 
-export function wantsResults(request: FastifyRequest): boolean {
-  const wait = (request.query as { wait?: unknown }).wait ?? request.headers[WAIT_HEADER];
-  if (wait === undefined || wait === 'result') return wait === 'result';
-  throw malformed(
-    'the parameter "wait" has an unknown value',
-    'a submission can wait either for its receipt or for its result',
-    ['POST /v1/submit?wait=result'],
-  );
-}
-
 /** By `performance.now()`. Call it when the body has arrived, because the time of a slow upload is the caller's. */
 export function resultDeadlineOf({ headers }: FastifyRequest): number {
   const given = String(headers[RESULT_TIMEOUT_HEADER]);
@@ -63,7 +51,7 @@ export function resultDeadlineOf({ headers }: FastifyRequest): number {
 export async function withResults(
   answer: string,
   api: SequencerApi,
-  request: FastifyRequest,
+  parameters: RequestParameters<'submit' | 'submitAfter'>,
   pace: Pace,
   dueAt: number,
 ): Promise<string> {
@@ -74,7 +62,7 @@ export async function withResults(
   });
   if (open.length === 0) return answer;
   const resultOf = await resultsOf(open, api, pace, dueAt);
-  const mayAskAgain = repeatsByItself(request) ? (code: ResultCode) => code === CUT_OFF.code : canHelpAgain;
+  const mayAskAgain = repeatsByItself(parameters) ? (code: ResultCode) => code === CUT_OFF.code : canHelpAgain;
   let bytes = answer.length;
   for (const [nth, place] of open.entries()) {
     const { at } = place;
@@ -142,8 +130,8 @@ const canHelpAgain = (code: ResultCode): boolean => RESULT_CODES[code];
  * The client of release 0.2.0 sends a key again for as long as it reads `askAgain`. While a child is down, it would
  * end without the receipt of an item that is in the chain. It names its batches, or a follower forwards for it.
  */
-function repeatsByItself(request: FastifyRequest): boolean {
-  return (request.query as { batch?: unknown }).batch !== undefined || request.headers[WAIT_HEADER] !== undefined;
+function repeatsByItself(parameters: RequestParameters<'submit' | 'submitAfter'>): boolean {
+  return parameters.has('batch') || parameters.isForwarded('wait');
 }
 
 /** Undefined in a sequencer's own line, and in that of a leader of an earlier release. */

@@ -11,6 +11,7 @@ import type { ErrorCode } from '../../base/error-codes.js';
 import type { LoadApi } from '../../base/load.js';
 import { atOnce } from '../../base/interruptible.js';
 import type { BatchOrder, Item, SequencerApi, SubmitOutcome } from '../../base/ports.js';
+import { NDJSON } from '../../format/http/routes.js';
 import type { BodyReader } from './body.js';
 import type { CallerMeter } from './callers/caller-meter.js';
 import { callerHeaders, callerName, UNKNOWN_CALLER } from './callers/identity.js';
@@ -33,7 +34,7 @@ import type { ProcessMetrics } from './metrics/process-metrics.js';
 import { refuseOtherChain } from './other-chain.js';
 import type { Pace } from './pace.js';
 import type { RecentSubmissions } from './recent-submissions.js';
-import { NDJSON } from './routes.js';
+import { RequestParameters } from './request-parameters.js';
 import type { Shares } from './shares.js';
 import {
   routeSubmission,
@@ -45,7 +46,7 @@ import {
 import { countLines } from './submission-batch.js';
 import { isNdjson, parseBody, rejectEncodedBody, typeOf } from './submission-request.js';
 import { LINES_AT_ONCE, refuseUndeclaredBatch } from './submission.js';
-import { resultDeadlineOf, WAIT_HEADER, wantsResults, withResults } from './submit-results.js';
+import { resultDeadlineOf, withResults } from './submit-results.js';
 
 export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   /** Who answers this request. Throws for a lane that does not run here. */
@@ -67,10 +68,9 @@ export interface SubmitRouteOptions extends Omit<RoutingOptions, 'api'> {
   submissions: { shares: Shares; items: Shares; mostOfLane: number; answeredAt: number };
 }
 
+type SubmitParameters = RequestParameters<'submit' | 'submitAfter'>;
 type Refusal = Exclude<SubmitOutcome, { outcome: 'committed' }>;
 
-/** On a forwarded submission, in place of `?stop=`. */
-const STOP_HEADER = 'seq-stop';
 const SMALL_BODY_BYTES = 64 * 1024;
 /**
  * What an inbox holds. Beyond that, each item would be parsed only to get an error of its own. Bytes alone are no
@@ -89,8 +89,9 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
 
   async function submit(request: FastifyRequest, reply: FastifyReply, isConditional: boolean): Promise<unknown> {
     const api = apiOf(request);
-    const order = orderOf(request, api, isConditional);
-    const results = wantsResults(request);
+    const parameters: SubmitParameters = new RequestParameters(request, isConditional ? 'submitAfter' : 'submit');
+    const order = orderOf(parameters, api, isConditional);
+    const results = parameters.get('wait') === 'result';
     if (!routings.has(api)) routings.set(api, { ...options, api, lane: api.status().lane, limits: limitsOf(api) });
     const routing = routings.get(api)!;
     const { limits } = routing;
@@ -119,7 +120,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         );
       const parsing = parseBody(request, sent, batch, limits, api);
       const { items, body, keysInHeader } = count > LINES_AT_ONCE ? await bodyPace.inSteps(parsing) : atOnce(parsing);
-      refuseOtherChain(request, api);
+      refuseOtherChain(parameters.get('chain'), api);
       if (!submissions.shares.hasRoom(routing.lane, 1, submissions.mostOfLane))
         throw unavailable(
           'BUSY',
@@ -134,7 +135,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
       const endSubmission = api.load?.beginSubmission(count, name === UNKNOWN_CALLER ? '' : name);
       try {
         const startedAt = performance.now();
-        const headers = passedHeaders(request, results, order);
+        const headers = passedHeaders(parameters);
         const routed = await routeSubmission(
           { items, body, keysInHeader, order, headers, resultsDueAt, hopped, caller },
           routing,
@@ -152,7 +153,7 @@ export function submitRoute(app: FastifyInstance, options: SubmitRouteOptions): 
         const text =
           resultsDueAt === undefined
             ? answered
-            : escapeLineBreaks(await withResults(answered.toString(), api, request, resultPace, resultsDueAt));
+            : escapeLineBreaks(await withResults(answered.toString(), api, parameters, resultPace, resultsDueAt));
         if (reply.statusCode === 207) shortenRetryAfter(reply, performance.now() - refusedAt);
         return text;
       } catch (error) {
@@ -189,19 +190,20 @@ class HttpCaller implements Caller {
   }
 }
 
-function orderOf(request: FastifyRequest, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
-  const { batch, after, stop = request.headers[STOP_HEADER] } = request.query as Record<string, unknown>;
-  const stopsAtSetAside = stop === 'set-aside';
+function orderOf(parameters: SubmitParameters, api: SequencerApi, isConditional: boolean): BatchOrder | undefined {
+  const { request } = parameters;
+  const batch = parameters.get('batch');
+  const stopsAtSetAside = parameters.get('stop') === 'set-aside';
+  if (isConditional && api.submitInOrder) return { batch, after: parameters.get('after'), stopsAtSetAside };
+  // Ignoring `after` would accept the items without their condition.
+  if (new RequestParameters(request, 'submitAfter').has('after') || isConditional)
+    throw malformed('the parameter "after" is not supported here', 'only /v1/submit/after orders two batches', [
+      'POST /v1/submit?batch=NAME',
+      'POST /v1/submit/after?batch=NAME&after=NAME',
+    ]);
   const isForwarded = HOP_HEADER in request.headers || RELAY_HEADER in request.headers;
-  if (batch === undefined && after === undefined && !isConditional)
-    return stopsAtSetAside || isForwarded ? { stopsAtSetAside, isForwarded } : undefined;
-  const isName = (name: unknown): name is string => typeof name === 'string' && /^[\w.-]{1,64}$/.test(name);
-  if (isName(batch) && !isConditional && after === undefined) return { batch, stopsAtSetAside, isForwarded };
-  if (isName(batch) && isConditional && isName(after) && api.submitInOrder) return { batch, after, stopsAtSetAside };
-  throw malformed('invalid batch name', 'a batch name is 1 to 64 letters, digits, dots, dashes or underscores', [
-    'POST /v1/submit?batch=NAME',
-    'POST /v1/submit/after?batch=NAME&after=NAME',
-  ]);
+  if (batch !== undefined) return { batch, stopsAtSetAside, isForwarded };
+  return stopsAtSetAside || isForwarded ? { stopsAtSetAside, isForwarded } : undefined;
 }
 
 function answer(
@@ -266,18 +268,12 @@ function isLarge(request: FastifyRequest): boolean {
   return !(length <= SMALL_BODY_BYTES);
 }
 
-function passedHeaders(
-  request: FastifyRequest,
-  results: boolean,
-  order: BatchOrder | undefined,
-): Record<string, string> {
+function passedHeaders(parameters: SubmitParameters): Record<string, string> {
+  const { request } = parameters;
   const headers = callerHeaders(request);
-  if (results) headers[WAIT_HEADER] = 'result';
-  if (order?.stopsAtSetAside) headers[STOP_HEADER] = 'set-aside';
-  for (const name of ['content-type', 'idempotency-key']) {
-    const value = request.headers[name];
-    if (typeof value === 'string') headers[name] = value;
-  }
+  const type = request.headers['content-type'];
+  if (type !== undefined) headers['content-type'] = type;
+  parameters.copyForwardedTo(headers);
   return headers;
 }
 

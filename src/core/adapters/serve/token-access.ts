@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import type { FastifyRequest } from 'fastify';
 import { HttpError } from '../../routing/envelope.js';
 import { laneInPath, type ReadableLanes } from './lanes.js';
-import { routeOf } from './routes.js';
+import { routeOf } from './route-lookup.js';
 import { hasFullAccess, type HttpToken, type Scope } from './tokens.js';
 
 const MAX_REMOVED_NAMES = 1024;

@@ -2,14 +2,16 @@
 // came here, and what became of its submissions to this port. `?key=KEY`, or `?height=H&index=I`. An item that nobody
 // knows is an answer, not an error. All times are ms since 1970 by this process' clock, which `nowMs` shows.
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { decodeBlockData, keyProblem } from '../../format/items.js';
+import type { Body } from '../../format/http/bodies.js';
+import { presentBody } from '../../format/http/present-body.js';
+import { decodeBlockData } from '../../format/items.js';
 import type { SequencerApi } from '../../base/ports.js';
 import { malformed } from '../../routing/envelope.js';
 import { RELAY_HEADER } from '../../routing/leader-port.js';
-import { heightOf } from './read-routes.js';
 import type { RecentSubmissions } from './recent-submissions.js';
 import type { ReadableLanes } from './lanes.js';
-import type { TraceAnswer, WantedItem } from '../../format/trace.js';
+import type { WantedItem } from '../../format/trace.js';
+import { RequestParameters } from './request-parameters.js';
 
 interface TraceRouteOptions {
   apiOf(request: FastifyRequest): SequencerApi;
@@ -19,42 +21,36 @@ interface TraceRouteOptions {
 }
 
 export function traceRoute(app: FastifyInstance, { apiOf, prefix, recent, readable }: TraceRouteOptions): void {
-  app.get<{ Querystring: Record<string, string> }>(`${prefix}/trace`, async (request): Promise<TraceAnswer> => {
-    const api = apiOf(request as FastifyRequest);
+  app.get(`${prefix}/trace`, async (request) => {
+    const api = apiOf(request);
     const { id, lane, role } = api.status();
-    const mayBeTenant = readable(request as FastifyRequest) !== undefined || RELAY_HEADER in request.headers;
-    return {
+    const mayBeTenant = readable(request) !== undefined || RELAY_HEADER in request.headers;
+    return presentBody('Trace', {
       id,
       lane,
       role,
       nowMs: Date.now(),
       rememberedSinceMs: mayBeTenant ? recent.sinceMsOf(lane) : recent.sinceMs,
-      ...trace(api, wantedOf(request.query), recent),
-    };
+      ...trace(api, wantedOf(new RequestParameters(request, 'trace')), recent),
+    });
   });
 }
 
-function wantedOf({ key, height, index = '0' }: Record<string, string>): WantedItem {
-  if ((key === undefined) === (height === undefined))
+function wantedOf(parameters: RequestParameters<'trace'>): WantedItem {
+  if (parameters.has('key') === parameters.has('height'))
     throw malformed(
       'exactly one of the parameters "key" and "height" is needed',
       'an item is identified by its key or by its position',
     );
-  if (height !== undefined) {
-    if (!/^\d{1,9}$/.test(index))
-      throw malformed('the parameter "index" is not a valid item index', 'items of a block are counted from 0');
-    return { height: heightOf(height, 'height'), index: Number(index) };
-  }
-  const problem = keyProblem(key!);
-  if (problem !== null) throw malformed('invalid key', problem);
-  return { key: key! };
+  const key = parameters.get('key');
+  return key === undefined ? { height: parameters.get('height')!, index: parameters.get('index') ?? 0 } : { key };
 }
 
 function trace(
   api: SequencerApi,
   wanted: WantedItem,
   recent: RecentSubmissions,
-): Omit<TraceAnswer, 'id' | 'lane' | 'role' | 'nowMs' | 'rememberedSinceMs'> {
+): Omit<Body<'Trace'>, 'id' | 'lane' | 'role' | 'nowMs' | 'rememberedSinceMs'> {
   const receipt = 'key' in wanted ? api.receipt(wanted.key) : undefined;
   const position = 'key' in wanted ? (receipt === 'unproven' ? undefined : receipt) : wanted;
   const block = position && api.block(position.height);

@@ -2,7 +2,7 @@
 // the process, and tells every other caller why it waits. The access rules are those of the real server.
 import type { FastifyInstance } from 'fastify';
 import { unavailable } from '../../routing/envelope.js';
-import { health } from './health-routes.js';
+import { health, sendLive, sendNotLeader } from './health-routes.js';
 import { DEFAULT_BOUNDS } from './bounds.js';
 import { closeApp, createApp, listenOn } from './listener.js';
 import type { HttpServerOptions } from './server.js';
@@ -44,8 +44,9 @@ function addRoutes(app: FastifyInstance, options: WaitingServerOptions): void {
     if (!request.is404) return done();
     done(unavailable('NO_LEADER', `${id} is waiting to start; /readyz has the reason`, 'ask another sequencer'));
   });
-  const live = { live: true, loopAgeMs: 0, limitMs: DEFAULT_BOUNDS.loopAgeLimitMs, pid: process.pid };
-  app.get('/livez', async (_request, reply) => health(reply, true, live));
-  app.get('/readyz', async (_request, reply) => health(reply, false, { ready: false, why: options.why() }));
-  app.get('/leader', async (_request, reply) => health(reply, false, { leader: false, id, seen: null }));
+  app.get('/livez', async (_request, reply) => sendLive(reply, 0, DEFAULT_BOUNDS.loopAgeLimitMs));
+  app.get('/readyz', async (_request, reply) =>
+    health(reply, false, { ready: false, why: options.why(), lanes: undefined, replay: undefined }),
+  );
+  app.get('/leader', async (_request, reply) => sendNotLeader(reply, id, null));
 }

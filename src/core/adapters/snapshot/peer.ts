@@ -3,6 +3,7 @@ import type { ClientTls } from '../../base/http-call.js';
 import { PeerLacksLane } from '../../base/peer-port.js';
 import { HttpStream } from '../../base/http-stream.js';
 import type { SnapshotSource } from '../../base/snapshots.js';
+import { formatTarget } from '../../format/http/routes.js';
 import { newestFirst } from '../../format/snapshot.js';
 import { callRoute, type Reply } from '../../nodes/call-route.js';
 
@@ -36,7 +37,7 @@ export function peerSnapshots(
       );
     },
     async *content(id) {
-      const path = `/v1/snapshots/${id}/content`;
+      const path = formatTarget('downloadSnapshot', { id });
       const stream = new HttpStream({ url, path, ...access, idleMs: SILENCE_MS, signal });
       try {
         const { status } = await stream.open();

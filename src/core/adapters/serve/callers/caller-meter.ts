@@ -3,9 +3,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { HostLog } from '../../../base/log.js';
+import type { Route } from '../../../format/http/routes.js';
 import type { HostFacts } from '../../../format/presence.js';
 import { laneInPath } from '../lanes.js';
-import { routeOf, type Route } from '../routes.js';
+import { routeOf } from '../route-lookup.js';
 import { CallerRates } from './caller-rates.js';
 import { ConsumerLags, type Consumer } from './consumer-lags.js';
 import { callerOf } from './identity.js';

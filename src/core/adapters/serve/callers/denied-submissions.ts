@@ -4,7 +4,7 @@ import type { FastifyInstance } from 'fastify';
 import type { LaneDirectory } from '../../../host/directory.js';
 import { failureFrom } from '../../../routing/envelope.js';
 import { laneInPath } from '../lanes.js';
-import { routeOf } from '../routes.js';
+import { routeOf } from '../route-lookup.js';
 
 export function countDeniedSubmissions(app: FastifyInstance, directory: LaneDirectory): void {
   app.addHook('onError', (request, _reply, error, done) => {

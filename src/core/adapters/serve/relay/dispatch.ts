@@ -5,13 +5,15 @@ import { isErrorCode } from '../../../base/error-codes.js';
 import { parseObject, sequencerErrorOf } from '../../../base/http-answer.js';
 import { parseRetryAfterMs } from '../../../base/http-dates.js';
 import { clusterIdOf } from '../../../format/generation.js';
+import { LANE_PREFIX } from '../../../format/http/routes.js';
 import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
 import { REPLICATION_HEADER } from '../../../nodes/peer-feed.js';
 import { unavailable } from '../../../routing/envelope.js';
 import { HOP_HEADER, RELAY_HEADER } from '../../../routing/leader-port.js';
 import { sendItemFeedError } from '../feed-routes.js';
 import { laneInPath } from '../lanes.js';
-import { LANE_PREFIX, routeAt } from '../routes.js';
+import { RequestParameters } from '../request-parameters.js';
+import { routeAt } from '../route-lookup.js';
 import { findStoredLane, lacksFinalBlock } from '../stored-feed.js';
 import { Relay, type RelayCall, type RelayOptions } from './relay.js';
 
@@ -26,7 +28,7 @@ export function relayOtherGroups(app: FastifyInstance, options: RelayOptions): v
 
   /** An incomplete copy, such as the one that a move left behind, is served only if no process has a better one. */
   async function serveRemoved(call: RelayCall, serveLocally: () => unknown): Promise<unknown> {
-    const stored = await findStoredLane(call.request, directory);
+    const stored = await findStoredLane(call.parameters, directory);
     if (stored === undefined) {
       const isAlone = groups!.processes().filter((one) => one.runs(call.lane)).length < 2;
       return isAlone ? serveLocally() : relay.serve(call);
@@ -37,19 +39,18 @@ export function relayOtherGroups(app: FastifyInstance, options: RelayOptions): v
 
   app.addHook('onRoute', (added) => {
     const route = routeAt([added.method].flat()[0]!, added.url);
-    // Snapshots describe this store.
-    if (!route?.ofLane || !added.url.startsWith(LANE_PREFIX) || route.path.startsWith('/snapshots')) return;
+    if (!route?.ofLane || !added.url.startsWith(LANE_PREFIX) || route.isLocal) return;
     const { handler } = added;
     added.handler = (request, reply) => {
       const serveLocally = (): unknown => handler.call(app, request, reply);
       const lane = laneInPath(request);
       if (!lane || isForThisStore(request) || !groups.matches(lane)) return serveLocally();
       const isRemoved = directory.isClosed(lane);
-      const wantsRemoved = route.kind === 'feed' && (request.query as { removed?: unknown }).removed === 'true';
-      if (isRemoved ? !wantsRemoved : !runsElsewhere(lane, directory, groups)) return serveLocally();
+      const parameters = new RequestParameters(request, route.id);
+      if (isRemoved ? !parameters.tryGet('removed') : !runsElsewhere(lane, directory, groups)) return serveLocally();
       if (route.id === 'submitAfter')
         throw unavailable('NOT_LEADER', 'this process only relays the lane', 'only the leader can order two batches');
-      const call = { request, reply, route, lane, isRemoved };
+      const call = { request, parameters, reply, route, lane, isRemoved };
       const served = isRemoved ? serveRemoved(call, serveLocally) : relay.serve(call);
       return route.id === 'followItems' ? withItemFeedErrors(served, reply, options) : served;
     };

@@ -7,6 +7,7 @@ import { MAX_BLOCK_BYTES } from '../../../base/config.js';
 import { parseObject } from '../../../base/http-answer.js';
 import { HttpStream } from '../../../base/http-stream.js';
 import { clusterIdOf } from '../../../format/generation.js';
+import { ROUTES, type Route } from '../../../format/http/routes.js';
 import type { GroupDirectory, LaneDirectory } from '../../../host/directory.js';
 import { CLIENT_ROUTES, type RouteName } from '../../../nodes/sequencer-routes.js';
 import { systemClock } from '../../../nodes/system-clock.js';
@@ -27,7 +28,7 @@ import type { HttpLimits } from '../limits.js';
 import { movedFailure, redirectedPath } from '../moved.js';
 import type { Pace } from '../pace.js';
 import { QUERY_BODY_LIMITS } from '../query-routes.js';
-import type { Route } from '../routes.js';
+import type { RequestParameters } from '../request-parameters.js';
 import type { Shares } from '../shares.js';
 import { describeSubmission } from '../submission-request.js';
 import { resultDeadlineOf } from '../submit-results.js';
@@ -59,6 +60,7 @@ export interface RelayOptions {
 
 export interface RelayCall {
   request: FastifyRequest;
+  parameters: RequestParameters;
   reply: FastifyReply;
   route: Route;
   lane: string;
@@ -172,9 +174,9 @@ export class Relay {
     const { request, reply, route, lane } = call;
     // A slow body may have outlived its token.
     if (body) this.options.authorize(request);
-    const outgoing = toOutgoing(request, route, lane, this.#clusterId);
+    const outgoing = toOutgoing(call.parameters, lane, this.#clusterId);
     const relayed = await this.#send(call, { ...outgoing, route: route.id as RouteName, body, submission });
-    copyHead(reply, route, relayed);
+    copyHead(reply, route, call.parameters, relayed);
     if (relayed.answer.status !== 200) return relayed.answer.body;
     if (submission || route.id === 'getHead') this.#targets.recordLeader(lane, leaderOf(relayed));
     return route.id === 'getStatus' ? toRelayStatus(relayed, this.options.directory.status()) : relayed.answer.body;
@@ -183,7 +185,8 @@ export class Relay {
   #send(call: RelayCall, { route, path, headers, body, submission }: Exchange): Promise<RelayedAnswer> {
     const { leaders, bounds } = this.options;
     const { request, reply } = call;
-    const { method, maxReplyBytes } = CLIENT_ROUTES[route];
+    const { method } = ROUTES[route];
+    const { maxReplyBytes } = CLIENT_ROUTES[route];
     const timeoutMs = TIMEOUT_FACTOR * bounds.submitMs;
     const resultsDueAt = submission && resultDeadlineOf(request);
     return this.#route(call, submission, async (target, isPooled) => {
@@ -216,7 +219,7 @@ export class Relay {
   async #stream(call: RelayCall): Promise<unknown> {
     const { directory, leaders, bounds, closing } = this.options;
     const { request, reply, route, lane } = call;
-    const outgoing = { ...toOutgoing(request, route, lane, this.#clusterId), idleMs: NO_IDLE_TIMEOUT_MS };
+    const outgoing = { ...toOutgoing(call.parameters, lane, this.#clusterId), idleMs: NO_IDLE_TIMEOUT_MS };
     const draining = route.kind === 'feed' ? directory.draining : undefined;
     let attempt = new AbortController();
     let stream: HttpStream | undefined;
@@ -238,7 +241,7 @@ export class Relay {
         signal.addEventListener('abort', () => unwatch(false));
         return openStream((stream = new HttpStream({ ...outgoing, ...leaders.access(), url: target.url, signal })));
       });
-      copyHead(reply, route, relayed);
+      copyHead(reply, route, call.parameters, relayed);
       if (relayed.answer.status !== 200) return relayed.answer.body;
       const isFeed = route.kind === 'feed';
       // The relay may add a last line to a feed.

@@ -1,5 +1,5 @@
 // The type that a presenter must supply for a declaration.
-import type { NextStep } from '../../core/base/steps.js';
+import type { NextStep } from '../base/steps.js';
 
 /** Values that are printed as a whole. */
 export type Scalar = string | number | bigint | boolean | null | undefined | Date | Uint8Array | NextStep;

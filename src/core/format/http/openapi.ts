@@ -1,6 +1,8 @@
-// Makes the OpenAPI 3.1 document from the table of routes. schemas/openapi.json is the same text.
-import { LANE_PREFIX, NDJSON, pathsOf, ROUTES, type Answer, type Content, type Route } from '../routes.js';
-import { named, SCHEMAS, text, whole, type Schema } from './schemas.js';
+// Makes schemas/openapi.json from the route table and the declared bodies. Only the build runs it.
+import { jsonSchema, type Schema } from '../json-schema.js';
+import { BODIES } from './bodies.js';
+import { text, type Parameter } from './parameters.js';
+import { LANE_PREFIX, named, NDJSON, pathsOf, ROUTES, type Content, type Route, type RouteResponse } from './routes.js';
 
 const ERRORS: Record<number, string> = {
   307: 'LANE_MOVED: this process is handing over its lanes before it exits. The Location header has the new address.',
@@ -24,9 +26,9 @@ const ERRORS: Record<number, string> = {
     'OUTCOME_UNKNOWN: the items may have been sequenced. Send them again with the same keys. An item ' +
     'without a key would be sequenced twice.',
 };
-const ERROR_HEADERS: Record<number, Answer['headers']> = {
-  307: { Location: text() },
-  503: { 'Retry-After': whole('Seconds.') },
+const ERROR_HEADERS: Record<number, RouteResponse['headers']> = {
+  307: { Location: { type: 'string' } },
+  503: { 'Retry-After': { type: 'integer', minimum: 0, description: 'Seconds.' } },
 };
 
 const NEEDS: Record<Route['needs'], string> = {
@@ -38,9 +40,11 @@ const NEEDS: Record<Route['needs'], string> = {
   nothing: 'No token is required.',
 };
 
+const LANE: Parameter = { ...text('The default lane is _default.'), in: 'path' };
+
 export function openApiText(): string {
   const paths: Record<string, Record<string, unknown>> = {};
-  for (const route of ROUTES)
+  for (const route of Object.values(ROUTES))
     for (const path of pathsOf(route)) {
       const operations = (paths[path.replace(/:(\w+)/g, '{$1}')] ??= {});
       operations[route.method.toLowerCase()] = operationOf(route, path.startsWith(`${LANE_PREFIX}/`));
@@ -59,22 +63,38 @@ export function openApiText(): string {
     // Only a sequencer with --http-token-file asks for a token.
     security: [{ bearer: [] }, {}],
     paths,
-    components: { securitySchemes: { bearer: { type: 'http', scheme: 'bearer' } }, schemas: SCHEMAS },
+    components: { securitySchemes: { bearer: { type: 'http', scheme: 'bearer' } }, schemas: bodySchemas() },
   };
   return `${JSON.stringify(document, null, 2)}\n`;
 }
 
+function bodySchemas(): object {
+  const schemas = JSON.parse(JSON.stringify(mapValues(BODIES, jsonSchema)), forGenerators) as Record<string, Schema>;
+  // The server rejects an unknown field of an item.
+  return { ...schemas, NewItem: { ...schemas['NewItem'], additionalProperties: false } };
+}
+
+/**
+ * Keeps the types of generated clients as they were released. `additionalProperties: true`, which is the default anyway,
+ * would give each object an index signature, and `anyOf` would give a nullable object another type name.
+ */
+function forGenerators(key: string, value: unknown): unknown {
+  if (key === 'additionalProperties' && value === true) return undefined;
+  const { anyOf: [object, other, ...more] = [], ...annotations } = (value ?? {}) as Schema;
+  const isNullable = object?.type === 'object' && other?.type === 'null' && more.length === 0;
+  return isNullable ? { ...object, type: ['object', 'null'], ...annotations } : value;
+}
+
 function operationOf(route: Route, namesLane: boolean): object {
-  const lane = { lane: text('The default lane is _default.') };
-  const parameters = Object.entries(namesLane ? { ...lane, ...route.parameters } : (route.parameters ?? {}));
+  const parameters = Object.entries(namesLane ? { lane: LANE, ...route.parameters } : (route.parameters ?? {}));
   return {
     operationId: namesLane ? `${route.id}InLane` : route.id,
     summary: route.summary,
     description: NEEDS[route.needs],
     security: route.needs === 'nothing' ? [] : undefined,
-    parameters: parameters.map(([name, schema]) => parameterOf(name, schema)),
+    parameters: parameters.map(([name, row]) => parameterOf(name, row)),
     requestBody: route.body && { required: true, content: contentOf(route.body) },
-    responses: mapValues(answersOf(route), ({ description, content, headers }) => ({
+    responses: mapValues(responsesOf(route), ({ description, content, headers }) => ({
       description,
       headers: headers && mapValues(headers, (schema) => ({ schema })),
       content: content && contentOf(content),
@@ -82,23 +102,21 @@ function operationOf(route: Route, namesLane: boolean): object {
   };
 }
 
-function answersOf({ needs, ofLane, errors = [], answers, body }: Route): Record<string, Answer> {
+function responsesOf({ needs, ofLane, errors = [], responses, body }: Route): Record<string, RouteResponse> {
   const content: Content = { 'application/json': named('Error') };
   // A batch of which no item is committed has an error in each line.
   if (body?.[NDJSON]) content[NDJSON] = named('Error');
   const statuses = [...errors];
   if (needs !== 'nothing') statuses.push(401, 403);
   if (ofLane) statuses.push(400, 404, 503);
-  const all: Record<string, Answer> = { ...answers, default: { description: 'Another error.', content } };
+  const all: Record<string, RouteResponse> = { ...responses, default: { description: 'Another error.', content } };
   for (const status of statuses)
     all[status] = { description: ERRORS[status]!, content, headers: ERROR_HEADERS[status] };
   return all;
 }
 
-function parameterOf(written: string, { description, ...schema }: Schema): object {
-  const place = written.startsWith('?') ? 'query' : /^[A-Z]/.test(written) ? 'header' : 'path';
-  const required = place === 'path' || written.endsWith('!');
-  return { name: written.replace(/[?!]/g, ''), in: place, required, description, schema };
+function parameterOf(name: string, { in: place, isRequired, description, schema }: Parameter): object {
+  return { name, in: place ?? 'query', required: place === 'path' || isRequired === true, description, schema };
 }
 
 function contentOf(content: Content): object {
