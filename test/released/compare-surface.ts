@@ -20,7 +20,9 @@ const SECOND_STANDS = [
 /** Recorded by chance. */
 const BY_CHANCE = [
   // These have a sample, and so labels, only while something is wrong or after a node was behind.
-  / metrics \| seq_(finding|backfilled_blocks_total)\{/,
+  / metrics \| seq_(finding|finding_harm|backfilled_blocks_total)\{/,
+  // The history has steps, and entries about a subject, only during and after a finding. Its schema has these fields.
+  /^one lane: seq history \| \.data\.(advice|next\[\]|timeline\[\]\.about)/,
   // A hand-over shows only for a moment after the stepdown.
   /^one lane: seq status.* \| \.data\.handover[.:]/,
   // These need a measurement within the last seconds. The declared surface has the fields of their schemas.
