@@ -26,7 +26,7 @@ function operationAt(method: string, path: string): Operation | undefined {
 }
 
 function pathOf(response: Response): string {
-  return laneUrl(new URL(response.url).pathname.replace(/%[67]\w/g, decodeURIComponent));
+  return laneUrl(new URL(response.url).pathname.replace(/%[67][0-9a-f]/gi, decodeURIComponent));
 }
 
 /** The violations in a complete body. Unlike `fetch`, it accepts an error with any status. */
@@ -37,8 +37,9 @@ export function bodyProblems(method: string, response: Response, body: string): 
   const responses = operationAt(method === 'OPTIONS' ? 'GET' : method, path)?.responses;
   const schema = responses?.[response.status]?.content?.[type]?.schema ?? (response.ok ? undefined : ERROR);
   if (schema === undefined || !type.endsWith('json')) return [];
+  const isDeclared = (value: unknown) => ajv.validate(schema, value) || (!response.ok && ajv.validate(ERROR, value));
   return (type === 'application/json' ? [body] : body.split('\n'))
-    .filter((json) => json !== '' && !ajv.validate(schema, JSON.parse(json)))
+    .filter((json) => json !== '' && !isDeclared(JSON.parse(json)))
     .map((json) => `${method} ${path} → ${response.status} is not as declared: ${json.slice(0, 1000)}`);
 }
 

@@ -50,6 +50,7 @@ interface Range {
 
 /** A running lane, or one that is only stored. */
 interface FeedLane {
+  parameters: FeedParameters;
   source: FeedSource;
   sequencer?: SequencerApi;
   limits: HttpLimits;
@@ -70,6 +71,7 @@ async function openLane(
   if (stored) {
     refuseOtherChain(parameters.get('chain'), { status: () => ({ ...directory.status(), ...stored }) });
     return {
+      parameters,
       source: storedSource(stored),
       limits: options.limitsFor(stored.maxBlockBytes),
       finalHeight: stored.entry?.finalBlock?.height,
@@ -79,6 +81,7 @@ async function openLane(
   const api = options.apiOf(parameters.request);
   if (of === 'items') refuseOtherChain(parameters.get('chain'), api);
   return {
+    parameters,
     source: api,
     sequencer: api,
     limits: options.limitsOf(api),
@@ -100,7 +103,7 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
     async handler(request, reply) {
       const parameters = new RequestParameters(request, 'followBlocks');
       const lane = await openLane(parameters, 'blocks', options);
-      await serve(lane, parameters, reply, BLOCK_FEED, rangeOf(parameters), options);
+      await serve(lane, reply, BLOCK_FEED, rangeOf(parameters), options);
     },
   });
 
@@ -116,7 +119,7 @@ export function feedRoutes(app: FastifyInstance, options: FeedRouteOptions): voi
         // An array is of no use before its end.
         if (framing === AS_ARRAY && range.to === Infinity && lane.sequencer)
           range.to = Math.max(lane.sequencer.status().height, range.after?.height ?? 0);
-        await serve(lane, parameters, reply, itemFeed(framing, range.after), range, options);
+        await serve(lane, reply, itemFeed(framing, range.after), range, options);
       } catch (error) {
         await sendItemFeedError(reply, error, options.callers);
       }
@@ -180,8 +183,7 @@ function kindOf({ headers }: FastifyRequest, form: FeedForm, isStored: boolean):
 }
 
 async function serve(
-  { source, sequencer, limits, finalHeight, requireStart }: FeedLane,
-  parameters: FeedParameters,
+  { parameters, source, sequencer, limits, finalHeight, requireStart }: FeedLane,
   reply: FastifyReply,
   form: FeedForm,
   range: Range,

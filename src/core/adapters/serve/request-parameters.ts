@@ -95,23 +95,23 @@ export class RequestParameters<Id extends RouteId = RouteId> {
 
   /** Adds the parameters that are headers, for a relay. */
   copyHeadersTo(headers: Record<string, string>): void {
-    for (const [name, row] of this.#rows()) {
-      const given = row.in === 'header' ? this.request.headers[name.toLowerCase()] : undefined;
-      if (typeof given === 'string') headers[name.toLowerCase()] = given;
+    for (const name of ROWS[this.id].headers) {
+      const given = this.request.headers[name];
+      if (typeof given === 'string') headers[name] = given;
     }
   }
 
   /** Also adds the parameters that a follower forwards to the leader as headers. */
   copyForwardedTo(headers: Record<string, string>): void {
     this.copyHeadersTo(headers);
-    for (const [name, { forwardedAs }] of this.#rows()) {
-      const value = forwardedAs && this.#tryGet(name);
-      if (value !== undefined) headers[forwardedAs!] = String(value);
+    for (const [name, header] of ROWS[this.id].forwarded) {
+      const value = this.#tryGet(name);
+      if (value !== undefined) headers[header] = String(value);
     }
   }
 
   #rows(): readonly [string, Parameter][] {
-    return ROWS.get(this.#route)!;
+    return ROWS[this.id].all;
   }
 
   #get(name: string): unknown {
@@ -150,4 +150,24 @@ export class RequestParameters<Id extends RouteId = RouteId> {
   }
 }
 
-const ROWS = new Map(Object.values<Route>(ROUTES).map((route) => [route, Object.entries(route.parameters ?? {})]));
+interface Rows {
+  all: [name: string, row: Parameter][];
+  /** In lower case. */
+  headers: string[];
+  forwarded: [name: string, header: string][];
+}
+
+function indexRows({ parameters = {} }: Route): Rows {
+  const all = Object.entries(parameters);
+  return {
+    all,
+    headers: all.flatMap(([name, row]) => (row.in === 'header' ? name.toLowerCase() : [])),
+    forwarded: all.flatMap(([name, { forwardedAs }]): Rows['forwarded'] => (forwardedAs ? [[name, forwardedAs]] : [])),
+  };
+}
+
+/** Computed once, because every submission needs them. */
+const ROWS = Object.fromEntries(Object.values(ROUTES).map((route) => [route.id, indexRows(route)])) as Record<
+  RouteId,
+  Rows
+>;

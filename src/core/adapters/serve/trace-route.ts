@@ -60,6 +60,7 @@ function trace(
   // A position that a block does not have is no position.
   const there = position && (items === null || position.index < items.length) ? position : undefined;
   const times = there && api.blockTimes(there.height);
+  const submissions = recent.find(api.status().lane, key === null ? (there ?? {}) : { key });
   return {
     key,
     item: there === undefined || block === undefined ? null : { height: there.height, index: there.index },
@@ -75,6 +76,12 @@ function trace(
         }
       : null,
     times: times ? { proposedMs: times.proposedMs, committedMs: times.committedMs, syncedMs: times.syncedMs } : null,
-    submissions: recent.find(api.status().lane, key === null ? (there ?? {}) : { key }),
+    submissions: submissions.map(({ receivedMs, from, forwardedTo, answeredMs, answer }) => ({
+      receivedMs,
+      from,
+      forwardedTo,
+      answeredMs,
+      answer,
+    })),
   };
 }
