@@ -82,8 +82,8 @@ export const DEPENDENCIES = {
     cli/cluster cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/output cli/present
     cli/stream cli/support core/backup core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes`,
   'cli/start': `
-    cli/cluster cli/codes cli/command cli/compose cli/compose/open-cluster.ts cli/config cli/present cli/support
-    core/fleet core/nodes`,
+    cli/cluster cli/codes cli/command cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config
+    cli/present cli/support core/fleet core/nodes`,
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
   lab: 'core/change core/fleet core/inspect/view core/nodes core/read core/submit',
