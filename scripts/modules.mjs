@@ -82,7 +82,7 @@ export const DEPENDENCIES = {
     cli/cluster cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config cli/output cli/present
     cli/stream cli/support core/backup core/change core/fleet core/fuel core/inspect core/inspect/view core/nodes`,
   'cli/start': `
-    cli/cluster cli/codes cli/command cli/compose cli/compose/machine.ts cli/compose/open-cluster.ts cli/config
+    cli/cluster cli/codes cli/command cli/compose cli/compose/machine.ts cli/config
     cli/present cli/support core/fleet core/nodes`,
 
   // Programs above: the local cluster, the screen, the commands, and what the package offers to other programs.
