@@ -1,6 +1,8 @@
 // The import rules of src/, built from the tables in scripts/modules.mjs. `npm run modules` checks them.
 import { DEPENDENCIES, PUBLIC_FILES, BASE_MODULES, UNREACHABLE, PACKAGES, wordsOf } from './scripts/modules.mjs';
 
+const DECLARATIONS = '^src/core/format/(declare|json-schema|http/bodies|http/openapi)[.]ts$';
+
 const MODULES = Object.keys(DEPENDENCIES);
 const anyOf = (names) => `(${names.join('|').replaceAll('.', '[.]')})`;
 
@@ -67,6 +69,12 @@ export default {
       'import only types from cli/output, so that no command loads zod for its output',
       { path: '^src/', pathNot: '^src/cli/output/' },
       { path: '^src/cli/output/', dependencyTypesNot: ['type-only'] },
+    ),
+    forbid(
+      'declarations',
+      'import only types from the declarations, so that neither the server nor the client loads zod for them',
+      { path: '^src/', pathNot: `^src/cli/output/|${DECLARATIONS}` },
+      { path: DECLARATIONS, dependencyTypesNot: ['type-only'] },
     ),
     forbid('cycle', 'no file imports itself by way of others', {}, { circular: true }),
     forbid(
