@@ -34,6 +34,14 @@ const META = { context: null, at: '2026-01-01T00:00:00Z', durationMs: 1, nodesAs
 const documentOf = (kind: string, data: unknown): string =>
   JSON.stringify({ apiVersion: 'seq/v1', kind, ok: true, data, warnings: [], error: null, meta: META });
 
+test.each([
+  ['status', ['$defs', 'load'], 'latency'],
+  ['submit', ['definitions', 'receipt'], 'height'],
+])('schemas: %s keeps its released definition %s', (kind, pointer, field) => {
+  const file = JSON.parse(readFileSync(`schemas/${kind}.json`, 'utf8'));
+  expect(file).toHaveProperty([...pointer, 'properties', field]);
+});
+
 test('schemas: users must accept an added field, but the tests reject it', () => {
   const data = { height: '1', answer: null, added: true };
   expect(publishedProblems('query', data)).toEqual([]);

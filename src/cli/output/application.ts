@@ -73,6 +73,7 @@ export const APPLICATION_OUTPUTS = {
   submit: {
     draft: 7,
     title: 'data of `seq submit`',
+    released: { 'definitions/receipt': receipt },
     data: fields(
       {
         verdict: derived(oneOf('OK', 'WARN')),

@@ -11,6 +11,8 @@ export interface Output {
   data: z.ZodType;
   /** One line of `-o ndjson`, for a command that prints a list without the envelope. */
   line?: z.ZodType;
+  /** Definitions that a released file had, by their JSON pointer without `#/`. Other schemas may refer to them. */
+  released?: Record<`${'definitions' | '$defs'}/${string}`, z.ZodType>;
 }
 
 /** By `kind`, which is also the name of the file in schemas/. */

@@ -26,7 +26,8 @@ export function schemaFiles(): Map<string, string> {
   return new Map(files);
 }
 
-function schemaFile(kind: string, { draft, title, data, line }: Output, notice: Schema = {}): [string, string] {
+function schemaFile(kind: string, output: Output, notice: Schema = {}): [string, string] {
+  const { draft, title, data, line, released } = output;
   const { uri, idPrefix, definitions } = DRAFTS[draft];
   const schema = {
     $schema: uri,
@@ -35,7 +36,16 @@ function schemaFile(kind: string, { draft, title, data, line }: Output, notice: 
     title,
     ...jsonSchema(data),
     ...notice,
-    ...(line && { [definitions]: { line: jsonSchema(line) } }),
+    ...definitionsOf({ ...(line && { [`${definitions}/line`]: line }), ...released }),
   };
   return [`${kind}.json`, `${JSON.stringify(schema, null, 2)}\n`];
+}
+
+function definitionsOf(byPointer: Record<string, Output['data']>): Record<string, Record<string, Schema>> {
+  const groups: Record<string, Record<string, Schema>> = {};
+  for (const [pointer, declaration] of Object.entries(byPointer)) {
+    const [group, name] = pointer.split('/') as [string, string];
+    groups[group] = { ...groups[group], [name]: jsonSchema(declaration) };
+  }
+  return groups;
 }

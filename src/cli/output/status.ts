@@ -169,6 +169,7 @@ export const STATUS_OUTPUTS = {
   status: {
     draft: 7,
     title: 'data of `seq status`',
+    released: { '$defs/load': load },
     data: fields(
       {
         ...codedResultVerdict,
