@@ -168,7 +168,10 @@ export function sizeWarnings(n: number): string[] {
 }
 
 function describeDeleted({ id, store }: StartReport): string {
-  return `the start report of ${id} no longer counts, because its process has ended and its store ${store} was deleted`;
+  return (
+    `the start report of ${id} no longer counts, because its process has ended and its store ${store} is gone; if ` +
+    'that store was only moved, start no sequencer, and see "A mistaken cluster init" in docs/RECOVERY.md'
+  );
 }
 
 /** A report that stayed on a node would hold back the first term of the new cluster. */
