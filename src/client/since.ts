@@ -3,7 +3,7 @@ import { isDate } from 'node:util/types';
 import { SeqError } from '../core/base/errors.js';
 import type { SequencerError } from '../core/base/http-answer.js';
 import type { TimestampSource } from '../core/base/time-search.js';
-import { tryParseSince, tryUnixSeconds, type Moment } from '../core/base/time-text.js';
+import { numberAsMoment, tryParseSince, type Moment } from '../core/base/time-text.js';
 import { callRoute, type RouteCall } from '../core/nodes/call-route.js';
 import { refuseTrimmed } from '../core/nodes/peer-feed.js';
 import { hostOf } from '../core/nodes/probes.js';
@@ -26,7 +26,7 @@ export function sinceOf(since: unknown): number | undefined {
 
 function momentOf(since: unknown): Moment | undefined {
   if (typeof since === 'string') return tryParseSince(since, Date.now());
-  if (typeof since === 'number') return tryUnixSeconds(since) ?? { ms: since };
+  if (typeof since === 'number') return numberAsMoment(since);
   return isDate(since) ? { ms: since.getTime() } : undefined;
 }
 

@@ -82,8 +82,17 @@ test('Unix seconds as a duration → no advice to add an s, and a notice where t
   expect(tryParseSince('1798761002s', NOW)).toEqual({ ms: NOW - AT, notice: expect.stringContaining('is an age') });
 });
 
+test.each([
+  ['0', undefined],
+  ['20270102', 'a time in 1970'],
+  ['179876100', 'a time in 1970'],
+  ['20270102120000', 'a time in the future'],
+])('since=%s → ms as in every release, with the notice: %s', (text, notice) =>
+  expect(tryParseSince(text, NOW)).toEqual({ ms: Number(text), notice: notice && expect.stringContaining(notice) }),
+);
+
 test.each([0, 999_999_999, 1_000_000_000, 9_999_999_999, 10_000_000_000, AT])('%d ms, passed on → unchanged', (ms) => {
-  expect(tryParseSince(formatSince(ms), NOW)).toEqual({ ms });
+  expect(tryParseSince(formatSince(ms), NOW)?.ms).toBe(ms);
   // Release 0.6.0 reads it like this.
   expect(Number(/^\d{1,15}$/.exec(formatSince(ms)))).toBe(ms);
 });

@@ -46,7 +46,7 @@ export interface Moment {
 }
 
 /** As ms, a number with ten digits would be in the first months of 1970. Undefined for any other number. */
-export function tryUnixSeconds(value: number): Moment | undefined {
+function tryUnixSeconds(value: number): Moment | undefined {
   if (!(value >= 1e9 && value < 1e10)) return undefined;
   const ms = Math.round(value * 1000);
   return { ms, notice: `${value} is read as Unix seconds (${new Date(ms).toISOString()})` };
@@ -100,9 +100,17 @@ export function tryParseMoment(text: string, nowMs: number): Moment | undefined 
   return /^\d{10}s$/.test(text) ? { ms, notice: `${text} is an age; for Unix seconds, omit the s` } : { ms };
 }
 
+/** A number as `since`. Every release accepts any number, so one that looks like a date or like µs gets a notice. */
+export function numberAsMoment(value: number): Moment {
+  const isImplausible = (value >= 1e5 && value < 1e9) || value >= 1e13;
+  if (!isImplausible) return tryUnixSeconds(value) ?? { ms: value };
+  return { ms: value, notice: `${value} is read as ms since 1970, a time in ${value < 1e9 ? '1970' : 'the future'}` };
+}
+
 /** `since` of the feeds and the client, where any number that is not Unix seconds is ms since 1970. */
 export function tryParseSince(text: string, nowMs: number): Moment | undefined {
-  return tryParseMoment(text, nowMs) ?? (/^\d{1,15}$/.test(text) ? { ms: Number(text) } : undefined);
+  if (!/^\d{1,15}$/.test(text)) return tryParseMoment(text, nowMs);
+  return text.startsWith('0') ? { ms: Number(text) } : numberAsMoment(Number(text));
 }
 
 /** A value of `since` that every release reads as this time. A leading zero keeps ten digits from being seconds. */

@@ -1,5 +1,6 @@
-// Reads a request's parameters by their rows in the route table. A value is parsed when the handler asks for it, because
-// released routes ignore an invalid value that they do not need, and report a missing lane before a malformed query.
+// Reads a request's parameters by their rows in the route table. A value is parsed when the handler asks for it,
+// because released routes ignore an invalid value that they do not need, and report a missing lane before a malformed
+// query.
 import type { FastifyRequest } from 'fastify';
 import { InvalidValue, type Parameter } from '../../format/http/parameters.js';
 import {

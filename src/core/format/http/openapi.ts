@@ -75,8 +75,8 @@ function bodySchemas(): object {
 }
 
 /**
- * Keeps the types of generated clients as they were released. `additionalProperties: true`, which is the default anyway,
- * would give each object an index signature, and `anyOf` would give a nullable object another type name.
+ * Keeps the types of generated clients as they were released. `additionalProperties: true`, which is the default
+ * anyway, would give each object an index signature, and `anyOf` would give a nullable object another type name.
  */
 function forGenerators(key: string, value: unknown): unknown {
   if (key === 'additionalProperties' && value === true) return undefined;
