@@ -12,8 +12,8 @@ test.each(['json', 'ndjson'] as const)(
       done();
       return true;
     }) as typeof process.stdout.write);
-    const data = { texts: Array.from({ length: 5000 }, (_, at) => `${'😀'.repeat(at % 199)}\u009b`) };
-    const showing = { kind: 'backup.ls', meta: {}, aim: {}, warnings: [], fields: [] } as unknown as Showing;
+    const data = { answer: Array.from({ length: 5000 }, (_, at) => `${'😀'.repeat(at % 199)}\u009b`) };
+    const showing = { kind: 'query', meta: {}, aim: {}, warnings: [], fields: [] } as unknown as Showing;
     await showResult({ data }, format, showing);
     const written = Buffer.concat(parts).toString();
     expect(parts.length).toBeGreaterThan(3);
