@@ -85,10 +85,11 @@ describe.each([
       const items = await open(agent, 'items');
       const blocks = await open(agent, 'blocks?from=1');
       expect([items.isResumed, blocks.isResumed]).toEqual([true, true]);
+      const blocksEnd = blocks.body.catch((error: NodeJS.ErrnoException) => error.code);
       lapse[cause]();
       pushItems(api, 'secret');
       expect(linesOf(await items.body)).toMatchObject([{ error: { code: 'CERTIFICATE_NEEDED', retryable: true } }]);
-      expect(await blocks.body).toBe('');
+      expect(await blocksEnd).toBe('ECONNRESET');
       const [socket] = await once(
         request(`${server.url}/livez`, { agent })
           .on('error', () => {})
@@ -150,4 +151,22 @@ test('a CA is removed → a busy connection is told to close, an idle one is clo
   expect(await ask(busy!)).toMatchObject({ status: 403, connection: 'close' });
   vi.mocked(Date.now).mockReturnValue(frozen + 1000);
   await once(socket, 'close');
+});
+
+test('a certificate is refused → a submission and a feed both give the reason', async () => {
+  const { server, tls } = await start();
+  server.useCertificate({ ...tls, clientCa: ca });
+  const calls = [
+    (client: current.SequencerClient) => client.submit({ key: 'a', data: 'x' }),
+    (client: current.SequencerClient) => client.followItems({ from: 1 })[Symbol.asyncIterator]().next(),
+  ];
+  for (const call of calls) {
+    const client = new current.SequencerClient({ urls: [server.url], ca, certificate: pairOf('old') });
+    onTestFinished(() => client.close());
+    await expect(call(client)).rejects.toMatchObject({
+      code: 'CERTIFICATE_NEEDED',
+      message: expect.stringContaining('rejected the certificate'),
+      why: expect.stringContaining('UNABLE_TO_VERIFY_LEAF_SIGNATURE'),
+    });
+  }
 });

@@ -6,55 +6,18 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { builtRelease, FOURTH, RELEASES } from '../../scripts/releases.mjs';
-import type { HttpServerOptions } from '../../src/core/adapters/serve/server.js';
 import type { HttpToken } from '../../src/core/adapters/serve/tokens.js';
 import { peerSnapshots } from '../../src/core/adapters/snapshot/peer.js';
 import { PeerLacksLane } from '../../src/core/base/peer-port.js';
-import type { Lanes } from '../../src/core/fleet/entries.js';
-import type { FleetMember } from '../../src/core/fleet/processes.js';
-import type { LaneDirectory } from '../../src/core/host/directory.js';
 import { askStoreStatus } from '../../src/core/nodes/sequencer-client.js';
 import { freePort } from '../../src/lab/free-port.js';
 import type { FakeSequencer } from '../support/fake-sequencer.js';
 import { laneNamed, linesOf, openFeed, pushItems, serveLanes } from '../support/http-callers.js';
-import { directoryOf } from '../support/http-server.js';
 import { fetch } from '../support/openapi.js';
 import { until } from '../support/patience.js';
+import { startRelay, type RelayOptions } from '../support/relay.js';
 
-const ENTRIES = new Map([
-  ['m-1', { name: 'm-1', state: 'open', group: 'two' }],
-  ['m-own', { name: 'm-own', state: 'open', group: 'one' }],
-  ['other', { name: 'other', state: 'open' }],
-]) as unknown as Lanes;
-
-type Options = Omit<Partial<HttpServerOptions>, 'lanes'> & { lanes?: Partial<LaneDirectory> };
-
-/** `urls`: of the processes that run m-1, by id. */
-async function startRelay(urls: Record<string, string>, options: Options = {}) {
-  const runners = () =>
-    Object.entries(urls).map(
-      ([id, url]) => ({ id, group: 'two', record: { url }, runs: () => true }) as unknown as FleetMember,
-    );
-  const entries = () => ENTRIES;
-  const matches = (lane: string) => lane.startsWith('m-');
-  const servesLocally = (lane: string) => lane !== 'm-1';
-  const groups = {
-    name: 'one',
-    matches,
-    entries,
-    runners: (lane: string) => (ENTRIES.has(lane) ? runners() : []),
-    processes: runners,
-    servesLocally,
-  };
-  const own = [laneNamed('m-own', 'relay')];
-  const server = await serveLanes(own, {
-    ...options,
-    lanes: { ...directoryOf(own), groups, entries, ...options.lanes },
-  });
-  return { ...server, lane: `${server.url}/v1/lanes/m-1` };
-}
-
-async function startPair(options: Options = {}) {
+async function startPair(options: RelayOptions = {}) {
   const api = laneNamed('m-1', 'a');
   const owner = await serveLanes([api], { tokens: options.tokens });
   api.state.leader = { id: 'a', epoch: 7, url: `${owner.url}/lanes/m-1` };
@@ -163,20 +126,6 @@ test.each([
     expect([...valuesOf(['connection', 'x-hop', 'te']), response.headers['x-hop']].filter(Boolean)).toEqual([]);
   },
 );
-
-test.each([
-  ['items', 'application/x-ndjson', /^{"error":{"code":"FORWARD_DENIED".*"retryable":true}}$/],
-  ['items', 'text/event-stream', /^data: {"error":{"code":"FORWARD_DENIED".*"retryable":true}}$/],
-  ['blocks?from=1', 'application/x-ndjson', /^{"height":1,/],
-])("relay: the sequencers' token is rotated → %s as %s ends retryably", async (path, accept, lastLine) => {
-  const { api, relay, rotate } = await startRotatingPair();
-  pushItems(api, 'before');
-  const feed = await openFeed(`${relay.lane}/${path}`, { accept, authorization: 'Bearer reader' });
-  await until('the item', () => feed.text().includes('"height":1'));
-  rotate();
-  pushItems(api, 'after');
-  expect((await feed.ended).trim().split('\n').at(-1)).toMatch(lastLine);
-});
 
 test.each(['submit', 'query'])(
   "relay: the sequencers' token is replaced under a %s → it is sent again",

@@ -61,7 +61,9 @@ export async function askStatus(
     access.onLaneAddress?.(laneUrl);
     return askStatus(laneUrl, access, limitMs, signal);
   }
-  return { url, answered: false, why: `it answered ${reply.response.status} ${code}`, code };
+  // Only the sequencer can say what is wrong with a certificate.
+  const reason = code === 'CERTIFICATE_NEEDED' ? ` (${reply.error.why})` : '';
+  return { url, answered: false, why: `it answered ${reply.response.status} ${code}${reason}`, code };
 }
 
 /** As `askStatus`, for a caller that needs this process's own copy. A lane that it only relays is LANE_NOT_FOUND. */

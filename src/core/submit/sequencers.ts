@@ -215,9 +215,10 @@ export class Sequencers {
     const noOthersCome = this.onlyThese || this.#pinned;
     if ((noOthersCome && silent.every(isStranger)) || silent.some(({ stranger }) => this.#succeedsOurs(stranger)))
       return wrongClusterFault(whyNobody(answers), this.statusSteps);
-    const { code } = silent[0]!;
+    const { code, why } = silent[0]!;
     if (!silent.every((answer) => answer.code === code)) return undefined;
     if (code === 'TOKEN_SCOPE') return otherLanesFault(silent, this.#wanted.lane);
+    if (code === 'CERTIFICATE_NEEDED' && this.#credentials.tls?.cert) return accessFault(code, silent, why);
     const isRefused = code === 'TOKEN_NEEDED' && this.#credentials.token !== undefined;
     return accessFault(code, silent, isRefused ? "the token is not in the sequencers' --http-token-file" : undefined);
   }

@@ -42,10 +42,10 @@ export interface FeedForm {
   /** The status of a feed that is complete without any text, where it is not 200. */
   emptyStatus?: number;
   piecesOf(block: CommittedBlock): Iterable<Piece>;
-  /** The last line of a feed that fails, whose lane has moved, and whose sequencer stops. */
-  failed(failure: HttpFailure): string;
-  moved(from: Height, redirectTo: (start: FeedStart) => HttpFailure): string;
-  stopped?(): string;
+  /** The last line of a feed that fails, whose lane has moved, and whose sequencer stops. See `endFeed`. */
+  failed(failure: HttpFailure): string | undefined;
+  moved(from: Height, redirectTo: (start: FeedStart) => HttpFailure): string | undefined;
+  stopped(isLive: boolean): string | undefined;
 }
 
 export function* slicesOf(bytes: Buffer): Iterable<Buffer> {
@@ -68,8 +68,8 @@ function beforeData({ height, hash, parent, timestamp, epoch }: CommittedBlock):
 }
 
 /**
- * A feed of blocks ends without a last line for these, as it does when its sequencer stops. Released readers then
- * reconnect, but they would take the line to mean that this address lacks the next block.
+ * A feed of blocks is broken off for these. Released readers then reconnect, but they would take a last line to mean
+ * that this address lacks the next block.
  */
 const RECONNECT_CODES: ReadonlySet<ErrorCode> = new Set(['CERTIFICATE_NEEDED', 'FORWARD_DENIED']);
 
@@ -77,9 +77,19 @@ const RECONNECT_CODES: ReadonlySet<ErrorCode> = new Set(['CERTIFICATE_NEEDED', '
 export const BLOCK_FEED: FeedForm = {
   type: NDJSON,
   piecesOf: (block) => [block.data.length > SLICE_BYTES ? longBlockLine(block) : [`${blockLine(block)}\n`]],
-  failed: (failure) => (RECONNECT_CODES.has(failure.code) ? '' : `${jsonLine(envelope(failure))}\n`),
+  failed: (failure) => (RECONNECT_CODES.has(failure.code) ? undefined : `${jsonLine(envelope(failure))}\n`),
   moved: (from, redirectTo) => movedLine(redirectTo({ from }), from),
+  // A live feed is never complete, so its clean end misleads nobody.
+  stopped: (isLive) => (isLive ? '' : undefined),
 };
+
+/** Without a last text, the response is broken off after what was written, so that it does not look complete. */
+export function endFeed(response: ServerResponse, lastText: string | undefined, stallMs: number): void {
+  const { socket } = response.req;
+  response.setTimeout(stallMs, () => socket.destroy());
+  if (lastText === undefined) socket.destroySoon();
+  else response.end(lastText);
+}
 
 export interface FeedSource extends Pick<SequencerApi, 'follow'> {
   status(): Pick<SequencerStatus, 'lane' | 'height' | 'firstHeight'>;
@@ -321,14 +331,13 @@ export class Feed {
     if (this.#failure && !this.#response.headersSent) throw this.#failure.error;
     const isComplete = this.#next > this.options.to;
     this.#start(isComplete ? this.form.emptyStatus : undefined);
-    this.#response.setTimeout(this.options.stallMs, () => this.#drop());
-    this.#response.end(isComplete ? this.form.closing : this.#lastLine());
+    endFeed(this.#response, isComplete ? (this.form.closing ?? '') : this.#lastLine(), this.options.stallMs);
   }
 
   #lastLine(): string | undefined {
     if (this.#failure) return this.form.failed(failureFrom(this.#failure.error));
     const status = this.#moved;
-    if (status === undefined) return this.form.stopped?.();
+    if (status === undefined) return this.form.stopped(this.options.to === Infinity);
     return this.form.moved(this.#next, (start) => movedFailure(status, this.options.resumedTarget(start)));
   }
 

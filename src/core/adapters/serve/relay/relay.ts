@@ -249,7 +249,7 @@ export class Relay {
       if (length !== undefined) void reply.header('content-length', length);
       if (request.method === 'HEAD') return sendHeadersOnly(reply);
       const authorize = (): void => (isFeed ? this.options.authorizeFeed(request) : this.options.authorize(request));
-      return await copyStream(stream!, reply, { ...bounds, call: attempt, authorize });
+      return await copyStream(stream!, reply, { ...bounds, call: attempt, authorize, isFeed });
     } finally {
       attempt.abort();
       closing.removeEventListener('abort', stop);

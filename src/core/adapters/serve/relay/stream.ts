@@ -3,17 +3,27 @@ import { once } from 'node:events';
 import type { FastifyReply } from 'fastify';
 import type { HttpAnswer } from '../../../base/http-answer.js';
 import type { HttpStream } from '../../../base/http-stream.js';
-import { failureFrom, HttpError, unavailable } from '../../../routing/envelope.js';
-import { BLOCK_FEED } from '../feed.js';
-import { AS_EVENTS, AS_LINES } from '../item-feed.js';
+import { envelope, failureFrom, HttpError, unavailable } from '../../../routing/envelope.js';
+import { BLOCK_FEED, endFeed } from '../feed.js';
+import { AS_ARRAY, AS_EVENTS, AS_LINES } from '../item-feed.js';
+import { jsonLine } from '../json-line.js';
 
 export interface CopyOptions {
   /** Aborting it closes the stream. A reason that is an HttpError becomes the last line. */
   call: AbortController;
   /** Throws when the reader's token does not allow the response any more. */
   authorize(): void;
+  /** Only a feed can take a last line. */
+  isFeed: boolean;
   stallMs: number;
   heartbeatMs: number;
+}
+
+/** What the reader has received so far. */
+interface Copied {
+  /** The last two bytes. */
+  tail: string;
+  hasItems: boolean;
 }
 
 const MAX_ERROR_BYTES = 64 * 1024;
@@ -49,34 +59,40 @@ export async function copyStream(stream: HttpStream, reply: FastifyReply, option
   response.writeHead(200, reply.getHeaders() as Record<string, string>).flushHeaders();
   response.socket?.setKeepAlive(true, 30_000);
   const beats = setInterval(checkToken, options.heartbeatMs);
-  let tail = '\n\n';
+  const copied: Copied = { tail: '', hasItems: false };
   let last: string | undefined = '';
   try {
     for (let chunk = await stream.read(); chunk; chunk = await stream.read()) {
       checkToken();
       call.signal.throwIfAborted();
-      tail = (tail + chunk.toString('latin1', Math.max(0, chunk.length - 2))).slice(-2);
+      copied.tail = (copied.tail + chunk.toString('latin1', Math.max(0, chunk.length - 2))).slice(-2);
+      copied.hasItems ||= chunk.includes('{');
       if (response.write(chunk)) continue;
       const stalled = setTimeout(drop, stallMs);
       await once(response, 'drain', { signal: call.signal }).finally(() => clearTimeout(stalled));
     }
   } catch (error) {
-    last = lastLine(String(reply.getHeader('content-type')), tail, call.signal.reason ?? error);
+    const type = String(reply.getHeader('content-type'));
+    last = options.isFeed ? lastLine(type, copied, call.signal.reason ?? error) : undefined;
   }
   clearInterval(beats);
-  if (last === undefined) drop();
-  else response.setTimeout(stallMs, drop).end(last);
+  endFeed(response, last, stallMs);
 }
 
 /** Undefined if only a broken connection can tell the reader that the response is incomplete. */
-function lastLine(type: string, tail: string, cause: unknown): string | undefined {
+function lastLine(type: string, { tail, hasItems }: Copied, cause: unknown): string | undefined {
   const why = cause instanceof Error ? cause.message : String(cause);
   const failure = failureFrom(
     cause instanceof HttpError ? cause : unavailable('STATE_NOT_READY', 'the relayed feed was interrupted', why),
   );
-  const line = BLOCK_FEED.failed(failure);
-  const framing = [AS_LINES, AS_EVENTS].find((one) => one.type === type);
-  if (framing) return tail.endsWith(framing.afterItem) ? framing.error(line.trimEnd(), false) : undefined;
+  const framing = [AS_LINES, AS_EVENTS, AS_ARRAY].find((one) => one.type === type);
+  if (framing) {
+    const { opening = '', afterItem } = framing;
+    const error = framing.error(jsonLine(envelope(failure)), !hasItems);
+    if (tail === '') return `${opening}${error}`;
+    return tail.endsWith(afterItem) || tail === opening ? error : undefined;
+  }
+  const isBetweenBlocks = type === BLOCK_FEED.type && (tail === '' || tail.endsWith('\n'));
   // Released readers of blocks take a 503 in the last line to mean that this address lacks the next block.
-  return type === BLOCK_FEED.type && tail.endsWith('\n') && failure.status !== 503 ? line : undefined;
+  return isBetweenBlocks && failure.status !== 503 ? BLOCK_FEED.failed(failure) : undefined;
 }
