@@ -52,6 +52,8 @@ const COMMANDS = new Map<string, Equivalent>([
   ['node remove', RESIZE],
   ['member update', { commands: ['node replace'], note: 'seq node replace moves a node to another address' }],
   ['alarm', { commands: ['doctor'], note: 'seq doctor lists everything that needs attention' }],
+  ['unhold', { commands: ['resume'], note: 'seq resume lifts a hold' }],
+  ['lane undrain', { commands: ['lane drain'], note: 'seq lane drain ID --undo cancels a drain' }],
   ['reinit', { commands: ['repair'], note: 'seq repair backfills a node from the other nodes' }],
   [
     'pause',

@@ -122,9 +122,11 @@ export class RequestParameters<Id extends RouteId = RouteId> {
       throw malformed(`the parameter "${name}" is missing`, 'this route requires it', row.next && [...row.next]);
     if (!(value instanceof InvalidValue)) return value;
     if (row?.isLenient) return undefined;
-    const problem = Array.isArray(this.#textOf(name)) ? 'is given more than once' : 'is invalid';
+    const [problem, why] = Array.isArray(this.#textOf(name))
+      ? ['is given more than once', 'it takes one value']
+      : ['is invalid', value.why];
     const subject = row?.in === 'header' ? `the header ${name}` : `the parameter "${name}"`;
-    throw malformed(`${subject} ${problem}`, value.why, row?.next && [...row.next]);
+    throw malformed(`${subject} ${problem}`, why, row?.next && [...row.next]);
   }
 
   #tryGet(name: string): unknown {

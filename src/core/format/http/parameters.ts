@@ -72,7 +72,8 @@ export function batchName(description: string): Parameter<string> {
   const form = /^[\w.-]{1,64}$/;
   const invalid = new InvalidValue('a batch name is 1 to 64 letters, digits, dots, dashes or underscores');
   const parse = (given: string): string | InvalidValue => (form.test(given) ? given : invalid);
-  return { description, schema: { type: 'string', pattern: form.source }, parse };
+  const next = ['POST /v1/submit?batch=NAME', 'POST /v1/submit/after?batch=NAME&after=NAME'];
+  return { description, schema: { type: 'string', pattern: form.source }, parse, next };
 }
 
 export function itemKey(description: string): Parameter<string> {

@@ -94,7 +94,11 @@ const SUBMIT_PARAMETERS = {
     ...text("The item's idempotency key. With NDJSON, lines without a key get keys derived from it."),
     in: 'header',
   },
-  wait: { ...oneOf(['result'], "Also wait for the child process's result of each item."), forwardedAs: 'seq-wait' },
+  wait: {
+    ...oneOf(['result'], "Also wait for the child process's result of each item."),
+    forwardedAs: 'seq-wait',
+    next: ['POST /v1/submit?wait=result'],
+  },
   stop: {
     ...oneOf(['set-aside'], 'Accept no new item behind one that is set aside.'),
     forwardedAs: 'seq-stop',
