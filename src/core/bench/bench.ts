@@ -82,6 +82,8 @@ export async function measureLane(options: BenchOptions): Promise<BenchReport> {
     await bench.clean();
     throw error;
   }
+  // Before the removal, after which a slow node would refuse the last block.
+  const nodes = servers.map(({ node }, at) => bench.nodeReport(node, at));
   // This also runs after Ctrl-C. The results are lost then, but the lane does not stay behind.
   const left = await bench.clean();
   signal.throwIfAborted();
@@ -89,7 +91,7 @@ export async function measureLane(options: BenchOptions): Promise<BenchReport> {
     lane,
     ...bench.report(),
     left,
-    nodes: servers.map(({ node }, at) => bench.nodeReport(node, at)),
+    nodes,
     seconds: (clock.now() - bench.startedAt) / 1000,
   };
 }

@@ -83,8 +83,6 @@ interface Lines {
 
 type WriteReply = ReplyTo<WriteCall>;
 
-/** A node that is polled is not asked for every right each time. */
-
 /** The script that a bulk connection has loaded. One SCRIPT LOAD is enough for the backfills of all its lanes. */
 const loadedOn = new WeakMap<Wire, ScriptName>();
 
