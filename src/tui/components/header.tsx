@@ -29,8 +29,10 @@ export function Header(): ReactNode {
   const lane = page.scope && !(hasTabs(state) && rows >= 8) ? `:${cut(page.scope, Math.floor(columns / 5))}` : '';
   const title = columns >= 56 ? `[${cut(state.title, Math.floor(columns / 7))}${lane}] ` : '';
   const text = clean(reading ? headline(reading) : 'connecting to the nodes');
-  const minVitalsWidth = widthOfVitals(fitVitals(vitalsOf(state, reading), 0));
   const maxRows = columns < 60 || rows < 16 ? 1 : rows < 24 ? 2 : 4;
+  // On a screen of full height, the voters are worth a further row, and the clock is not.
+  const wanted = vitalsOf(state, reading).filter(({ optional = 0 }) => optional <= (rows < 24 ? 0 : 1));
+  const minVitalsWidth = widthOfVitals(wanted);
 
   const firstWidth = columns - PADDING - widthOf(`${title} ${reading?.verdict ?? '?'}   `);
   const restWidth = columns - PADDING - GAP;
