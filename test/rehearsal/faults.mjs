@@ -55,7 +55,7 @@ export const FAULTS = {
   'partial-forgets-nothing': [['change/recovery/recovery.ts', ' || storesToForget(roster).length > 0', '']],
   'copies-await-originals': [['change/recovery/roster-evidence.ts', ', ...originals]', ']']],
   'drill-forgets-in-production': [['change/edit-roster.ts', ', home: recovered }', ' }']],
-  'init-ignores-reports': [['change/operate/bootstrap-refusals.ts', 'await refuseReportedChain(seen, options)', '']],
+  'init-ignores-reports': [['change/operate/bootstrap.ts', 'await checkStartReports(seen, options)', '[]']],
   'first-term-ignores-reports': [['nodes/mistaken-init.ts', '? [] : mistake.reports', '? [] : []']],
   'unused-cluster-stays': [['change/recovery/unused-cluster.ts', "mistake?.usage === 'unused' ?", 'false ?']],
   'paused-store-unreported': [['host/start/init-guard.ts', '|| mayBeReplaced ||', '||']],
