@@ -125,12 +125,9 @@ let newServer: RedisServer | undefined;
 let spareServer: RedisServer | undefined;
 /** A placeholder or an example path in a page, and its value in the lab. */
 const addresses = new Map<string, string>([
-  ['LOST-ID', 'seq-z'],
+  ['OTHER-ID', 'seq-b --without-store seq-z'],
   ['BYTES', '1gb'],
-  ...['a', 'b'].map((name): [string, string] => [
-    `/var/lib/seq/${name}`,
-    join(environment(home)['XDG_STATE_HOME']!, `seq/lab/seq-${name}/data`),
-  ]),
+  ['/var/lib/seq/a', join(environment(home)['XDG_STATE_HOME']!, 'seq/lab/seq-a/data')],
 ]);
 const located = (line: string) => [...addresses].reduce((text, [name, url]) => text.replaceAll(name, url), line);
 const STOP = SEQUENCERS.map((name) => `lab kill ${name} --signal SIGTERM`);
