@@ -62,6 +62,8 @@ test(
     await Promise.all(Object.values(nodes).map((server) => client(server).save()));
     const remove = async () =>
       done(nodes, 'lane', 'rm', 'gone', '--confirm', (await done(nodes, 'lane', 'rm', 'gone', '-n')).data!.digest);
+    // The registry has no quorum for a moment while the default lane's first term begins.
+    await done(nodes, 'wait', '--for', 'leader');
     await remove();
     // A process reads the registry before it starts a new lane.
     await done(nodes, 'lane', 'add', 'late');
