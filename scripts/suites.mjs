@@ -224,5 +224,22 @@ export const LONG = {
 /** Files of `npm test` that search further in the long run (SEQ_TEST_LONG), which therefore runs them again. */
 export const DEEPER = ['test/model/model.test.ts', 'test/sim/sim.test.ts'];
 
+/**
+ * Files of LONG that `npm run test:long` runs before a release, and `.ci/run` does not. With them, CI would need its
+ * whole limit of 90 minutes on two 2 GHz cores.
+ */
+export const NOT_IN_CI = [
+  // These test the checkers and explorers, which CI runs themselves.
+  'test/sim/broken.test.ts',
+  'test/model/mutants.test.ts',
+  'test/model/explorers.test.ts',
+  // CI installs and builds a fresh clone itself.
+  'test/cli/install.test.ts',
+  // Each takes minutes for further cases of a feature that other files cover.
+  'test/integration/lab-scenario.test.ts',
+  'test/integration/numbers-by-hand.test.ts',
+  'test/scenarios/deploys-from-snapshots.test.ts',
+];
+
 /** True for a file that only `npm run test:long` runs. */
 export const isLong = (file) => file in LONG || file.startsWith('test/long/');

@@ -4,7 +4,7 @@
 //   node scripts/test.mjs FILE…           only these files, also those of the long run
 //   node scripts/test.mjs --long          what `npm test` leaves out
 //   node scripts/test.mjs --all           both, the short part first
-//   … --ci                                without test/long, and without the short form of what --long runs in depth
+//   … --ci                                without test/long and NOT_IN_CI, and without the short form of what --long deepens
 // A slow test is never ended. A suite in which no test starts or ends for STILL_MINUTES counts as hung: it is ended,
 // and the test that hung is named. A file that had only staging failures is run once more
 // (second-attempt.mjs), and the lines above the total name it.
@@ -16,7 +16,7 @@ import { root } from './paths.mjs';
 import { builtRelease, RELEASES } from './releases.mjs';
 import { newRunFolder, removeRunFolder } from './run-folder.mjs';
 import { filesToRepeat, label, mergeAttempts } from './second-attempt.mjs';
-import { DEEPER, isLong, suites } from './suites.mjs';
+import { DEEPER, isLong, NOT_IN_CI, suites } from './suites.mjs';
 import { COMMITTED_TIMES, MEASURED_TIMES, queueLongestFirst, readTimes, recordTimes } from './test-times.mjs';
 
 /** Slower files are named, so that whoever slows `npm test` down sees it. */
@@ -254,7 +254,8 @@ if (unknown.length > 0) {
 function partOf(suite, file) {
   const part = isLong(file) || (DEEPER.includes(file) && (all || onlyLong || ci)) ? 'long' : 'short';
   if (namedFiles.includes(file)) return part;
-  const isChosen = names.length > 0 ? names.includes(suite.name) : !ci || suite.ci !== false;
+  const isInCi = suite.ci !== false && !NOT_IN_CI.includes(file);
+  const isChosen = names.length > 0 ? names.includes(suite.name) : !ci || isInCi;
   return isChosen && (all || part === (onlyLong ? 'long' : 'short')) ? part : undefined;
 }
 
