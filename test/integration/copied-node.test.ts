@@ -19,6 +19,10 @@ endAllAfterEach();
 
 test('r1 is made a replica of r2 → every verb warns, and the commands of status bring it back', async () => {
   const nodes = { r1: await redis(), r2: await redis(), r3: await redis() };
+  // A first replica changes the replication id of r2, which costs r2 its vote if the leader has just reconnected.
+  const firstReplica = client(await redis());
+  await follow(firstReplica, nodes.r2);
+  await firstReplica.replicaof('NO', 'ONE');
   await initialise(nodes);
   const a = await start('a', nodes);
   await until('a to lead', a.leads);

@@ -82,7 +82,13 @@ test('load: requests want the results of two blocks, mixed and repeated → each
   const receipts = places.map(({ height, index }) => `{"height":${height},"index":${index},"epoch":1}\n`).join('');
   const pace = new Pace(0, new Rest());
   const ask = () =>
-    withResults(receipts, { machine: { results } } as never, { query: {}, headers: {} } as never, pace, 0);
+    withResults(
+      receipts,
+      { machine: { results } } as never,
+      { has: () => false, isForwarded: () => false } as never,
+      pace,
+      0,
+    );
   for (const answer of await Promise.all([ask(), ask()]))
     expect(linesOf(answer).map(({ result }) => result)).toEqual(places.map((one) => `${one.height}/${one.index}`));
   expect(looks.sort()).toEqual(['500 of 1', '500 of 1', '500 of 2', '500 of 2']);
