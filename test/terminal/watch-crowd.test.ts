@@ -92,6 +92,11 @@ const eventsOn = (screen: string[]) =>
   screen.filter((row) => /\d\d:\d\d:\d\d (OK|-|WARN|CRIT) /.test(row)).length +
   Number(/EVENTS \(\+(\d+) more\)/.exec(screen.join('\n'))?.[1] ?? 0);
 
+/** The header takes as many rows as its headline needs, and the menu follows it. */
+const menuRow = (screen: string[]) => screen.findIndex((row) => row.includes('0:overview'));
+const bodyOf = (screen: string[]) => screen.slice(menuRow(screen) + 1);
+const isFrozen = (screen: string[]) => screen.slice(0, menuRow(screen)).some((row) => row.includes('FROZEN'));
+
 test('watch: lanes as tabs → ] and [ and the arrows change the lane, its chain and its verdict', async () => {
   terminal.type(`${process.execPath} ${bin} watch --lane ,orders --interval 250ms --node-timeout 1s`);
   await terminal.until(
@@ -137,19 +142,19 @@ test('watch: a crowd with wide names, at every size → what was written cell by
     terminal.resize(columns, rows);
     await terminal.until(
       `${columns}x${rows}`,
-      (s) => s.length === rows && s.some((row) => /SEQUENCERS|EVENTS/.test(row)) && s[0]!.trimEnd().endsWith('Z'),
+      (s) => s.length === rows && /^╭ (SEQUENCERS|EVENTS).*╮$/.test(bodyOf(s)[0]!) && bodyOf(s)[0]!.length === columns,
     );
     terminal.keys('6', 'g');
-    const before = await terminal.until('the events', (s) => s[2]!.includes('EVENTS') && eventsOn(s));
+    const before = await terminal.until('the events', (s) => bodyOf(s)[0]!.includes('EVENTS') && eventsOn(s));
     await announce();
     // Each of them is an event now, drawn over names of another width.
     await terminal.until('their events', (s) => eventsOn(s) >= before + 10);
     terminal.keys('Space');
-    const drawn = await terminal.until('frozen', (s) => s[0]!.includes('FROZEN') && s);
+    const drawn = await terminal.until('frozen', (s) => isFrozen(s) && s);
     terminal.keys('C-l');
-    await terminal.until('drawn anew', (s) => JSON.stringify(s.slice(2)) === JSON.stringify(drawn.slice(2)));
+    await terminal.until('drawn anew', (s) => JSON.stringify(bodyOf(s)) === JSON.stringify(bodyOf(drawn)));
     terminal.keys('Space');
-    await terminal.until('going on', (s) => !s[0]!.includes('FROZEN'));
+    await terminal.until('going on', (s) => !isFrozen(s));
   }
   terminal.keys('q');
   await terminal.until('the end', () => terminal.fact('alternate_on') === '0');
