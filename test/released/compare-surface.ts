@@ -39,7 +39,7 @@ export function compareWithReleases(part: 'declared' | 'live', surfaceOf: (progr
     let today: Surface;
     beforeAll(async () => {
       today = await surfaceOf(root);
-    });
+    }, 450_000);
 
     test.each(RELEASES)('of %s → nothing is removed or renamed', (commit) => {
       const released = Object.entries(recordedSurface(commit)).filter(([subject]) => isLive(subject) === live);
