@@ -27,6 +27,8 @@ const BY_CHANCE = [
   /^one lane: seq status.* \| \.data\.handover[.:]/,
   // These need a measurement within the last seconds. The declared surface has the fields of their schemas.
   / metrics \| seq_(lane_wait|load_latency|load_event_loop_delay)_seconds\{/,
+  / metrics \| seq_caller_(errors|items|requests)_per_second\{/,
+  /: seq .* \| \S*\.callers\[\]/,
   /: seq .* \| \S*\.(load\.latency\.|load\.eventLoopDelayMs: number|storeFreeBytes)/,
 ];
 
