@@ -3,10 +3,11 @@
 // `npm test` runs two suites at a time, so the longest come first.
 // `cpuBound`: the suite starts no servers, and its searches have no timeout.
 // `workers`: how many files run at a time, for suites that mostly start programs and wait for them.
+// `installs`: its tests download packages, so they need the machine's extra certificate authorities.
 // Every folder of test/ must be named here. test/unit/suites.test.ts checks this, and that LONG names files that exist.
 export const suites = [
   { name: 'integration', workers: 2, paths: ['test/integration'] },
-  { name: 'cli', paths: ['test/cli'] },
+  { name: 'cli', installs: true, paths: ['test/cli'] },
   { name: 'unit', cpuBound: true, paths: ['test/unit'] },
   { name: 'sim', cpuBound: true, paths: ['test/sim', 'test/scenarios', 'test/rehearsal'] },
   { name: 'terminal', paths: ['test/terminal'] },
@@ -16,7 +17,7 @@ export const suites = [
   { name: 'lua', workers: 2, paths: ['test/lua'] },
   { name: 'contract', workers: 2, paths: ['test/contract'] },
   { name: 'chaos', paths: ['test/chaos'] },
-  { name: 'long', workers: 1, paths: ['test/long'], ci: false },
+  { name: 'long', installs: true, workers: 1, paths: ['test/long'], ci: false },
 ];
 
 /** Folders of test/ that hold helpers, not tests. */
@@ -223,23 +224,6 @@ export const LONG = {
 
 /** Files of `npm test` that search further in the long run (SEQ_TEST_LONG), which therefore runs them again. */
 export const DEEPER = ['test/model/model.test.ts', 'test/sim/sim.test.ts'];
-
-/**
- * Files of LONG that `npm run test:long` runs before a release, and `.ci/run` does not. With them, CI would need its
- * whole limit of 90 minutes on two 2 GHz cores.
- */
-export const NOT_IN_CI = [
-  // These test the checkers and explorers, which CI runs themselves.
-  'test/sim/broken.test.ts',
-  'test/model/mutants.test.ts',
-  'test/model/explorers.test.ts',
-  // CI installs and builds a fresh clone itself.
-  'test/cli/install.test.ts',
-  // Each takes minutes for further cases of a feature that other files cover.
-  'test/integration/lab-scenario.test.ts',
-  'test/integration/numbers-by-hand.test.ts',
-  'test/scenarios/deploys-from-snapshots.test.ts',
-];
 
 /** True for a file that only `npm run test:long` runs. */
 export const isLong = (file) => file in LONG || file.startsWith('test/long/');

@@ -4,7 +4,7 @@
 //   node scripts/test.mjs FILE…           only these files, also those of the long run
 //   node scripts/test.mjs --long          what `npm test` leaves out
 //   node scripts/test.mjs --all           both, the short part first
-//   … --ci                                without test/long and NOT_IN_CI, and without the short form of what --long deepens
+//   … --ci                                without test/long, what ci-scope.mjs lists, and the short form of what --long deepens
 // A slow test is never ended. A suite in which no test starts or ends for STILL_MINUTES counts as hung: it is ended,
 // and the test that hung is named. A file that had only staging failures is run once more
 // (second-attempt.mjs), and the lines above the total name it.
@@ -12,11 +12,12 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
 import { bootstrapOrEnd, ensureTestTools } from './bootstrap.mjs';
+import { FILES_NOT_IN_CI, skipArguments, TESTS_NOT_IN_CI } from './ci-scope.mjs';
 import { root } from './paths.mjs';
 import { builtRelease, RELEASES } from './releases.mjs';
 import { newRunFolder, removeRunFolder } from './run-folder.mjs';
 import { filesToRepeat, label, mergeAttempts } from './second-attempt.mjs';
-import { DEEPER, isLong, NOT_IN_CI, suites } from './suites.mjs';
+import { DEEPER, isLong, suites } from './suites.mjs';
 import { COMMITTED_TIMES, MEASURED_TIMES, queueLongestFirst, readTimes, recordTimes } from './test-times.mjs';
 
 /** Slower files are named, so that whoever slows `npm test` down sees it. */
@@ -42,6 +43,9 @@ function filesOf({ paths }) {
     )
     .sort();
 }
+
+/** Parts of the titles of the tests that this run skips. */
+const omittedTitles = (files) => (ci ? files.flatMap((file) => TESTS_NOT_IN_CI[file] ?? []) : []);
 
 /** Ends the whole process group: vitest's workers and the servers that they started belong to it. */
 function end(child, signal) {
@@ -72,6 +76,7 @@ async function runTests(suite, files, workers) {
       join(root, 'node_modules', 'vitest', 'vitest.mjs'),
       'run',
       ...files,
+      ...skipArguments(omittedTitles(files)),
       '--no-isolate',
       // A search takes as long as the machine needs. A test that hangs is still found, below.
       ...(suite.cpuBound ? ['--testTimeout=0'] : []),
@@ -85,6 +90,8 @@ async function runTests(suite, files, workers) {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: {
         ...process.env,
+        // Every Node.js process parses this file when it starts, which takes longer than the start itself.
+        ...(suite.installs ? {} : { NODE_EXTRA_CA_CERTS: undefined }),
         NODE_ENV: 'test',
         NO_COLOR: '1',
         CI: '1',
@@ -208,6 +215,13 @@ async function runPart(suite, files, workers) {
   const { failed } = result;
   if (passed + skipped + failed.length === 0)
     failed.push({ file: undefined, name: undefined, why: `${files.join(', ')}: no test ran` });
+  for (const part of omittedTitles(files))
+    if (failed.length === 0 && !result.skipped.some(({ name }) => name.includes(part)))
+      failed.push({
+        file: files[0],
+        name: undefined,
+        why: `scripts/ci-scope.mjs lists "${part}", but no title has it`,
+      });
   for (const failure of failed) show('FAILED', failure);
   failures.push(...failed);
   totals.passed += passed;
@@ -254,7 +268,7 @@ if (unknown.length > 0) {
 function partOf(suite, file) {
   const part = isLong(file) || (DEEPER.includes(file) && (all || onlyLong || ci)) ? 'long' : 'short';
   if (namedFiles.includes(file)) return part;
-  const isInCi = suite.ci !== false && !NOT_IN_CI.includes(file);
+  const isInCi = suite.ci !== false && !FILES_NOT_IN_CI.includes(file);
   const isChosen = names.length > 0 ? names.includes(suite.name) : !ci || isInCi;
   return isChosen && (all || part === (onlyLong ? 'long' : 'short')) ? part : undefined;
 }

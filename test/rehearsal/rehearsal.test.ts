@@ -126,10 +126,11 @@ const MENDED = [
 /** One process runs a batch, which must end before the test runner takes the suite for hung. */
 const BATCH_STORIES = 26;
 const batches = Array.from({ length: Math.ceil(MENDED.length / BATCH_STORIES) }, (_, at) => ({
+  number: at + 1,
   stories: MENDED.slice(at * BATCH_STORIES, (at + 1) * BATCH_STORIES),
 }));
 
-describe.each(batches)('rehearsal', ({ stories }) => {
+describe.each(batches)('rehearsal, batch $number', ({ stories }) => {
   let printed: string;
   beforeAll(async () => {
     printed = await rehearse('--only', stories.map(([, seed]) => seed).join(), '--whole');

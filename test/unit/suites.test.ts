@@ -3,6 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
+import { FILES_NOT_IN_CI, skipArguments, TESTS_NOT_IN_CI } from '../../scripts/ci-scope.mjs';
 import { helpers, isLong, LONG, suites } from '../../scripts/suites.mjs';
 import { queueLongestFirst } from '../../scripts/test-times.mjs';
 
@@ -22,6 +23,16 @@ test('suites: what npm test leaves out exists, and has a reason', () => {
   expect(Object.entries(LONG).filter(([, reason]) => reason.length < 20)).toEqual([]);
   expect(isLong('test/long/chaos.test.ts')).toBe(true);
   expect(isLong('test/unit/suites.test.ts')).toBe(false);
+});
+
+test('suites: what CI leaves out is part of the long run', () => {
+  expect([...FILES_NOT_IN_CI, ...Object.keys(TESTS_NOT_IN_CI)].filter((file) => !(file in LONG))).toEqual([]);
+});
+
+test('suites: parts of titles → only the tests that have one are skipped', () => {
+  const runs = new RegExp(skipArguments(['a (b)', 'c.d'])[1]!);
+  expect(['x a (b) y', 'c.d', 'a b', 'cxd'].filter((title) => runs.test(title))).toEqual(['a b', 'cxd']);
+  expect(skipArguments([])).toEqual([]);
 });
 
 test('suites: real servers, a simulation, a terminal and the model are part of npm test', () => {
