@@ -2,14 +2,14 @@
 -- The value is a flat list of names and values. A key of another type reads as absent and makes the node `damaged`.
 -- KEYS 1 lock · 2 epoch · 3 admission · 4 stream · 5 hold · 6 handover · 7 request · 8 sequencers · 9 sequencer · 10 orphans · 11 history · 12 start_reports
 -- ARGV 1 cluster · 2 node · 3 brief
--- accepted: incarnation · admission · why · run · time_ms · record · lock · lock_pttl · epoch · length · hold · hold_pttl · handover · handover_pttl · request · sequencers · absent · info · locks · history · start_reports
+-- accepted: incarnation · admission · why · run · time_ms · record · lock · lock_pttl · epoch · length · hold · hold_pttl · handover · handover_pttl · request · sequencers · absent · info · locks · history · start_reports · summaries
 -- refused: nothing of its own
 -- A caller that does not know the cluster or the node id yet leaves it empty. Then the node is not called foreign
 -- because of it. `brief` = 1 leaves `info` empty: four sections of INFO cost more than everything else, and a probe
 -- before a promotion does not need them. No payload is read. Presence records are found through their index. `absent`
 -- names the sequencers of the index whose record has expired, each with the time at which it was last written.
 -- `locks` is 1 in a default lane without blocks, on a node that knows a fence of `seq lock`.
--- docs/PROTOCOL.md sections 4, 8, 9.
+-- `brief` also leaves `summaries` empty. docs/PROTOCOL.md sections 4, 8, 9.
 local lock_key, epoch_key, admission_key, stream_key = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
 local hold_key, handover_key, request_key, sequencers_key = KEYS[5], KEYS[6], KEYS[7], KEYS[8]
 local sequencer_key, orphans_key, history_key, start_reports_key = KEYS[9], KEYS[10], KEYS[11], KEYS[12]
@@ -214,6 +214,8 @@ local lock_fence = head == 0 and admission_key == 'seq:node:admission' and redis
 local locks = (type(lock_fence) == 'string' and lock_fence ~= '0') and 1 or 0
 
 local history = redis.pcall('GET', history_key)
+-- The key is not an argument, because the brief probes of a fleet's lanes would all carry it.
+local summaries = brief == '1' and {} or redis.pcall('HGETALL', string.sub(sequencers_key, 1, -#'sequencers' - 1) .. 'ops:summaries')
 
 return { 'accepted', record.incarnation or '',
   'admission', admission, 'why', why, 'run', run,
@@ -224,4 +226,5 @@ return { 'accepted', record.incarnation or '',
   'hold', hold, 'hold_pttl', #hold == 0 and -2 or redis.call('PTTL', hold_key),
   'handover', handover or '', 'handover_pttl', handover and redis.call('PTTL', handover_key) or -2,
   'request', request, 'sequencers', sequencers, 'absent', absent, 'info', info, 'locks', locks,
-  'history', type(history) == 'string' and history or '', 'start_reports', start_reports.err and {} or start_reports }
+  'history', type(history) == 'string' and history or '', 'start_reports', start_reports.err and {} or start_reports,
+  'summaries', summaries.err and {} or summaries }

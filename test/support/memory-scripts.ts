@@ -102,7 +102,11 @@ function run(
   expire(s, now);
   const bad = badArgument(call);
   if (bad !== null) return bad;
-  if (call.script === 'inspect') return accepted(s, viewOf(s, identity, nodeId, now));
+  if (call.script === 'inspect') {
+    const view = viewOf(s, identity, nodeId, now);
+    if (!call.brief && s.summaries.length > 0) view.summaries = s.summaries.map(({ atMs, text }) => ({ atMs, text }));
+    return accepted(s, view);
+  }
   if (call.script === 'read_lease') {
     const view = viewOf(s, identity, nodeId, now);
     return accepted(s, {
@@ -142,6 +146,8 @@ function run(
       return termLog(s, call);
     case 'note_cordon':
       return noteCordon(s, call);
+    case 'note_summary':
+      return noteSummary(s, call, now);
     case 'report_purges':
       return reportPurges(s, call);
     case 'audit':
@@ -974,6 +980,13 @@ function noteCordon(s: MemoryNodeState, { id, mark }: Call<'note_cordon'>): Repl
   const versionOf = (text = ''): number => Number(/^(\d{1,15}) /.exec(text)?.[1] ?? 0);
   if (versionOf(mark) > versionOf(s.cordons.get(id))) s.cordons = new Map(s.cordons).set(id, mark);
   return accepted(s, { mark: s.cordons.get(id) ?? '' });
+}
+
+function noteSummary(s: MemoryNodeState, { name, text }: Call<'note_summary'>, now: number): Reply<'note_summary'> {
+  if (name === '') return refused('BAD_ARGUMENT', { why: 'name' });
+  if (Buffer.byteLength(text) > 16_384) return refused('BAD_ARGUMENT', { why: 'text' });
+  s.summaries = [...s.summaries.filter((one) => one.name !== name).slice(-63), { name, text, atMs: Math.floor(now) }];
+  return accepted(s, {});
 }
 
 function reportPurges(s: MemoryNodeState, call: Call<'report_purges'>): Reply<'report_purges'> {

@@ -92,6 +92,7 @@ export interface MemoryNodeState {
   removals: ReadonlyMap<string, number>;
   purgeReports: ReadonlyMap<string, string>;
   cordons: ReadonlyMap<string, string>;
+  summaries: readonly { name: string; text: string; atMs: number }[];
   startReports: readonly { name: string; text: string; atMs: number; expiresAtMs: number }[];
   /** `seq:roster`. */
   posts: ReadonlyMap<string, { readonly digest: string; readonly text: string; readonly atMs: number }>;
@@ -126,6 +127,7 @@ export function emptyNodeState(runId: string, lives = 0): MemoryNodeState {
     removals: new Map(),
     purgeReports: new Map(),
     cordons: new Map(),
+    summaries: [],
     startReports: [],
     posts: new Map(),
     founding: null,
@@ -221,6 +223,7 @@ export function cloneNodeState(s: MemoryNodeState): MemoryNodeState {
     removals: s.removals,
     purgeReports: s.purgeReports,
     cordons: s.cordons,
+    summaries: s.summaries,
     startReports: s.startReports,
     posts: s.posts,
     founding: s.founding,

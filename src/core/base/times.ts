@@ -107,6 +107,8 @@ export const HOST_TIMES = {
   registryLimitMs: SECOND,
   /** A host reads its cordon mark this often. While cordoned, it looks as often for lanes to hand over. */
   cordonPollMs: 500,
+  /** A host renews the summary of its settings at the longest of these pauses, and sooner if a node has missed it. */
+  summaryRenewal: { firstMs: 250, mostMs: 5 * SECOND },
   /** The nodes keep an operator's order to a process this long. */
   orderKeptMs: MINUTE,
   /** After a node has changed, the registry is read this often until all nodes remember it. */

@@ -24,6 +24,7 @@ import { LaneSet } from './lane-set.js';
 import type { HostParts, LaneSource } from './lane-source.js';
 import { OneLane } from './one-lane.js';
 import type { HostPorts, HostServer, HostSettings } from './ports.js';
+import { publishSummary } from './publish-summary.js';
 import { requireOnChain } from '../lane/require-on-chain.js';
 import { idleHeads } from './recovery/idle-heads.js';
 import { RosterKeeper } from './recovery/roster-keeper.js';
@@ -155,6 +156,7 @@ export class Host {
     const asked = this.asked.signal;
     const failed = this.failed.signal;
     const watching = new AbortController();
+    this.startPublishing(watching.signal);
     const watched = this.source.watch(watching.signal);
     void this.removals?.run(watching.signal);
     void this.sampler.run(watching.signal);
@@ -182,6 +184,18 @@ export class Host {
     if (error?.code === 'DUPLICATE_ID' && this.roster?.isNewcomer) await this.roster.leave();
     if (error) throw error;
     if (!asked.aborted) await this.roster?.leave();
+  }
+
+  private startPublishing(signal: AbortSignal): void {
+    const { summary, clock } = this.ports;
+    if (summary === undefined) return;
+    const { instance, startedAtMs } = this;
+    const { id, hostname: host, lanes, timing } = this.settings;
+    void publishSummary(
+      { id, instance, host, isFleet: lanes !== '', startedAtMs, ...summary },
+      { clock, limitMs: timing.nodeTimeoutMs, members: () => this.source.members() },
+      signal,
+    );
   }
 
   /** Measures the store, and keeps it within `--keep`. Returns the function that stops both. */

@@ -5,6 +5,7 @@ import type { EmitEvent, SeqEvent } from '../base/events.js';
 import type { LaneAccess } from '../nodes/find-lane.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random, RegistryCopy } from '../base/ports.js';
 import type { HostFacts } from '../format/presence.js';
+import type { OwnSummary } from '../format/settings-summary.js';
 import type { AgreedSettings, Member } from '../protocol/configuration.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { NodeView } from '../protocol/types.js';
@@ -120,6 +121,8 @@ export interface HostPorts extends LanePorts {
   roster?: RosterStore;
   /** Absent: the host cannot be cordoned. */
   cordon?: CordonStore;
+  /** Absent: the host publishes no summary of its settings. */
+  summary?: OwnSummary;
   /** Starts the HTTP server. `members`: the nodes that count now. Absent: the host has no address. */
   serve?(lanes: LaneDirectory, members: () => readonly NodePort[]): Promise<HostServer>;
   /** What the store's lanes take on the disk, without the space that can be used again. */

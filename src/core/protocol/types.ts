@@ -234,6 +234,8 @@ export type NodeCall =
   | { script: 'read_lanes'; part?: 'active' | 'named' | 'removed'; selector?: string }
   /** Stores the cordon mark of sequencer `id` if it is newer, and returns the stored one. '' only reads. */
   | { script: 'note_cordon'; id: string; mark: string }
+  /** Writes the summary of a sequencer's settings (format/settings-summary.ts). */
+  | { script: 'note_summary'; name: string; text: string }
   | { script: 'report_purges'; id: string; text: string }
   /** Writes the start report `name`, unless that is '', and deletes the reports in `drop`. */
   | { script: 'report_start'; name: string; text: string; ttlMs: number; drop: readonly string[] }
@@ -358,6 +360,7 @@ export interface CallResult {
     next: string;
   };
   note_cordon: { mark: string };
+  note_summary: Record<string, never>;
   report_purges: { reports: { id: string; text: string }[] };
   post_roster: { founding: string; posts: { id: string; digest: string; ageMs: number; text: string }[] };
   forget_lane: Record<string, never>;
@@ -543,6 +546,8 @@ export interface NodeView extends HeadFacts {
   history?: string;
   /** The reports of sequencers that cannot start (format/start-report.ts). Absent when there is none. */
   startReports?: readonly { ageMs: number; text: string }[];
+  /** The sequencers' settings (format/settings-summary.ts). Absent in a brief view, and when there is none. */
+  summaries?: readonly { atMs: number; text: string }[];
   /** The server's clock, ms. */
   timeMs: number;
   /**

@@ -201,6 +201,10 @@ const view = z.object({
     .array(z.object({ ageMs: whole, text: z.string() }))
     .max(1024)
     .exactOptional(),
+  summaries: z
+    .array(z.object({ atMs: whole, text: z.string() }))
+    .max(1024)
+    .exactOptional(),
   timeMs: whole,
   info: words,
 });

@@ -26,6 +26,8 @@ export interface NodeKeys {
   events: string;
   /** The cordon mark of each sequencer. Those of a fleet are in the default lane. */
   cordons: string;
+  /** The summary of each sequencer's settings. Those of a fleet are in the default lane. */
+  summaries: string;
   /** The reports of sequencers that cannot start. */
   start_reports: string;
   /** The lane registry. It belongs to no lane: there is one on each server. */
@@ -80,6 +82,7 @@ export function keysOf(lane: string): NodeKeys {
     terms: `${prefix}leader:terms`,
     events: `${prefix}ops:events`,
     cordons: `${prefix}ops:cordons`,
+    summaries: `${prefix}ops:summaries`,
     start_reports: `${prefix}start:reports`,
     lanes: 'seq:lanes',
     lane_index: 'seq:lanes-index',

@@ -352,6 +352,12 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
     build: (call) => [call.id, call.mark],
     parse: ([mark]) => ({ mark: text(mark) }),
   },
+  note_summary: {
+    keys: ['admission', 'summaries'],
+    args: ['name', 'text'],
+    build: (call) => [call.name, call.text],
+    parse: nothing,
+  },
   report_purges: {
     keys: ['admission', 'purges'],
     args: ['id', 'text'],
@@ -430,6 +436,7 @@ export const SCRIPTS: { readonly [S in ScriptName]: ScriptSpec<S> } = {
       'terms',
       'events',
       'cordons',
+      'summaries',
     ],
     args: [],
     build: () => [],

@@ -76,6 +76,7 @@ export function parseView(values: unknown[]): NodeView {
   const history = text(view('history') ?? '');
   const timeMs = whole(view('time_ms'));
   const startReports = parseStartReports(view('start_reports') ?? [], timeMs);
+  const summaries = parseSummaries(view('summaries') ?? []);
   const { id: node, level } = readNodeField(of('node'));
   const newer = whyNewer({ level, config: of('config'), epoch });
   const stray = admission === 'admitted' && newer === '' ? whyStray(of('config'), epoch) : '';
@@ -130,6 +131,7 @@ export function parseView(values: unknown[]): NodeView {
     ...(Number(view('locks')) === 1 && { knowsLocks: true }),
     ...(history !== '' && { history }),
     ...(startReports.length > 0 && { startReports }),
+    ...(summaries.length > 0 && { summaries }),
   });
 }
 
@@ -141,6 +143,15 @@ function parseStartReports(fields: unknown, nowMs: number): { ageMs: number; tex
     if (Number(expiresAtMs) > nowMs) reports.push({ ageMs: Math.max(0, nowMs - Number(writtenAtMs)), text: report });
   });
   return reports;
+}
+
+function parseSummaries(fields: unknown): { atMs: number; text: string }[] {
+  const summaries: { atMs: number; text: string }[] = [];
+  eachPair(fields, (_name, value) => {
+    const [, atMs, summary = ''] = /^(\d{1,15}) (.*)$/s.exec(text(value)) ?? [];
+    if (atMs !== undefined) summaries.push({ atMs: Number(atMs), text: summary });
+  });
+  return summaries;
 }
 
 function readable<T>(read: () => T | null): T | null {
