@@ -21,6 +21,8 @@ test.each(['memory', 'redis'])('contract: note_cordon on %s keeps the highest ve
   const node = subject.port();
   for (const [id, mark, stored] of ROWS)
     expect(await node.call({ script: 'note_cordon', id, mark }, LIMIT_MS)).toMatchObject({ value: { mark: stored } });
+  const view = await node.call({ script: 'inspect', brief: true }, LIMIT_MS);
+  expect(view).toMatchObject({ value: { cordons: expect.arrayContaining([{ id: 'a', mark: '10 ' }]) } });
   await node.call({ script: 'bootstrap_prepare', nonce: 'boot' }, LIMIT_MS);
   await node.call({ script: 'bootstrap_commit', nonce: 'boot' }, LIMIT_MS);
   const foreign = subject.port('r1', { cluster: 'other.1', lane: '' });

@@ -1123,6 +1123,7 @@ function viewOf(s: MemoryNodeState, identity: MemoryIdentity, nodeId: string, no
   if (stray !== '') view.strayConfig = record!.config;
   if (record?.head === 0 && s.locks?.fence) view.knowsLocks = true;
   if (s.history !== undefined) view.history = s.history;
+  if (s.cordons.size > 0) view.cordons = [...s.cordons].map(([id, mark]) => ({ id, mark }));
   const reports = s.startReports.filter(({ expiresAtMs }) => expiresAtMs > now);
   if (reports.length > 0)
     view.startReports = reports.map(({ text, atMs }) => ({ ageMs: Math.max(0, Math.floor(now - atMs)), text }));

@@ -42,9 +42,22 @@ export const reportNotice = optionalFields({
   cause,
 }).describe('An event or a state that does not affect the verdict.');
 
+export const unfinishedWork = optionalFields({
+  kind: words('cordon', 'freeze', 'hold', 'drain', 'move', 'replace', 'resize', 'upgrade'),
+  subject,
+  lanes: texts.describe('The lanes that are frozen, held or moving, or that a change has not reached.'),
+  text,
+  by: text.nullable().describe('Who began it. Null when the nodes have no record of that.'),
+  reason: text,
+  sinceMs: number.nullable().describe('The Unix time at which it began. Null when the nodes have no record of that.'),
+  next: steps,
+}).describe(
+  'Work that an operator has begun, and that is neither finished nor undone. `advice` continues or undoes it.',
+);
+
 export const clusterReport = fields(
   { findings: list(reportFinding), notices: list(reportNotice) },
-  { verdict },
+  { verdict, unfinished: list(unfinishedWork) },
 ).describe('The findings of all lanes that were read, worst first.');
 
 export const notice = fields(

@@ -13,7 +13,9 @@ export function stepsOfFindings(
   return findings.map((finding) => {
     const own = finding.next.filter((step) => !(isSeq(step) && step.fallback));
     const steps = own.length > 0 ? own : finding.next;
-    const lines = (all ? stepLines(steps, aim) : bestStep(steps, aim).lines).filter(({ text }) => !printed.has(text));
+    const lines = (all || finding.isWork ? stepLines(steps, aim) : bestStep(steps, aim).lines).filter(
+      ({ text }) => !printed.has(text),
+    );
     for (const { text } of lines) printed.add(text);
     // A notice may describe what an operator intends, so a script that runs every `next` must not undo it.
     const isOptional = finding.verdict === 'NOTICE';

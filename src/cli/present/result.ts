@@ -49,6 +49,10 @@ export interface ListedFinding {
   next: readonly NextStep[];
   /** It is shown even if the screen overflows. */
   isPinned?: boolean;
+  /** Unfinished work, which is listed with all its steps. */
+  isWork?: boolean;
+  /** Absent where both the tables for people and `plain` list it. */
+  audience?: 'people' | 'programs';
 }
 
 /** What a result has besides its data. */

@@ -5,7 +5,7 @@ import { bestStep } from './best-step.js';
 import { stepsOfFindings } from './finding-steps.js';
 import type { drawTable as DrawTable } from './draw-table.js';
 import { csvCell, printable, printableLines } from '../../core/base/printable.js';
-import type { AnyResult, Cell, Column, Display, Table } from './result.js';
+import type { AnyResult, Cell, Column, Display, ListedFinding, Table } from './result.js';
 import type { Wrap } from './wrap.js';
 import { stepLines, type Aim, type StepLine } from '../../core/base/step-lines.js';
 
@@ -281,10 +281,15 @@ function findingsOnly(result: AnyResult, style: TextStyle, verdict: string[], al
 }
 
 function findingLines(result: AnyResult, { wrap = whole, aim, format, colour }: TextStyle): string[] {
-  return stepsOfFindings(result, { aim, all: format === 'wide' }).flatMap(({ finding: { verdict, text }, lines }) => [
-    ...wrap(verdict === 'NOTICE' ? 'notice: ' : `${paint(verdict, COLOURS[verdict], colour)}  `, flat(text)),
+  return stepsOfFindings(result, { aim, all: format === 'wide' }).flatMap(({ finding, lines }) => [
+    ...wrap(findingLabel(finding, colour), flat(finding.text)),
     ...lines.flatMap((line) => wrap(`${line.label}: `, line.text)),
   ]);
+}
+
+function findingLabel({ verdict, isWork }: ListedFinding, colour: boolean): string {
+  if (verdict !== 'NOTICE') return `${paint(verdict, COLOURS[verdict], colour)}  `;
+  return isWork ? 'unfinished: ' : 'notice: ';
 }
 
 function bestStepLines({ next = [] }: AnyResult, { wrap = whole, aim }: TextStyle): string[] {
@@ -389,10 +394,14 @@ export function textFields(result: AnyResult): string[] {
 
 /** For people, the verdict comes before the warnings. */
 export function renderParts(result: AnyResult, style: TextStyle, warnings: readonly string[]): Parts<string> {
+  const shownTo = (reader: ListedFinding['audience']): AnyResult => ({
+    ...result,
+    findings: result.findings?.filter(({ audience = reader }) => audience === reader),
+  });
   const parts =
     style.format === 'csv' || style.format === 'plain'
-      ? { head: [], warnings, body: { csv, plain }[style.format](result, style) }
-      : people(result, style, warnings);
+      ? { head: [], warnings, body: { csv, plain }[style.format](shownTo('programs'), style) }
+      : people(shownTo('people'), style, warnings);
   const joined = (lines: readonly string[]): string => (lines.length === 0 ? '' : `${lines.join('\n')}\n`);
   return { head: joined(parts.head), warnings: parts.warnings, body: joined(parts.body) };
 }

@@ -548,6 +548,8 @@ export interface NodeView extends HeadFacts {
   startReports?: readonly { ageMs: number; text: string }[];
   /** The sequencers' settings (format/settings-summary.ts). Absent in a brief view, and when there is none. */
   summaries?: readonly { atMs: number; text: string }[];
+  /** The cordon marks, also those of stopped sequencers (format/cordon.ts). Absent when there is none. */
+  cordons?: readonly { id: string; mark: string }[];
   /** The server's clock, ms. */
   timeMs: number;
   /**

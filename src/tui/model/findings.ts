@@ -1,6 +1,13 @@
 // Selects from the cluster report. Pure.
 import type { ClusterFinding, ClusterNotice } from '../../core/inspect/view/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
+import {
+  describeWork,
+  isNoticeOfWork,
+  WORK_CODES,
+  workSteps,
+  type UnfinishedWork,
+} from '../../core/inspect/view/unfinished.js';
 import { lanesText } from './event-log.js';
 import type { Reading } from './reading.js';
 
@@ -9,7 +16,15 @@ export type FindingRow = ClusterNotice & Partial<ClusterFinding>;
 
 /** Worst first. */
 export function listFindings({ report }: Reading): FindingRow[] {
-  return [...report.findings, ...report.notices];
+  const notices = report.notices.filter((one) => !isNoticeOfWork(one));
+  return [...report.findings, ...report.unfinished.map(workRow), ...notices];
+}
+
+function workRow(work: UnfinishedWork): FindingRow {
+  const { key, kind, subject, lanes } = work;
+  const nodes = subject.kind === 'node' ? [subject.id] : [];
+  const [code, reason, next] = [WORK_CODES[kind], describeWork(work), workSteps(work)];
+  return { key, code, reason, next, subject, nodes, lanes, lane: null, ageMs: null };
 }
 
 export function findingsAbout(reading: Reading, kind: 'node' | 'sequencer', id: string): FindingRow[] {

@@ -55,8 +55,8 @@ export function nextLaneReading(
 ): Reading | undefined {
   const { view, at, wall, polls, heights } = data;
   if (view === null) return undefined;
-  const { headline, findings, notices } = reportForLane(options.lane ?? '', view, others?.sources);
-  const report = { verdict: headline.verdict, findings, notices };
+  const { headline, findings, notices, unfinished } = reportForLane(options.lane ?? '', view, others?.sources);
+  const report = { verdict: headline.verdict, findings, notices, unfinished };
   const rate = heights.at(-1)?.at === at ? slope(heights, Math.max(RATE_WINDOW_MS, 1.5 * intervalMs)) : null;
   const lane = { aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
   return withHistory(

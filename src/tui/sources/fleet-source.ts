@@ -47,9 +47,9 @@ export class FleetSource implements Source {
     const overview = await overviewOf({ ...lanes, survey }, request.isOnly ? ONCE_RATE_MS : 0);
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);
     const context = { at: clock.now(), wall: clock.wall(), intervalMs, aim, cluster };
-    const { findings, notices } = reportForPattern(overview.sources, overview.whole.counts, cluster);
+    const { findings, notices, unfinished } = reportForPattern(overview.sources, overview.whole.counts, cluster);
     if (this.timeline && !this.reading) await addRecordedAges(findings, own, reader.options);
-    const report = { ...overview.report, findings, notices };
+    const report = { ...overview.report, findings, notices, unfinished };
     const reading = nextFleetReading(this.reading, { ...overview, report }, context);
     if (this.timeline) reading.log = withTimeline(reading.log, await this.timeline.read(overview));
     this.reading = reading;

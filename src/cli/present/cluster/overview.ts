@@ -18,6 +18,7 @@ import type { Result, ResultOf, Table } from '../result.js';
 import { fleetSettingsFacts } from './lane-settings.js';
 import { delayFacts, recoveryFact, type ClusterData, type ClusterFacts } from './cluster-view.js';
 import { firstRows, troubleTable, wholeResult } from './each-lane.js';
+import { listUnfinished } from './report.js';
 
 /** `leader` shows the rows of one sequencer. The verdict is that of all lanes. */
 export function listResult(
@@ -27,7 +28,8 @@ export function listResult(
   isBrief = false,
 ): ResultOf<'lane.ls'> {
   const lanes = survey.lanes.filter((row) => leader === undefined || row.leader === leader).sort(LANE_ORDERS[order]);
-  const result = { ...surveyResult(survey, lanes), tables: [laneTable(lanes, isBrief)] };
+  const findings = listUnfinished(survey.report.unfinished, isBrief);
+  const result = { ...surveyResult(survey, lanes), findings, tables: [laneTable(lanes, isBrief)] };
   // No row shows what belongs to no lane, such as a sequencer that cannot start.
   for (const { lane, reason } of [...survey.report.findings.slice(1), ...survey.report.notices])
     if (lane === null) result.warnings?.push(reason);

@@ -4,6 +4,14 @@ import { advice, isSeq, type NextStep } from '../../../core/base/steps.js';
 import { overallVerdict, type ScopedReport } from '../../../core/inspect/survey/scoped-report.js';
 import type { ClusterFinding, ClusterNotice } from '../../../core/inspect/view/cluster-report.js';
 import { findingText } from '../../../core/inspect/view/report-text.js';
+import {
+  describeWork,
+  isNoticeOfWork,
+  isTimed,
+  WORK_CODES,
+  workSteps,
+  type UnfinishedWork,
+} from '../../../core/inspect/view/unfinished.js';
 import { count } from '../../../core/inspect/view/words.js';
 import type { Data } from '../../output/outputs.js';
 import { allKeys } from '../all-keys.js';
@@ -31,8 +39,21 @@ export function listFindings({ findings, notices, counted, headline }: ScopedRep
         // Until the operator has chosen a chain, any other step could extend the wrong one.
         next: headline.reasonCode === 'FORKED' ? [] : verdict === 'NOTICE' ? one.next.map(withCondition) : one.next,
         isPinned: PINNED_CODES.includes(code),
+        ...(verdict === 'NOTICE' && isNoticeOfWork(one) && { audience: 'programs' as const }),
       };
     });
+}
+
+/** A brief list leaves out how to extend a freeze or a hold, which needs a value from the operator. */
+export function listUnfinished(all: readonly UnfinishedWork[], isBrief: boolean): ListedFinding[] {
+  return all.map((work) => ({
+    verdict: 'NOTICE',
+    code: WORK_CODES[work.kind],
+    text: describeWork(work),
+    next: workSteps(isBrief && isTimed(work.kind) ? { ...work, continueWith: undefined } : work),
+    isWork: true,
+    audience: 'people',
+  }));
 }
 
 /** An operator had a reason for a cordon or a freeze, which another finding may still show. */
@@ -60,5 +81,10 @@ export function findingFacts({ findings }: ScopedReport): [string, string][] {
 
 /** The field `report` of a JSON document. */
 export function reportData(report: ScopedReport): Data<'status'>['report'] {
-  return { verdict: overallVerdict(report), findings: allKeys(report.findings), notices: allKeys(report.notices) };
+  return {
+    verdict: overallVerdict(report),
+    findings: allKeys(report.findings),
+    notices: allKeys(report.notices),
+    unfinished: report.unfinished.map((work) => ({ ...work, next: workSteps(work) })),
+  };
 }

@@ -16,7 +16,7 @@ import { callerFacts } from './callers.js';
 import { briefDetails, isShownInDetails, laneDetails, type ClusterData, type ClusterFacts } from './cluster-view.js';
 import { locksData, withLocks } from './locks.js';
 import { fleetDetails, groupTable } from './overview.js';
-import { findingFacts, listFindings, reportData, withAge } from './report.js';
+import { findingFacts, listFindings, listUnfinished, reportData, withAge } from './report.js';
 
 interface StatusDisplay {
   /** For a terminal, which shows only what needs attention. */
@@ -67,7 +67,11 @@ function withReport<Details, Row>(
     },
     terminalVerdict: overallVerdict(report),
     next: details.next ?? next,
-    findings: listed,
+    findings: [
+      ...listed.filter(({ verdict }) => verdict !== 'NOTICE'),
+      ...listUnfinished(report.unfinished, isBrief),
+      ...listed.filter(({ verdict }) => verdict === 'NOTICE'),
+    ],
     warnings: [...listed.flatMap(({ warning }) => warning ?? []), ...(details.warnings ?? [])],
     facts: [
       ...(details.facts ?? []),

@@ -197,6 +197,7 @@ const view = z.object({
     .default([]),
   knowsLocks: z.literal(true).exactOptional(),
   history: z.string().exactOptional(),
+  cordons: z.array(z.object({ id: z.string(), mark: z.string() })).exactOptional(),
   startReports: z
     .array(z.object({ ageMs: whole, text: z.string() }))
     .max(1024)

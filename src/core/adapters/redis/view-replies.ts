@@ -77,6 +77,8 @@ export function parseView(values: unknown[]): NodeView {
   const timeMs = whole(view('time_ms'));
   const startReports = parseStartReports(view('start_reports') ?? [], timeMs);
   const summaries = parseSummaries(view('summaries') ?? []);
+  const cordons: { id: string; mark: string }[] = [];
+  eachPair(view('cordons') ?? [], (id, mark) => cordons.push({ id, mark: text(mark) }));
   const { id: node, level } = readNodeField(of('node'));
   const newer = whyNewer({ level, config: of('config'), epoch });
   const stray = admission === 'admitted' && newer === '' ? whyStray(of('config'), epoch) : '';
@@ -131,6 +133,7 @@ export function parseView(values: unknown[]): NodeView {
     ...(Number(view('locks')) === 1 && { knowsLocks: true }),
     ...(history !== '' && { history }),
     ...(startReports.length > 0 && { startReports }),
+    ...(cordons.length > 0 && { cordons }),
     ...(summaries.length > 0 && { summaries }),
   });
 }

@@ -4,6 +4,7 @@ import { readLocks } from '../../nodes/keep-locks.js';
 import { readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
 import type { Agreed } from '../../protocol/lock.js';
 import type { LocksView } from '../../protocol/types.js';
+import { addHoldTimes } from '../survey/read-work.js';
 import type { ClusterReading, Scope } from '../survey/scope.js';
 import type { ReadLane } from '../survey/survey.js';
 import { mergePresence, type SequencerRow } from '../view/presence.js';
@@ -28,6 +29,7 @@ export async function readStatus(scope: Scope): Promise<Status> {
   const [processes] = await Promise.all([
     isBundle ? undefined : readProcesses(reading.own, { limitMs, clock }),
     addRecordedAges(reading.report.findings, reading.own, { limitMs, clock }),
+    addHoldTimes(reading.report.unfinished, (lane) => (lane === reading.own.name ? answering : []), { limitMs, clock }),
   ]);
   return { ...reading, locks, processes };
 }

@@ -1,4 +1,5 @@
 // The overview of many lanes: a row for each lane, sequencer and node (`seq status --lanes`, `lane ls`, `watch`).
+import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { seq } from '../../base/steps.js';
 import { findingsOf, type Judgement, ok } from '../../base/verdicts.js';
 import { whyNewerEntry, type LaneEntry } from '../../fleet/entries.js';
@@ -6,6 +7,7 @@ import type { FleetMember } from '../../fleet/processes.js';
 import { laneFindings, type ClusterReport, type LaneFindings } from '../view/cluster-report.js';
 import { pause } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
+import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
 import type { LoadSummary } from '../../base/load.js';
 import { findDelays, longestDelays, type Delay } from '../view/delays.js';
@@ -20,6 +22,9 @@ import type { ReportedSettings } from '../view/lane-settings.js';
 import { withReplacedChain } from '../view/power-cut.js';
 import { withServiceFindings } from '../view/service.js';
 import { reportForPattern } from './scoped-report.js';
+import { answeringNodes } from '../report/event-log.js';
+import type { LaneLayout } from './fleet-work.js';
+import { addHoldTimes, layoutOf, readFleetWork } from './read-work.js';
 import { factOf } from '../../format/presence.js';
 import { summarizeGroups, type GroupSummary } from '../../fleet/groups.js';
 
@@ -103,6 +108,9 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   const sources: LaneFindings[] = [];
   const entries: LaneEntry[] = [];
   const retainBytes: number[] = [];
+  const layouts: LaneLayout[] = [];
+  const answering = new Map<string, readonly NodePort[]>();
+  const silentUrls = new Set<string>();
   const { lanes, doubt, silent } = await set.survey((read) => {
     const view = coverage === 'all' ? withServiceFindings(read.view) : { ...read.view, serviceFindings: undefined };
     // The processes' start reports are read once for all lanes.
@@ -117,16 +125,29 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
     // A listed lane that the nodes have lost has its settings in the stores.
     const isManual = !lane.isListed || (lane.view.cluster !== '' && !lane.view.autoRecover);
     if (row.state === 'open' && (isManual || withReplacedChain(lane.view).length > 0)) manual.push(row.name);
+    if (row.state === 'open' && lane.isListed) layouts.push(...layoutOf(row.name, viewsOf(lane)));
+    answering.set(row.name, answeringNodes(lane));
+    for (const { url, state } of view.nodes) if (state === 'DOWN') silentUrls.add(url);
     if (rateMs > 0) heads.push(...headOf(row, lane, set.options.clock.now()));
     return row;
   });
   await measureRates(set, heads, rateMs);
-  const { processes = [], sources: ofProcesses = [] } = (await set.outside('OK', coverage)) ?? {};
-  sources.push({ lane: null, findings: findingsOf(judgeWhole([], doubt)) }, ...ofProcesses);
+  const { processes = [], sources: ofProcesses = [], defaultLane } = (await set.outside('OK', coverage)) ?? {};
+  layouts.push(...layoutOf(DEFAULT_LANE, defaultLane?.views ?? []));
+  const nodesOf = (lane: string): readonly NodePort[] => answering.get(lane) ?? defaultLane?.nodes ?? [];
+  const [ofFleet] = await Promise.all([
+    readFleetWork({ entries, processes, layouts, silentUrls, nodesOf }, set.options),
+    addHoldTimes(
+      sources.flatMap((one) => one.unfinished ?? []),
+      nodesOf,
+      set.options,
+    ),
+  ]);
+  sources.push({ lane: null, findings: findingsOf(judgeWhole([], doubt)), unfinished: ofFleet }, ...ofProcesses);
   const { counts, troubles } = judgeWhole(lanes, doubt);
-  const { headline, findings, notices } = reportForPattern(sources, counts);
+  const { headline, findings, notices, unfinished } = reportForPattern(sources, counts);
   const overview = {
-    report: { verdict: headline.verdict, findings, notices },
+    report: { verdict: headline.verdict, findings, notices, unfinished },
     sources,
     processes,
     groups: summarizeGroups(entries, processes),
@@ -141,8 +162,12 @@ export async function overviewOf(set: LaneSet<ListedLane>, rateMs = 0, coverage:
   return overview;
 }
 
-function retainBytesOf({ probes }: ListedLane): number {
-  const records = probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value.sequencers : []));
+function viewsOf({ probes }: ListedLane): NodeView[] {
+  return probes.flatMap(({ reply }) => (reply.outcome === 'accepted' ? reply.value : []));
+}
+
+function retainBytesOf(lane: ListedLane): number {
+  const records = viewsOf(lane).flatMap(({ sequencers }) => sequencers);
   return Math.max(0, ...records.map((record) => factOf(record, 'retainBytes') ?? 0));
 }
 

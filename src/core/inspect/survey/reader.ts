@@ -71,6 +71,7 @@ export class LaneReader {
   /** By the address of the server, for one reading of the lanes. */
   private readonly infos = new Map<string, Promise<NodeReply<NodeView>>>();
   private members: Promise<FleetMember[]> | undefined;
+  private defaultViews: Promise<NodeView[]> | undefined;
   private roster: Promise<Posts> | undefined;
   /** A fault has outlasted its grace period in this reading. It may affect too many lanes to wait for each. */
   private hasLastingFault = false;
@@ -94,11 +95,12 @@ export class LaneReader {
       },
       outside: async (_, coverage = 'all') => {
         const nodes = this.options.openLane(DEFAULT_LANE, '').map(this.hanging.guard);
-        const [processes, start] = await Promise.all([
+        const [processes, start, views] = await Promise.all([
           this.processes(),
           coverage === 'all' ? readStartFacts({ ...this.options, nodes }) : undefined,
+          coverage === 'all' ? this.readDefaultLane() : [],
         ]);
-        return { sources: [processFindings(processes, start)], processes };
+        return { sources: [processFindings(processes, start)], processes, defaultLane: { nodes, views } };
       },
     };
   }
@@ -163,13 +165,17 @@ export class LaneReader {
 
   /** The processes of the fleet, as far as the nodes that answer show them. */
   private async processes(): Promise<FleetMember[]> {
+    return liveProcesses(await this.viewsIn(PROCESS_LANE));
+  }
+
+  private async viewsIn(lane: string): Promise<NodeView[]> {
     const { openLane, limitMs, clock } = this.options;
     const replies = await Promise.all(
-      openLane(PROCESS_LANE, '')
+      openLane(lane, '')
         .map(this.hanging.guard)
         .map((node) => bounded(node.call({ script: 'inspect', brief: true }, limitMs), limitMs, clock)),
     );
-    return liveProcesses(replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : [])));
+    return replies.flatMap((reply) => (reply.outcome === 'accepted' ? [reply.value] : []));
   }
 
   /** The steps of one lane, for an answer about all. An operator of many lanes does not start a process for each. */
@@ -193,6 +199,7 @@ export class LaneReader {
     this.infos.clear();
     this.roster = undefined;
     this.members = undefined;
+    this.defaultViews = undefined;
     this.hasLastingFault = false;
     return inTurns(entries, atOnce, async (entry) => {
       this.options.signal.throwIfAborted();
@@ -217,7 +224,7 @@ export class LaneReader {
   }
 
   private async inspect(entry: LaneEntry, nodes: readonly NodePort[], expectedCluster = ''): Promise<ListedLane> {
-    const { options, infoOf } = this;
+    const { options, infoOf, readProcesses, readDefaultLane } = this;
     const isListed = !this.unlisted.separate.includes(entry.name);
     const { view, probes } = await inspectWithProbes({
       expectedCluster,
@@ -226,7 +233,7 @@ export class LaneReader {
       hosts: this.hosts,
       infoOf,
       isListed,
-      ...(isListed && { entry, readProcesses: this.readProcesses, readSharedRoster: this.readRoster }),
+      ...(isListed && { entry, readProcesses, readDefaultLane, readSharedRoster: this.readRoster }),
       ...options,
       nodes,
     });
@@ -237,6 +244,8 @@ export class LaneReader {
   }
 
   private readonly readProcesses = (): Promise<FleetMember[]> => (this.members ??= this.processes());
+
+  private readonly readDefaultLane = (): Promise<NodeView[]> => (this.defaultViews ??= this.viewsIn(DEFAULT_LANE));
 
   private readonly readRoster = (): Promise<Posts> => {
     const { options, cluster, hanging } = this;

@@ -10,6 +10,7 @@ import type { ClusterView } from '../view/cluster-view.js';
 import { declarationOf } from '../view/findings/registry.js';
 import { observeReports } from '../view/findings/start-reports.js';
 import { findingText } from '../view/report-text.js';
+import { mergeWork } from '../view/unfinished.js';
 import { countsText, judgeDrains, type Whole } from './whole.js';
 
 export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
@@ -21,16 +22,17 @@ export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */
 export function reportForLane(name: string, view: ClusterView, others: readonly LaneFindings[] = []): ScopedReport {
   const own = laneFindings(name, view);
-  const { findings, notices } = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
+  const { findings, notices, unfinished } = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
   const counted = findings.filter((one) => one.lanes.includes(name) || countsBeyondItsLane(one));
   const [first] = counted;
   const allLanes = seq('status', { lanes: '*' });
   if (first === undefined) {
     const partial = { ...ok('the default lane is healthy, but other lanes have warnings'), next: [allLanes] };
-    return { findings, notices, counted, headline: findings.length === 0 ? ok(view.reason) : partial };
+    return { findings, notices, unfinished, counted, headline: findings.length === 0 ? ok(view.reason) : partial };
   }
   const next = first.lane === name ? first.next : distinct([...first.next, allLanes]);
-  return { findings, notices, counted, headline: { ...judgementOf(first), reason: findingText(first, name), next } };
+  const headline = { ...judgementOf(first), reason: findingText(first, name), next };
+  return { findings, notices, unfinished, counted, headline };
 }
 
 /** For `--lanes`. The processes report on their hosts and callers only in the default lane, so that is shown too. */
@@ -39,7 +41,7 @@ export function reportForPattern(
   counts: Whole['counts'],
   defaultLane?: ClusterView,
 ): ScopedReport {
-  const { findings: counted, notices } = buildReport(sources);
+  const { findings: counted, notices, unfinished } = buildReport(sources);
   const ofHosts = buildReport(defaultLane ? [laneFindings('', defaultLane)] : []);
   const known = new Set([...counted, ...notices].flatMap(({ key, lane, code }) => (lane === null ? [key, code] : key)));
   const isNew = ({ key, code }: { key: string; code: string }): boolean => !known.has(key) && !known.has(code);
@@ -50,6 +52,7 @@ export function reportForPattern(
   return {
     findings: [...counted, ...ofProcesses],
     notices: [...notices, ...ofHosts.notices.filter((one) => isNew(one) && one.code !== 'LEADER_FLAPPING')],
+    unfinished: mergeWork([...ofHosts.unfinished.filter(({ kind }) => kind === 'cordon'), ...unfinished]),
     counted,
     headline: first ? { ...judgementOf(first), reason: `${summary}; ${findingText(first)}` } : passed,
   };
@@ -86,5 +89,5 @@ function withoutRepeats(source: LaneFindings, own: LaneFindings): LaneFindings {
   if (source.lane !== null) return source;
   const codes = [...own.findings, ...(own.notices ?? [])].map(({ code }) => code);
   const isNew = ({ code }: { code: string }): boolean => !codes.includes(code);
-  return { lane: null, findings: source.findings.filter(isNew), notices: source.notices?.filter(isNew) ?? [] };
+  return { ...source, findings: source.findings.filter(isNew), notices: source.notices?.filter(isNew) ?? [] };
 }

@@ -6,6 +6,7 @@ import type { SeqError } from '../../base/errors.js';
 import type { NodePort } from '../../base/ports.js';
 import type { Verdict } from '../../base/verdicts.js';
 import type { FleetMember } from '../../fleet/processes.js';
+import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView } from '../view/cluster-view.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { inspectWithProbes, type InspectOptions } from '../view/inspect.js';
@@ -36,6 +37,7 @@ export interface Outside {
   sources: LaneFindings[];
   /** Only for a set of the lanes that match a pattern. */
   processes?: FleetMember[];
+  defaultLane?: { nodes: readonly NodePort[]; views: readonly NodeView[] };
 }
 
 /** Which findings count for a verdict. The default is `all`, which includes the service findings. */

@@ -5,6 +5,7 @@ import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../bas
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
 import { laneLoad } from './lane-load.js';
 import { byUrgency, impactOf, withServiceFindings } from './service.js';
+import { mergeWork, workInLane, type UnfinishedWork } from './unfinished.js';
 
 export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Finding, 'cause'> {
   /** The same in every report for as long as the cause lasts. */
@@ -29,6 +30,7 @@ export interface ClusterReport {
   /** By severity, then harm to callers before lost margin, then causes before their effects. */
   findings: ClusterFinding[];
   notices: ClusterNotice[];
+  unfinished: UnfinishedWork[];
 }
 
 /** What the report needs of one lane, so that a survey need not keep a thousand views in memory. */
@@ -37,6 +39,7 @@ export interface LaneFindings {
   lane: string | null;
   findings: readonly (BareFinding & FindingDetails)[];
   notices?: readonly Notice[];
+  unfinished?: readonly UnfinishedWork[];
   /** The share of a shared child process's time that this lane takes. */
   childPercent?: number | undefined;
   /** By code, the reason that an operator gave. A freeze or a hold for another reason is another cause. */
@@ -50,6 +53,7 @@ export function laneFindings(lane: string, view: ClusterView): LaneFindings {
     // The steps of the verdict also have the repairs that must precede those of its finding.
     findings: findings.map((one, at) => (at === 0 ? { ...one, next } : one)),
     notices,
+    unfinished: workInLane(lane, view),
     childPercent: laneLoad(view)?.childPercent,
     operatorReasons: { LANE_FROZEN: view.freeze?.reason, HELD: view.hold?.reason, NO_LEADER: view.hold?.reason },
   };
@@ -71,7 +75,8 @@ export function buildReport(lanes: readonly LaneFindings[]): ClusterReport {
   const notices = groupByCause(sorted, (lane) => lane.notices ?? []).map((group) => merge(group, group[0]!));
   // Past failovers matter less than anything that is happening now.
   notices.sort((a, b) => Number(a.code === 'LEADER_FLAPPING') - Number(b.code === 'LEADER_FLAPPING'));
-  return { verdict: findings[0]?.verdict ?? 'OK', findings, notices };
+  const unfinished = mergeWork(sorted.flatMap((lane) => lane.unfinished ?? []));
+  return { verdict: findings[0]?.verdict ?? 'OK', findings, notices, unfinished };
 }
 
 type Found = Omit<BareFinding, 'verdict'> & FindingDetails & Pick<Finding, 'cause'> & { verdict?: Verdict };

@@ -8,6 +8,7 @@ import type { AdmissionState, Epoch, Hash, Height, Owner, RefusalReason, Step } 
 import type { AbsentSequencer, SequencerRow } from './presence.js';
 import type { Committed, Conflict, Fork, Pending } from './proof.js';
 import type { ReportedSettings } from './lane-settings.js';
+import type { CordonMarks, ReportedCordon } from './cordons.js';
 import type { ReportedFreeze } from './freeze.js';
 import type { PowerCut } from './power-cut.js';
 import type { StartFacts } from '../../format/start-report.js';
@@ -162,6 +163,8 @@ export interface ClusterView extends Diagnosis {
   settings: ReportedSettings | null;
   /** Undefined unless the lane is frozen. */
   freeze?: ReportedFreeze | undefined;
+  /** Also those of sequencers that are down. */
+  cordons?: ReportedCordon[] | undefined;
   /** Whether the lane has automatic recovery turned on. */
   autoRecover: boolean;
   /** As far as this lane and the roster of stores say. */
@@ -226,6 +229,8 @@ export interface SummarizeOptions {
   areGroupsComplete?: boolean;
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */
   unmatching?: readonly { id: string; pattern: string }[];
+  /** The cordon marks of the default lane, where a fleet keeps its own. Read only while one of its processes is down. */
+  fleetCordons?: CordonMarks;
   /** The sequencers of the default lane, when this is one of many lanes. */
   hosts?: readonly SequencerRow[];
   /** The start reports, with what other lanes add to them. Without it, only the lane's own nodes count. */

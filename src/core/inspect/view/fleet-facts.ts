@@ -9,12 +9,14 @@ import { PROCESS_LANE } from '../../format/process-lane.js';
 import { readViews } from '../../nodes/mistaken-init.js';
 import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, SummarizeOptions } from './cluster-view.js';
+import { isRunning, marksIn } from './cordons.js';
 import { readStartFacts } from './start-facts.js';
 
 /** What a survey of many lanes reads once for all of them. */
 export interface SurveyedLane {
   entry?: LaneEntry;
   readProcesses?: () => Promise<FleetMember[]>;
+  readDefaultLane?: () => Promise<NodeView[]>;
 }
 
 interface Asking extends SurveyedLane {
@@ -36,6 +38,7 @@ type FleetFacts = Pick<
   | 'waiting'
   | 'start'
   | 'group'
+  | 'fleetCordons'
   | 'areGroupsComplete'
 >;
 
@@ -44,7 +47,8 @@ export async function fleetFacts(view: ClusterView, asking: Asking): Promise<Fle
   const group = await groupOf(view, asking);
   const ofProcesses = await processFacts(view, asking, group?.runners);
   const ofGroups = group ? { group } : await completeGroups(view, asking);
-  const facts = ofGroups ? { ...ofProcesses, ...ofGroups } : ofProcesses;
+  const ofCordons = await fleetCordons(view, asking);
+  const facts = (ofGroups ?? ofCordons) ? { ...ofProcesses, ...ofGroups, ...ofCordons } : ofProcesses;
   // A fleet reports only in the default lane. A reader of many lanes reads those reports once for all of them.
   const isOneLaneOfFleet =
     !asking.brief && asking.isListed === undefined && view.sequencers.some(({ lanes }) => lanes === 'many');
@@ -53,9 +57,16 @@ export async function fleetFacts(view: ClusterView, asking: Asking): Promise<Fle
       ? view.serviceFindings?.some(({ code }) => code === 'STORE_FOREIGN') && !view.committed?.height
       : isOneLaneOfFleet || ['NOT_INITIALISED', 'NO_LEADER', 'NO_QUORUM'].includes(view.reasonCode);
   if (!needsOtherLanes) return facts;
-  const nodes = asking.nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state !== 'DOWN'));
-  const start = await readStartFacts({ ...asking, nodes });
+  const start = await readStartFacts({ ...asking, nodes: answeringNodes(view, asking) });
   return start.reports.length === 0 ? facts : { ...facts, start };
+}
+
+async function fleetCordons(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+  const down = [...view.absent, ...view.sequencers.filter((one) => !isRunning(one))];
+  if (asking.lane === DEFAULT_LANE || !down.some(({ lanes }) => lanes === 'many')) return undefined;
+  const views = await (asking.readDefaultLane?.() ?? viewsIn(DEFAULT_LANE, answeringNodes(view, asking), asking));
+  const marks = marksIn(views);
+  return marks.length > 0 ? { fleetCordons: marks } : undefined;
 }
 
 /** Undefined for a lane without a group, and for one that has a leader and a standby. */
@@ -126,6 +137,10 @@ async function isHomeLost(view: ClusterView, asking: Asking): Promise<boolean> {
   if (asking.lane === DEFAULT_LANE) return false;
   const home = await viewsIn(DEFAULT_LANE, admittedNodes(view, asking), asking);
   return view.configured - home.filter(({ admission }) => admission !== 'admitted').length < view.quorum;
+}
+
+function answeringNodes(view: ClusterView, { nodes }: Asking): NodePort[] {
+  return nodes.filter((node) => view.nodes.some(({ id, state }) => id === node.id && state !== 'DOWN'));
 }
 
 function admittedNodes(view: ClusterView, { nodes }: Asking): NodePort[] {

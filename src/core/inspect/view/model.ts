@@ -13,6 +13,7 @@ import type { ClusterView, LeaderRow, SummarizeOptions } from './cluster-view.js
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { copiedNodes } from './copied-node.js';
 import { membershipOf } from '../../nodes/membership.js';
+import { marksIn, reportCordons } from './cordons.js';
 import { reportFreeze } from './freeze.js';
 import { reportSettings } from './lane-settings.js';
 import { offClocks } from './off-clocks.js';
@@ -122,6 +123,7 @@ export function summarize(probed: readonly NodeProbe[], options: SummarizeOption
       own.map((a) => a.view),
       leader,
     ),
+    cordons: reportCordons({ sequencers, absent }, marksIn(own.map((a) => a.view)), options.fleetCordons),
     autoRecover: configuration?.settings.autoRecover === true,
     powerCut: powerCutOf({
       lane: options.lane ?? DEFAULT_LANE,

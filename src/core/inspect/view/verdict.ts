@@ -6,6 +6,7 @@ import { judgeFindings } from '../../base/verdicts.js';
 import type { Diagnosis, Finding, Notice, SummarizeOptions } from './cluster-view.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
 import { clusterFindings } from './findings/cluster.js';
+import { withoutCordonedHosts } from './findings/cordon.js';
 import { withFork } from './findings/fork.js';
 import { withGroup, withLanesFlag } from './findings/groups.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
@@ -49,6 +50,7 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
   const others = isMissing ? [] : TOPICS.flatMap(({ rule }) => rule?.(context) ?? []);
   const advised = [...ofCluster, ...others]
     .map((one) => withLostHosts(one, facts, options))
+    .map((one) => withoutCordonedHosts(one, facts, options))
     .map((one) => withStoreDirectories(one, facts, options))
     .map((one) => withGroup(one, options))
     .map((one) => withLanesFlag(one, facts));

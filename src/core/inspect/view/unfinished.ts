@@ -1,0 +1,162 @@
+// Work that an operator has begun, and that is neither finished nor undone. It changes no verdict. This file has what
+// one lane shows, and survey/fleet-work.ts has what only a comparison of lanes shows. Pure.
+import { DEFAULT_LANE } from '../../base/default-lane.js';
+import { countText, namesText } from '../../base/names-text.js';
+import { advice, blank, seq, type NextStep, type SeqStep, type StepFlags } from '../../base/steps.js';
+import type { Subject } from '../../base/verdicts.js';
+import { formatFreezeEnd } from '../../format/describe-freeze.js';
+import type { ClusterView } from './cluster-view.js';
+
+export interface UnfinishedWork {
+  kind: 'cordon' | 'freeze' | 'hold' | 'drain' | 'move' | 'replace' | 'resize' | 'upgrade';
+  /** The same in every report for as long as the work lasts. */
+  key: string;
+  /** The sequencer, node, target group or lane that it is about. */
+  subject: Subject;
+  /** The lanes that are frozen, held or moving, or that a change has not reached. '' is the default lane. */
+  lanes: string[];
+  /** The state in words, without who, when and why. */
+  text: string;
+  /** user@host. Null where the nodes have no record of it. */
+  by: string | null;
+  /** The operator's `--reason`, or ''. */
+  reason: string;
+  /** The Unix time at which it began. Null where the nodes have no record of it. */
+  sinceMs: number | null;
+  /** When a freeze expires. */
+  untilMs?: number;
+  /** Absent where no command continues or undoes it. */
+  continueWith?: SeqStep | undefined;
+  undoWith?: SeqStep | undefined;
+}
+
+/** The code under which `watch` lists each kind, and `seq explain` describes it. */
+export const WORK_CODES = {
+  cordon: 'CORDONED',
+  freeze: 'LANE_FROZEN',
+  hold: 'HELD',
+  drain: 'DRAINING',
+  move: 'CHANGE_UNFINISHED',
+  replace: 'CHANGE_UNFINISHED',
+  resize: 'CHANGE_UNFINISHED',
+  upgrade: 'CHANGE_UNFINISHED',
+} as const satisfies Record<UnfinishedWork['kind'], string>;
+
+/** Programs get these notices as released. People get the list of unfinished work in their place. */
+export function isNoticeOfWork({ code }: { code: string }): boolean {
+  return code === WORK_CODES.cordon || code === WORK_CODES.freeze;
+}
+
+export const UNATTRIBUTED = { by: null, reason: '', sinceMs: null } as const;
+
+/** A longer list of names would fill the screen. */
+export const MAX_LANES_IN_STEP = 12;
+
+export function workInLane(lane: string, view: ClusterView): UnfinishedWork[] {
+  return [...cordonWork(lane, view), ...freezeWork(lane, view), ...holdWork(lane, view)];
+}
+
+function cordonWork(lane: string, { cordons = [], leader }: ClusterView): UnfinishedWork[] {
+  return cordons.map(({ id, by, reason, atMs, isDown, isOfFleet }) => {
+    const aim = { lane: isOfFleet ? DEFAULT_LANE : lane };
+    return {
+      kind: 'cordon',
+      key: `cordon ${id}`,
+      subject: { kind: 'sequencer', id },
+      lanes: [],
+      text: `${id} is ${isDown ? 'down and ' : ''}cordoned`,
+      by,
+      reason,
+      sinceMs: atMs,
+      continueWith: leader?.id === id && !isDown ? { ...seq('cordon', id), ...aim } : undefined,
+      undoWith: { ...seq('cordon', id, { undo: true }), ...aim },
+    };
+  });
+}
+
+function freezeWork(lane: string, { freeze }: ClusterView): UnfinishedWork[] {
+  if (freeze === undefined) return [];
+  const { by, reason, sinceMs, untilMs } = freeze;
+  const key = JSON.stringify(['freeze', by, reason]);
+  return [{ kind: 'freeze', key, by, reason, sinceMs, ...describeFrozen([lane], untilMs) }];
+}
+
+function describeFrozen(lanes: string[], untilMs: number) {
+  const [first = DEFAULT_LANE] = lanes;
+  const pattern = lanes.length > MAX_LANES_IN_STEP ? blank('PATTERN') : lanes.join();
+  const step = (flags: StepFlags): SeqStep => ({
+    ...(lanes.length > 1
+      ? seq('lane freeze', { lanes: pattern, ...flags })
+      : seq('lane freeze', ...(first === DEFAULT_LANE ? [] : [first]), flags)),
+    lane: DEFAULT_LANE,
+  });
+  const end = formatFreezeEnd({ untilMs });
+  return {
+    subject: { kind: 'lane', id: first } as const,
+    lanes,
+    untilMs,
+    text: `${laneList(lanes)} ${lanes.length > 1 ? `are frozen, at most until ${end}` : `is frozen until ${end}`}`,
+    continueWith: step({ for: blank('DURATION') }),
+    undoWith: step({ undo: true }),
+  };
+}
+
+function holdWork(lane: string, { hold, heldOn }: ClusterView): UnfinishedWork[] {
+  if (heldOn.length === 0) return [];
+  const extent = hold ? `for another ${Math.ceil(hold.ttlMs / 1000)} s` : `on ${namesText(heldOn)}`;
+  return [
+    {
+      kind: 'hold',
+      key: `hold ${lane}`,
+      subject: { kind: 'lane', id: lane },
+      lanes: [lane],
+      text: `failover${lane === DEFAULT_LANE ? '' : ` of ${lane}`} is paused ${extent}`,
+      ...UNATTRIBUTED,
+      ...(hold && { by: hold.by, reason: hold.reason }),
+      continueWith: { ...seq('hold', { for: blank('DURATION'), reason: hold?.reason || blank('TEXT') }), lane },
+      undoWith: { ...seq('resume'), lane },
+    },
+  ];
+}
+
+/** Each piece of work once, however many lanes show it. */
+export function mergeWork(all: readonly UnfinishedWork[]): UnfinishedWork[] {
+  const groups = new Map<string, UnfinishedWork[]>();
+  for (const work of all) {
+    // No pattern matches the default lane, so its freeze needs a command of its own.
+    const key = work.kind === 'freeze' && work.subject.id === DEFAULT_LANE ? 'freeze' : work.key;
+    if (!groups.has(key)) groups.set(key, []);
+    groups.get(key)!.push(work);
+  }
+  return [...groups].map(([key, group]) => {
+    const work = { ...(group.find(({ continueWith }) => continueWith) ?? group[0]!), key };
+    if (work.kind !== 'freeze') return work;
+    const lanes = [...new Set(group.flatMap((one) => one.lanes))];
+    const sinceMs = Math.min(...group.map((one) => one.sinceMs!));
+    return { ...work, sinceMs, ...describeFrozen(lanes, Math.max(...group.map((one) => one.untilMs!))) };
+  });
+}
+
+/** For example `seq-a is down and cordoned (by ann@ops at 2026-05-01T12:00:00Z: disk swap)`. */
+export function describeWork({ text, by, reason, sinceMs }: UnfinishedWork): string {
+  const time = new Date(sinceMs ?? NaN).toJSON() as string | null;
+  const origin = [by && `by ${by}`, time && `at ${time.replace(/\.\d+/, '')}`].filter(Boolean).join(' ');
+  const details = [origin, reason].filter(Boolean).join(': ');
+  return details === '' ? text : `${text} (${details})`;
+}
+
+/** They are advice, because a script must not finish or undo what somebody else has begun. */
+export function workSteps({ kind, continueWith, undoWith }: UnfinishedWork): NextStep[] {
+  const continues = continueWith ? [advice(isTimed(kind) ? 'to extend it' : 'to continue', continueWith)] : [];
+  const undoes = undoWith ? [advice('to undo it', undoWith)] : [];
+  return isTimed(kind) ? [...undoes, ...continues] : [...continues, ...undoes];
+}
+
+/** Such work ends by itself, so to continue it means to extend it. */
+export function isTimed(kind: UnfinishedWork['kind']): boolean {
+  return kind === 'freeze' || kind === 'hold';
+}
+
+export function laneList(lanes: readonly string[]): string {
+  return lanes.length > 3 ? countText(lanes.length, 'lane') : lanes.map((one) => one || 'the default lane').join(', ');
+}
