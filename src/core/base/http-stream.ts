@@ -4,7 +4,7 @@ import type { ResponseHead } from './http-parser.js';
 import { endpointOf, formatHead, type HttpRequest } from './http-request.js';
 import { resolver } from './resolver.js';
 
-export interface StreamRequest extends Pick<HttpRequest, 'path' | 'headers' | 'token' | 'gateway'> {
+export interface StreamRequest extends Pick<HttpRequest, 'path' | 'method' | 'body' | 'headers' | 'token' | 'gateway'> {
   url: string;
   tls?: ClientTls;
   /** The longest wait for the server. The time that the reader spends between two reads does not count. */
@@ -31,7 +31,7 @@ export class HttpStream {
     const head = formatHead(endpoint, this.request, false);
     this.#connection = new Connection(endpoint, tls);
     signal.addEventListener('abort', this.close, { once: true });
-    this.#connection.send(head, undefined, this.#listen(endpoint.hostname));
+    this.#connection.send(head, this.request.body, this.#listen(endpoint.hostname));
     while (this.#head === undefined) await this.#awaitProgress();
     this.request.gateway?.recordResponse(endpoint.host, this.#head);
     return this.#head;

@@ -84,7 +84,7 @@ export class Host {
         if (++this.droppedLanes % DROPS_PER_CACHE_CLEAR === 0) clearConfigurationCache();
       },
     });
-    const stored = new StoredRegistry(ports, settings.group);
+    const stored = new StoredRegistry(ports, this.instance, settings.group);
     const store = ports.removals;
     const hasCopy = store?.registryBlob() !== undefined;
     const isNeeded = (): boolean =>
@@ -99,6 +99,7 @@ export class Host {
       turns,
       stored,
       followRemovals: () => this.removals?.wake(),
+      removalsAsOf: () => this.removals?.currentAsOf ?? clock.now(),
       server: () => this.server,
       fail: (error) => this.fail(error),
       accepted: () => this.roster?.accept(),

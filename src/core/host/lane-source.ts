@@ -55,6 +55,8 @@ export interface HostParts {
   stored: StoredRegistry;
   /** The registry has changed, so the store should look for new removals now. */
   followRemovals(): void;
+  /** The store has every removal that the nodes had at this time, by the monotonic clock. */
+  removalsAsOf(): number;
   server(): HostServer | undefined;
   fail(error: SeqError): void;
   /** The process has its port, and no other one has its id. Only now its store may join the roster. */

@@ -47,7 +47,7 @@ export const REPLICATION_HEADER = 'seq-replication';
 export const FINAL_HEIGHT_HEADER = 'seq-final-height';
 
 const MAX_OTHER_BYTES = 64 * 1024;
-const MAX_LINE_BYTES = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
+export const MAX_LINE_BYTES: number = Math.ceil(MAX_BLOCK_BYTES / 3) * 4 + 1024;
 
 /** A feed that ends with one of these may go on elsewhere, or with the token that has replaced its own. */
 const SAYS_NOTHING_OF_BLOCKS: ReadonlySet<string> = new Set(['LANE_MOVED', 'TOKEN_NEEDED', 'TOKEN_SCOPE']);
@@ -95,7 +95,7 @@ export async function* fetchFromPeer(range: PeerRange): AsyncGenerator<Committed
   if (to !== undefined && to <= after.height) return;
   let { height, hash } = after;
   for await (const line of feedLines(range, after.height + 1, to)) {
-    const block = blockOf(line);
+    const block = decodeBlock(parseObject(line) ?? {});
     if (!block) {
       const error = sequencerErrorOf(parseObject(line));
       if (error) range.onRefusal?.(error);
@@ -154,9 +154,8 @@ export function refuseTrimmed(url: string, height: Height, { code, facts: { firs
     throw new BlockTrimmed(height, firstHeight as number, `the store of the sequencer at ${new URL(url).host}`);
 }
 
-function blockOf(line: string): CommittedBlock | undefined {
-  const value = parseObject(line);
-  if (!value) return undefined;
+/** Undefined unless the fields have the form of a block. It does not verify the hash. */
+export function decodeBlock(value: Record<string, unknown>): CommittedBlock | undefined {
   const { height, hash, parent, timestamp, epoch, data } = value;
   const isHash = (text: unknown): text is string => typeof text === 'string' && /^[0-9a-f]{64}$/.test(text);
   const isNumber = (number: unknown): number is number => Number.isSafeInteger(number) && (number as number) >= 0;

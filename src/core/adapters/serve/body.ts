@@ -17,6 +17,7 @@ export interface BodyLane {
 const WORDS = {
   submissions: { held: 'a request is held in memory until it is committed', less: 'send fewer items per request' },
   queries: { held: 'a query is held in memory until it is answered', less: 'send a smaller query' },
+  cursors: { held: 'the cursors of a feed are held in memory', less: 'divide the lanes among several patterns' },
 };
 /** A chunk costs far more memory and time than its bytes, and a caller may send each byte as a chunk of its own. */
 const CHUNKS_AT_ONCE = 1024;

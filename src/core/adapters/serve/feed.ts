@@ -347,7 +347,7 @@ export class Feed {
 }
 
 /** A heartbeat says that the lane rests. A sequencer that cannot know this sends its readers to another one. */
-function whyCutOff({ nodes, height, seenHeight }: SequencerStatus): string | undefined {
+export function whyCutOff({ nodes, height, seenHeight }: SequencerStatus): string | undefined {
   if (seenHeight > height)
     return `this sequencer's store is stuck at block ${height}, but the nodes have block ${seenHeight}`;
   const answering = nodes.filter(({ state }) => state !== 'unknown' && state !== 'refused').length;

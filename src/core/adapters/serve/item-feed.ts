@@ -12,6 +12,8 @@ import { jsonLine } from './json-line.js';
 
 export interface Framing extends Pick<FeedForm, 'type' | 'opening' | 'closing' | 'heartbeat' | 'emptyStatus'> {
   beforeItem(cursor: string, isFirst: boolean): string;
+  /** JSON members in front of each item's own, each with its comma. */
+  fields?: string;
   afterItem: string;
   error(json: string, isFirst: boolean): string;
 }
@@ -68,7 +70,7 @@ export function itemFeed(framing: Framing, after: Cursor | undefined): FeedForm 
         if (++index <= skipped) continue;
         const cursor = cursorText(block, index);
         const before = framing.beforeItem(cursor, isEmpty && text === '');
-        text += `${before}{${placeOf(block, index, item)},"cursor":"${cursor}",`;
+        text += `${before}{${framing.fields ?? ''}${placeOf(block, index, item)},"cursor":"${cursor}",`;
         if ('data' in item && item.data.length > SLICE_BYTES) {
           yield longItem(text, asBuffer(item.data), end);
         } else {

@@ -74,6 +74,14 @@ export class TokenAccess {
     return (lane) => lines.some((line) => allows(line, 'read', lane));
   };
 
+  /** A text that changes whenever the result of `readable` does. */
+  readScopesOf(request: FastifyRequest): string {
+    const lines = this.tokens && this.#linesOf(request, this.tokens());
+    if (lines === undefined || lines.some(({ scopes }) => scopes.includes('read'))) return '*';
+    const granted = lines.flatMap(({ laneScopes = [] }) => laneScopes.filter(({ scope }) => scope === 'read'));
+    return granted.map(({ pattern }) => pattern).join();
+  }
+
   #index(tokens: readonly HttpToken[]): void {
     const previous = this.#byDigest;
     this.#indexed = tokens;

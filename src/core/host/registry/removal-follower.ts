@@ -36,6 +36,8 @@ interface FollowerParts {
 }
 
 export class RemovalFollower {
+  /** The store has every removal that the nodes had at this time, by the monotonic clock. */
+  currentAsOf = -Infinity;
   private waker = new AbortController();
   private access: LaneAccess;
   private nodes: NodePort[] = [];
@@ -69,6 +71,7 @@ export class RemovalFollower {
   /** Returns true if it has made progress, so that more may be left. */
   private async step(over: AbortSignal): Promise<boolean> {
     const { stored, ports } = this.parts;
+    const startedAt = ports.clock.now();
     try {
       if (this.mustReconnect && !this.isFilling && !(await this.connect())) return false;
       const isFirst = stored.usesTombstones && !stored.hasRead;
@@ -77,9 +80,10 @@ export class RemovalFollower {
       if (over.aborted) return false;
       if (isFirst) stored.noteReading(registry, this.cluster);
       else stored.noteLevel(registry);
+      if (!stored.usesTombstones) this.currentAsOf = startedAt;
       if (!stored.usesTombstones || !stored.hasRead) return stored.usesTombstones;
       this.fillMembers(registry);
-      const hasMore = await this.copyPage(registry, over);
+      const hasMore = await this.copyPage(registry, startedAt, over);
       if (!over.aborted) await this.report(registry);
       return hasMore;
     } catch (error) {
@@ -131,7 +135,7 @@ export class RemovalFollower {
   }
 
   /** A name that too few nodes have yet is skipped. It comes again from the node that completes its quorum. */
-  private async copyPage(registry: Registry, over: AbortSignal): Promise<boolean> {
+  private async copyPage(registry: Registry, readAt: number, over: AbortSignal): Promise<boolean> {
     const { stored, store } = this.parts;
     const cursors = { ...stored.progress.cursors };
     let { restoredTo } = stored.progress;
@@ -149,6 +153,7 @@ export class RemovalFollower {
       cursors[id] = next;
       advanced.push(id);
     }
+    if (advanced.length === 0) this.currentAsOf = readAt;
     if (advanced.length === 0 && restoredTo === null) return false;
     const found = names.size > 0 ? await this.confirm([...names]) : registry;
     over.throwIfAborted();

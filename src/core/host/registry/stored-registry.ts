@@ -41,18 +41,23 @@ export class StoredRegistry {
   private cluster: string;
   private hasPurgeLevel: boolean;
   /** Lanes that the nodes listed at the first reading, although the store had a newer tombstone. */
-  private readonly reopened = new Set<string>();
+  readonly reopened: Set<string> = new Set();
+  /** Identifies this store's log of tombstones, also across restarts. */
+  readonly logId: string;
   private writing: Promise<unknown> = Promise.resolve();
   private saved: Lanes | null = null;
 
   constructor(
     private readonly ports: Ports,
+    /** The random id of this process, which becomes the `logId` of a store without one. */
+    instance: string,
     private readonly group?: string,
   ) {
     const { identity, agreed } = ports.cluster;
     const found = ports.removals ? ports.removals.registryBlob() : ports.roster?.folder().registry;
     const copy = clusterIdOf(found?.cluster ?? '') === clusterIdOf(identity.cluster) ? found : undefined;
-    const { cursors, restoredTo, withheld } = parseObject(Buffer.from(copy?.cursor ?? '{}')) ?? {};
+    const { cursors, restoredTo, withheld, logId } = parseObject(Buffer.from(copy?.cursor ?? '{}')) ?? {};
+    this.logId = typeof logId === 'string' ? logId : instance;
     this.lanes = entriesOf(copy?.entries ?? []);
     this.cluster = copy?.cluster ?? identity.cluster;
     this.hasPurgeLevel = (agreed.level ?? 1) >= PURGE_LEVEL;
@@ -158,7 +163,7 @@ export class StoredRegistry {
       cluster,
       entries: [...kept.values()].map((entry) => ({ name: entry.name, text: entryText(entry) })),
       ...(this.usesTombstones && {
-        cursor: JSON.stringify({ ...progress, withheld: [...this.withheld], group: this.group }),
+        cursor: JSON.stringify({ ...progress, withheld: [...this.withheld], group: this.group, logId: this.logId }),
       }),
     };
     await this.ports.keepRegistry?.(copy, [...tombstones.values()]);
