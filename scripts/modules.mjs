@@ -118,6 +118,7 @@ export const PUBLIC_FILES = {
     survey/hanging view/findings/cordon
     view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
+    view/findings/restart view/unfinished
     view/findings/remedies view/forks view/inspect view/lease view/model view/no-answer view/power-cut view/presence
     view/freeze view/reach-command view/restart-safety view/standstill view/why-unable view/words`,
   'core/lane': `
@@ -155,7 +156,8 @@ export const PUBLIC_FILES = {
     sources/source terminal/theme`,
   'core/adapters/redis': 'bench-lane follow-name fuel/fuel-node keys node node-certificates rights shared/lines',
   'core/adapters/store': `
-    chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore store-errors take-over-chain`,
+    chain-file disk-kind journal/errors lane-stores lmdb-reader migrate restore run-record-file store-errors
+    take-over-chain`,
   'core/adapters/produce': 'child-process shown-command',
   'core/adapters/snapshot': 'folder peer scratch',
   'core/adapters/serve': `

@@ -38,6 +38,7 @@ export const LONG = {
   'test/model/mutants.test.ts': SEARCH,
   'test/model/processes.test.ts': SEARCH,
   'test/integration/scale-out.test.ts': COMMANDS,
+  'test/integration/run-again.test.ts': DETAILS,
   'test/integration/http-relay.test.ts': DETAILS,
   'test/integration/lock.test.ts': LEASES,
   'test/model/locks.test.ts': SEARCH,

@@ -9,6 +9,7 @@ import { threadHangs } from '../cli/support/hung-threads.js';
 import { Interrupted, onHangup } from '../cli/support/interrupt.js';
 import type { ResultOf } from '../cli/present/result.js';
 import { runSettings } from '../cli/run/settings.js';
+import { setting } from '../cli/config/settings.js';
 import { unknownVariables } from '../cli/config/variables.js';
 import type { StopCode } from '../core/base/events.js';
 
@@ -18,6 +19,7 @@ export default class Run extends SeqCommand<'run'> {
     'The sequencer follows the chain and campaigns for the lease when there is no leader. As leader it builds blocks ' +
       'from submitted items. With --apply, the command after -- applies those items as a state machine. With ' +
       '--producer exec, that command builds the blocks.',
+    'The store remembers how it was last run, and --again starts it that way, with its child. Given flags override.',
     'Logs go to stdout, as text on a terminal and as JSON lines otherwise. The last line gives the reason for the ' +
       'exit. On SIGTERM or SIGINT the sequencer releases the lease and exits with 0.',
   ].join('\n');
@@ -26,9 +28,14 @@ export default class Run extends SeqCommand<'run'> {
     '<%= config.bin %> run --id seq-a --node r1=redis://10.0.0.1 --node r2=redis://10.0.0.2 --node r3=redis://10.0.0.3',
     '<%= config.bin %> run -c prod --id seq-a --http 127.0.0.1:7070 --eager --apply -- python3 orderbook.py',
     '<%= config.bin %> run -c prod --id seq-a --producer exec -- node ledger.mjs',
+    '<%= config.bin %> run --again --store /var/lib/seq/a',
   ];
   static override flags = {
     ...settingFlags(RUN_GROUPS),
+    again: Flags.boolean({
+      helpGroup: 'SEQUENCER',
+      description: "use the settings, nodes and child of this store's last start; given flags override them",
+    }),
     // Not a setting: in a variable or a file it would replace the history at every start.
     'trust-state': Flags.boolean({
       helpGroup: 'APPLICATION',
@@ -54,13 +61,20 @@ export default class Run extends SeqCommand<'run'> {
   }
 
   protected async perform(): Promise<ResultOf<'run'> | null> {
-    const { argv } = await this.parse(Run);
+    const { argv, flags } = await this.parse(Run);
     // A terminal that was closed asks its processes to end. Without a terminal, SIGHUP never meant an end.
     const hangup = process.stdout.isTTY || process.stderr.isTTY ? () => undefined : onHangup;
     hangup(() => undefined);
-    const around = await this.surroundings();
+    const given = await this.surroundings();
+    const repeated = flags.again
+      ? await (await import('../cli/compose/run-memory.js')).loadLastStart(given.sources)
+      : undefined;
+    const around = repeated ?? given;
+    for (const [name, value] of Object.entries(repeated?.variables ?? {}))
+      if (value === undefined) delete process.env[name];
+      else process.env[name] = value;
     // Before anything can write a start report to nodes that are read-only.
-    if ((await this.setting('dialect')).value !== 'seq') throw readOnlyDialect('seq run');
+    if (setting(around.sources, 'dialect').value !== 'seq') throw readOnlyDialect('seq run');
     const settings = await runSettings(
       around.sources,
       around.clusterSettings(),
@@ -84,7 +98,8 @@ export default class Run extends SeqCommand<'run'> {
       secrets: settings.secrets,
       colour: this.colour,
     });
-    for (const text of [...unknownVariables(process.env), ...settings.warnings])
+    if (repeated) log.line('info', repeated.summary, { event: 'settings' });
+    for (const text of [...unknownVariables(process.env), ...(repeated?.warnings ?? []), ...settings.warnings])
       log.line('warn', text, { event: 'settings' });
     hangup(() => log.line('info', 'SIGHUP ignored while the sequencer is starting', { event: 'hangup' }));
     const close = async (end: { code: StopCode; reason: string }): Promise<void> => {

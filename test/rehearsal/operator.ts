@@ -29,7 +29,9 @@ const actionOf = ({ step }: Step): ManualAction | undefined => (step.kind === 'a
 
 /** The command of seq in a step, also in one that is advice. */
 function commandOf({ step }: Step): SeqStep | GivenStep | undefined {
-  return step.kind === 'advice' ? step.command : step.kind === 'seq' || step.kind === 'given' ? step : undefined;
+  // It starts a sequencer by its service, whatever command the step names.
+  const command = step.kind !== 'advice' ? step : step.action?.type === 'start-sequencers' ? undefined : step.command;
+  return command?.kind === 'seq' || command?.kind === 'given' ? command : undefined;
 }
 
 const valueOf = (words: readonly string[], flag: string): string | undefined =>

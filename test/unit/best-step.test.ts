@@ -4,7 +4,7 @@ import { asSummary, bestStep } from '../../src/cli/present/best-step.js';
 import type { AnyResult } from '../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
 import { advice, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
-import { restartSteps } from '../../src/core/inspect/view/findings/facts.js';
+import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
 import { IF_IT_RUNS } from '../../src/core/inspect/view/why-unable.js';
 
 test.each<[string, NextStep[], unknown[], number]>([
@@ -13,13 +13,13 @@ test.each<[string, NextStep[], unknown[], number]>([
   ['only advice', [advice('fix it')], ['fix it', 'seq explain X'], 0],
   [
     'a silent sequencer',
-    [...restartSteps({ producer: '' }, 'a'), IF_IT_RUNS],
+    [...restartSteps({ producer: '', sequencers: [], absent: [] }, {}, 'a'), IF_IT_RUNS],
     [expect.stringContaining('frozen'), 'seq run --id a --store DIR', expect.stringContaining('flags')],
     0,
   ],
   [
     'two restarts',
-    restartSteps({ producer: '' }, 'a', 'b'),
+    restartSteps({ producer: '', sequencers: [], absent: [] }, {}, 'a', 'b'),
     ['seq run --id a --store DIR', expect.stringContaining('flags')],
     1,
   ],

@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest';
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { redis, seq } from '../../src/core/base/steps.js';
-import { restartSteps, type Facts } from '../../src/core/inspect/view/findings/facts.js';
+import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
 import { ROSTER, withRecovery } from '../../src/core/inspect/view/findings/roster.js';
 import { powerCutOf, powerCutOfAll, withReplacedChain } from '../../src/core/inspect/view/power-cut.js';
 import { withWaiting } from '../../src/core/inspect/view/presence.js';
@@ -85,7 +86,7 @@ test.each([
 });
 
 test.each([
-  ['b', '/copy', 'start a on h with its store /s; an emptied or restored store counts as lost'],
+  ['b', '/copy', 'start a on h with its store /s, by its service or else by hand: seq run --again --store /s'],
   ['a', '/s', 'a now runs with a different store, which was emptied, copied or restored'],
   [
     'a',
@@ -93,7 +94,8 @@ test.each([
     'a runs with /copy, but the recovery also needs its other store; run on h: seq cluster recover --store /s --dry-run',
   ],
 ])('status while the store /s of a is away, and %s runs with %s → %s', (name, dir, text) => {
-  const facts = { cluster: 'c.1', lane: '', configured: 1, nodes: [{ id: 'r1', state: 'OUT', admitted: false }] };
+  const nodes = [{ id: 'r1', state: 'OUT', admitted: false }];
+  const facts = { cluster: 'c.1', lane: '', configured: 1, nodes, sequencers: [], absent: [] } as unknown;
   const roster = seenWith({ a: { isLive: false }, b: {} });
   roster.roster.stores.set('b', { name, host: 'h', dir });
   const [step] = withRecovery(observed('NO_QUORUM', '', [], []), facts as Facts, { roster }).next;
@@ -135,8 +137,10 @@ test.each([
   },
 );
 
+const NO_SEQUENCERS = { sequencers: [], absent: [] };
+
 test.each([true, false])('a store is offline → the first step forgets it if no group needs it: %s', (isSpare) => {
-  const facts = { quorum: 1, nodes: [{ id: 'r1', state: 'OK', admitted: true }] } as unknown as Facts;
+  const facts = { quorum: 1, nodes: [{ id: 'r1', state: 'OK', admitted: true }], ...NO_SEQUENCERS } as unknown as Facts;
   const options = { roster: seenWith({ a: {}, b: { isLive: false, ageMs: 60_000 } }), areGroupsComplete: isSpare };
   const [finding] = ROSTER.rule!({ facts, options } as never);
   expect(finding!.next.map((step) => JSON.stringify(step).includes('store forget'))).toEqual([isSpare, !isSpare]);
@@ -208,8 +212,8 @@ test.each([
 });
 
 test('a restart names the registered store, and stays advice because it lacks the other flags', () => {
-  const facts = { autoRecover: true, producer: '' } as Facts;
-  const finding = observed('NO_LEADER', '', [], restartSteps(facts, 'a', 'c'));
+  const facts = { autoRecover: true, producer: '', sequencers: [], absent: [] } as unknown as Facts;
+  const finding = observed('NO_LEADER', '', [], restartSteps(facts, {}, 'a', 'c'));
   const { next } = withStoreDirectories(finding, facts, { roster: seenWith({ a: {} }) });
   expect(next.slice(0, 2).map((step) => stepLine(step))).toEqual([
     { label: 'advice', text: 'seq run --id a --store /s' },
@@ -219,7 +223,7 @@ test('a restart names the registered store, and stays advice because it lacks th
 
 test('each absent store has its own entry in the timeline', () => {
   const away = { isLive: false, ageMs: Infinity };
-  const facts = { nodes: [{ admitted: true }], quorum: 1 } as Facts;
+  const facts = { nodes: [{ admitted: true }], quorum: 1, ...NO_SEQUENCERS } as unknown as Facts;
   const found = ROSTER.rule!({ facts, options: { roster: seenWith({ a: {}, b: away, c: away }) }, blocker: undefined });
   expect(found.map(({ subject }) => subjectFields(subject!).about)).toEqual(['store b', 'store c']);
 });

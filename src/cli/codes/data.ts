@@ -39,6 +39,14 @@ export const DATA = {
     causes: ['a sequencer with the same --store is running, possibly in another container'],
     todo: ['stop that sequencer, or choose another --store'],
   },
+  NO_LAST_START: {
+    meaning: '`seq run --again` cannot use the record of how this store was last run.',
+    causes: [
+      'the store is new, restored or copied, or only a release before 0.7.0 has run it',
+      'another user ran it, or other users have access to its file last-run.json',
+    ],
+    todo: ['start the sequencer once with all of its flags, and without `--again`'],
+  },
   STORE_NOT_EMPTY: {
     meaning: 'The restore was refused because the directory already contains a store.',
     causes: ['--store points to the store of an existing sequencer', 'the restore has already been done'],

@@ -23,6 +23,7 @@ import type { Cluster } from './open-cluster.js';
 import { retryStart } from '../run/retry-start.js';
 import { RunningBackup } from '../run/running-backup.js';
 import type { RunMachine } from './run-machine.js';
+import { rememberStart } from './run-memory.js';
 import { producersOf } from './run-producers.js';
 import { deletePurgedLane } from './run-purged-lane.js';
 import { startRotation, type Rotation } from './run-rotation.js';
@@ -118,6 +119,7 @@ async function runOnce(
     const guard = new InitGuard(cluster, reporter);
     const store = await openRunStore(machine, settings, cluster.identity, log, signal);
     closers.push(() => store.close());
+    const remembered = rememberStart(store.dir, settings, { records: machine.runRecords, nowMs: clock.wall(), log });
     const { keepNodeList } = store;
     // The first start removes the other signs of a copy.
     if (scope.store.isConfined) await keepNodeList({ urls: [], isCopy: true });
@@ -167,6 +169,7 @@ async function runOnce(
       supervisor: {
         ready(loopAgeMs) {
           onReady();
+          remembered.save();
           void guard.watch(() => host.lane(cluster.identity.lane)?.status(), closing.signal);
           const joining = { scope, clock, keepNodeList, roster: agreed.autoRecover ? store.roster : undefined };
           // A disk that fails is reported by the lanes, which write to it next.

@@ -6,11 +6,14 @@ import { SeqError } from '../../core/base/errors.js';
 import { advice } from '../../core/base/steps.js';
 import { EventLoopMonitor } from '../run/event-loop-monitor.js';
 import { thisMachine, type Machine } from './machine.js';
+import { runRecordsOnDisk, type RunRecords } from './run-memory.js';
 import { startRunServer } from './run-server.js';
 
 export interface RunMachine extends Machine {
   openStores: typeof LaneStores.open;
   serve: typeof startRunServer;
+  /** Absent where stores remember nothing of their starts. */
+  runRecords?: RunRecords;
   /** Absent where nothing probes the health of a process. */
   serveWhileWaiting?: typeof startWaitingServer;
   /** See `HostPorts.utilization`. */
@@ -26,6 +29,7 @@ export function thisRunMachine(onHangup: RunMachine['onHangup']): RunMachine {
     ...thisMachine,
     openStores: (dir, watcher) => LaneStores.open(dir, watcher),
     serve: startRunServer,
+    runRecords: runRecordsOnDisk(),
     serveWhileWaiting: startWaitingServer,
     utilization: loopUtilization(),
     monitorEventLoop: () => new EventLoopMonitor(thisMachine.clock),

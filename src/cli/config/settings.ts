@@ -21,6 +21,13 @@ export interface Sources {
   config: ConfigFile | null;
   configPath: string;
   context: { name: string; entry: ContextEntry } | null;
+  /** With `seq run --again`. Its settings take the place of the environment, the context and the config file. */
+  lastStart?: {
+    settings: Readonly<Record<string, string>>;
+    child: { command: string; args: string[]; cwd?: string | undefined } | undefined;
+    /** By the text that says where each one is. */
+    passwordCommands: ReadonlyMap<string, string>;
+  };
 }
 
 /** `fallback` replaces the declared default, for a command that has its own. */
@@ -48,6 +55,11 @@ export function settingAs<T>(sources: Sources, name: SettingName, parse: Parser<
   const { variable, fileKey } = declarationOf(name);
   const given = sources.flags[name];
   if (given !== undefined && given !== false) return { value: given as T, origin: 'flag', from: `--${name}` };
+  if (sources.lastStart) {
+    const remembered = sources.lastStart.settings[name];
+    if (remembered === undefined) return { value: fallback, origin: 'default', from: 'default' };
+    return { value: parse(remembered, `--${name} of the last start`), origin: 'environment', from: 'the last start' };
+  }
   const text = sources.env[variable];
   if (text !== undefined && text !== '') return { value: parse(text, variable), origin: 'environment', from: variable };
   const inContext = sources.context?.entry.settings?.[fileKey];

@@ -20,6 +20,7 @@ import { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
 import { checkAdvertised } from '../../core/adapters/serve/advertised-url.js';
 import { agreedGiven } from './agreed-given.js';
+import { describeStart, type ChildCommand, type StartDescription } from './run-record.js';
 import { checkTarget } from '../support/backup-target.js';
 import { usageError } from '../support/failure.js';
 import { shortStoreAgeWarning } from '../support/short-age.js';
@@ -46,7 +47,7 @@ export interface RunSettings extends StartSettings {
   /** Tokens, certificate and authority. They may change while it runs. */
   files: HttpFiles;
   /** The child. `applies`: it only applies the items of batches (--apply). Otherwise it makes the blocks. */
-  exec: { command: string; args: string[]; applies: boolean } | null;
+  exec: (ChildCommand & { applies: boolean }) | null;
   backup: BackupSettings | null;
   snapshotEvery: SnapshotEvery;
   /** `--max-apply-time`. */
@@ -56,6 +57,10 @@ export interface RunSettings extends StartSettings {
   secrets: string[];
   /** About settings that are probably not what was meant. */
   warnings: string[];
+  /** What the store remembers of this start. */
+  description: StartDescription;
+  /** The settings whose change the operator has declared intended. */
+  intended: readonly string[];
 }
 
 export async function runSettings(
@@ -74,8 +79,11 @@ export async function runSettings(
     ]);
   warnings.push(...checkSettings(sources, RUN_SETTINGS), ...unusedPinWarnings(sources, cluster));
   const applies = get('apply');
-  const producer = child && !applies ? 'exec' : 'batch';
-  const exec = execOf(get('producer') ?? producer, applies, child);
+  const lastChild = child === null ? sources.lastStart?.child : undefined;
+  const words = lastChild ? [lastChild.command, ...lastChild.args] : child;
+  const producer = words && !applies ? 'exec' : 'batch';
+  const exec = execOf(get('producer') ?? producer, applies, words);
+  if (exec && lastChild?.cwd !== undefined) exec.cwd = requireDirectory(lastChild.cwd);
   const timing: Timing = {
     ...DEFAULT_TIMING,
     ttlMs: get('ttl'),
@@ -165,6 +173,8 @@ export async function runSettings(
     files,
     agreed,
     warnings,
+    description: describeStart(sources, cluster, exec),
+    intended: [],
     logLevel: logLevelOf(sources),
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
@@ -233,14 +243,26 @@ function execOf(producer: string, applies: boolean, child: string[] | null): Run
   return { command, args, applies };
 }
 
+/** Without this check, the error of the spawn would blame the command. */
+function requireDirectory(cwd: string): string {
+  if (mayExist(cwd)) return cwd;
+  throw new SeqError({
+    code: 'NO_LAST_START',
+    message: `the child's working directory ${cwd} no longer exists`,
+    why: 'its command may name files relative to that directory',
+    changed: 'nothing',
+    next: [advice("give the child's command again after --; it then runs in the current directory")],
+  });
+}
+
 /** Checked where it is used, so that a bad level in the config file stops no other command. */
 export function logLevelOf(sources: Sources): LogLevel {
   const { value, from } = setting(sources, 'log-level');
   return asChoice(LOG_LEVELS)(value.toLowerCase(), `the log level (from ${from})`);
 }
 
-function unusedPinWarnings({ env }: Sources, { pinned, nodesFrom }: ClusterSettings): string[] {
-  if (!env['SEQ_CLUSTER_ID'] || pinned !== undefined) return [];
+function unusedPinWarnings({ env, lastStart }: Sources, { pinned, nodesFrom }: ClusterSettings): string[] {
+  if (!env['SEQ_CLUSTER_ID'] || lastStart || pinned !== undefined) return [];
   return [`SEQ_CLUSTER_ID is ignored, because it pins only the nodes of SEQ_NODE, and these come from ${nodesFrom}`];
 }
 

@@ -27,6 +27,8 @@ export interface Declaration<T> {
   service?: true;
   /** `seq config show` lists it even when it is not set. */
   common?: true;
+  /** It is meant for one start, so `seq run --again` does not repeat it. */
+  once?: true;
 }
 
 type Options<T> = Omit<Declaration<T>, 'type' | 'default' | 'help'>;
@@ -38,6 +40,7 @@ function declare<T>(type: SettingType<T>, initial: T, help: string, options: Opt
 const optional = <T>(type: SettingType<T>): SettingType<T | undefined> => type;
 
 const FILE = { file: true } as const;
+const ONCE = { once: true } as const;
 const SERVICE = { file: true, service: true } as const;
 const COMMON = { file: true, common: true } as const;
 const EVERYWHERE = { file: true, service: true, common: true } as const;
@@ -193,18 +196,25 @@ export const RUN_GROUPS = {
     'drain-timeout': declare(DURATION, 10_000, 'with --lanes: time allowed to hand lanes over on SIGTERM', SERVICE),
   },
   ADVANCED: {
-    bootstrap: declare(SWITCH, false, 'initialise a new cluster if all nodes are empty (first start only)'),
+    bootstrap: declare(SWITCH, false, 'initialise a new cluster if all nodes are empty (first start only)', ONCE),
     'bootstrap-with': declare(
       types.NODE_IDS,
       [],
       'initialise empty nodes once all of these sequencers have reported an empty store',
+      ONCE,
     ),
     'adopt-nodes': declare(
       SWITCH,
       false,
       'to upgrade from the first release: record the listed nodes as members (once)',
+      ONCE,
     ),
-    'adopt-producer': declare(SWITCH, false, "as leader, switch the lane to this sequencer's --producer (use once)"),
+    'adopt-producer': declare(
+      SWITCH,
+      false,
+      "as leader, switch the lane to this sequencer's --producer (use once)",
+      ONCE,
+    ),
     'listed-addresses': declare(
       SWITCH,
       false,

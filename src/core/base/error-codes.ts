@@ -238,6 +238,7 @@ export const ERROR_CODES = {
   STORE_FAILED: null,
   STORE_FOREIGN: 'precondition',
   STORE_LOCKED: 'config',
+  NO_LAST_START: 'config',
   STORE_NOT_EMPTY: 'precondition',
   STORE_NOT_FOUND: 'notFound',
   STORE_NO_ROOM: 'config',

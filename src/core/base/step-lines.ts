@@ -99,9 +99,9 @@ export function seqArguments(step: SeqStep, aim: Aim): Word[] {
 const isUnder = ({ command }: SeqStep, topic: string): boolean => command === topic || command.startsWith(`${topic} `);
 const has = ({ flags }: SeqStep, ...names: string[]): boolean => names.some((name) => flags[name] !== undefined);
 
-/** A bundle names its cluster and lane itself. */
+/** A bundle names its cluster and lane itself, and so does the record that `--again` reads. */
 export function asksCluster(step: SeqStep): boolean {
-  return !WITHOUT_CLUSTER.some((topic) => isUnder(step, topic)) && !has(step, 'help', 'from-bundle');
+  return !WITHOUT_CLUSTER.some((topic) => isUnder(step, topic)) && !has(step, 'help', 'from-bundle', 'again');
 }
 
 /** The lanes of `seq lane …` are its arguments. */

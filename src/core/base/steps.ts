@@ -61,13 +61,19 @@ export type ManualAction =
   | { type: 'use-backup'; from?: string }
   | { type: 'unlist-node'; id: string };
 
-export type NextStep =
-  | SeqStep
-  | GivenStep
-  | RedisStep
-  | { kind: 'program'; words: readonly Word[] }
-  | { kind: 'shell'; line: string }
-  | { kind: 'advice'; text: string; command?: SeqStep | GivenStep; action?: ManualAction };
+interface ProgramStep {
+  kind: 'program';
+  words: readonly Word[];
+}
+
+export interface AdviceStep {
+  kind: 'advice';
+  text: string;
+  command?: SeqStep | GivenStep | ProgramStep;
+  action?: ManualAction;
+}
+
+export type NextStep = SeqStep | GivenStep | RedisStep | ProgramStep | { kind: 'shell'; line: string } | AdviceStep;
 
 /** A command of seq on the same cluster and lane: `seq('node admit', { on: id })`, `seq('explain', code)`. */
 export function seq(command: string, ...parts: (Word | StepFlags)[]): SeqStep {
@@ -91,7 +97,7 @@ export function redisAdmin(url: string, ...words: Word[]): RedisStep {
 }
 
 /** Another program with its arguments: `program('ls', '-l', path)`. The edge quotes them. */
-export function program(...words: Word[]): NextStep {
+export function program(...words: Word[]): ProgramStep {
   return { kind: 'program', words };
 }
 
@@ -118,7 +124,7 @@ export function blank(name: string): Blank {
 export function inLane(lane: string, steps: readonly NextStep[]): NextStep[] {
   const aimed = (step: SeqStep): SeqStep => (step.lane === undefined ? { ...step, lane } : step);
   return steps.map((step) => {
-    if (step.kind === 'advice' && isSeq(step.command)) return advice(step.text, aimed(step.command));
+    if (step.kind === 'advice' && isSeq(step.command)) return { ...step, command: aimed(step.command) };
     return isSeq(step) ? aimed(step) : step;
   });
 }

@@ -2,7 +2,8 @@
 // exactly what is shown.
 import type { ReactNode } from 'react';
 import { stepFields, stepLines } from '../../core/base/step-lines.js';
-import { isSeq, type NextStep } from '../../core/base/steps.js';
+import { isRestart } from '../../core/base/launch.js';
+import type { NextStep } from '../../core/base/steps.js';
 import { IF_IT_RUNS } from '../../core/inspect/view/why-unable.js';
 import { useKeys } from '../hooks/use-keys.js';
 import { useTerminalFits } from '../hooks/use-size.js';
@@ -79,7 +80,7 @@ function NextLine({ steps, canRun }: { steps: readonly NextStep[]; canRun: boole
   const [first, ...others] = stepLines(steps, useWatch().reading?.aim);
   if (first === undefined) return <Wrapped tone="dim" text="next: nothing to do" />;
   // A silent sequencer may only be frozen or cut off.
-  const caveat = isSeq(steps[0], 'run') && steps.includes(IF_IT_RUNS) ? ' (only if it has exited)' : '';
+  const caveat = isRestart(steps[0]) && steps.includes(IF_IT_RUNS) ? ' (only if it has exited)' : '';
   const more = others.length > 0 ? ` (+${others.length})` : '';
   return <Wrapped tone="bold" text={`${first.label}${caveat}${canRun ? ' (a runs it)' : ''}: ${first.text}${more}`} />;
 }

@@ -13,6 +13,8 @@ import { ProcessFamily } from './process-family.js';
 export interface ChildCommand {
   command: string;
   args: readonly string[];
+  /** Absent: the working directory of this process. */
+  cwd?: string | undefined;
   clock: Clock;
   /** From SIGTERM to SIGKILL. */
   killAfterMs?: number;
@@ -44,12 +46,13 @@ class Child implements ChildProcess {
   private readonly words = new LastWords();
 
   constructor(
-    private readonly options: Required<ChildCommand> & SpawnOptions,
+    private readonly options: ChildCommand & { killAfterMs: number } & SpawnOptions,
     events: ChildEvents,
   ) {
-    const { command, args } = options;
+    const { command, args, cwd } = options;
     this.process = spawn(command, [...args], {
       env: { ...process.env, ...options.env, ...this.family.environment },
+      cwd,
       stdio: 'pipe',
       shell: false,
       detached: true,

@@ -26,7 +26,7 @@ export function unreadable(dir: string, why: string, cause?: unknown): SeqError 
 
 /** How the names of a store's own files begin. */
 const OWN_FILE =
-  /^(chain\.mdb|lanes\.mdb|journal|accept-journal-loss|recent-history|restore\.|writer\.lock|snapshots$)/;
+  /^(chain\.mdb|lanes\.mdb|journal|accept-journal-loss|recent-history|last-run\.|restore\.|writer\.lock|snapshots$)/;
 
 /** A directory that also holds other files is not renamed, because their owners would lose them. */
 function setAsideSteps(dir: string): NextStep[] {

@@ -10,6 +10,7 @@ import { sleep } from '../../nodes/pause.js';
 import type { NodePort } from '../../base/ports.js';
 import { sequencerOf, type Epoch, type Owner } from '../../protocol/types.js';
 import type { ClusterView, NodeRow } from '../../inspect/view/cluster-view.js';
+import { knownStarts } from '../../inspect/view/findings/restart.js';
 import { inspectCluster } from '../../inspect/view/inspect.js';
 import { watchMs } from '../../inspect/view/lease.js';
 import { isHeld } from '../../inspect/view/standstill.js';
@@ -84,7 +85,7 @@ export async function freeLocks(options: FreeLocksOptions): Promise<FreedLocks |
     after: 'no lock of these owners',
   });
   failUnlessAll(changes);
-  const next = [...(isHeld(after) ? [seq('resume')] : []), ...nextOf(options, plan)];
+  const next = [...(isHeld(after) ? [seq('resume')] : []), ...nextOf(options, plan, after)];
   return { plan, nodes: changes, warnings, next };
 }
 
@@ -186,8 +187,9 @@ function failUnlessAll(changes: readonly NodeChange[]): void {
   });
 }
 
-function nextOf(options: FreeLocksOptions, plan: FreeLocksPlan): NextStep[] {
-  const starts = options.startSequencers?.() ?? [];
+function nextOf(options: FreeLocksOptions, plan: FreeLocksPlan, view: ClusterView): NextStep[] {
+  const stopped = [...new Set(plan.locks.map(({ holder }) => holder))].filter((id) => !plan.candidates.includes(id));
+  const starts = options.startSequencers?.() ?? knownStarts(view, stopped);
   if (plan.candidates.length > 0) return [seq('wait', { for: 'leader' }), ...starts];
   return starts.length > 0
     ? starts

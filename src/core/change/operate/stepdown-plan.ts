@@ -2,6 +2,7 @@
 // anything is sent (docs/PROTOCOL.md sections 5 and 6). Pure. A target that is unknown or not ready is refused by name:
 // nothing is released before another sequencer can take over.
 import { blank, seq, type NextStep } from '../../base/steps.js';
+import { knownStarts } from '../../inspect/view/findings/restart.js';
 import { SeqError } from '../../base/errors.js';
 import { factOf } from '../../format/presence.js';
 import type { Epoch, Height } from '../../protocol/types.js';
@@ -172,7 +173,13 @@ function requireSuccessor(
 ): void {
   if (candidates.some((one) => one.ready)) return;
   const reasons = candidates.map((one) => `${one.id}: ${one.why}`).join('; ');
-  const starts = wish.startSequencers?.() ?? [];
+  const gone = [...view.sequencers.filter(({ alive }) => !alive), ...view.absent].map(({ id }) => id);
+  const starts =
+    wish.startSequencers?.() ??
+    knownStarts(
+      view,
+      gone.filter((id) => id !== leader.id),
+    );
   const another = starts.length === 0 ? [seq('run', { id: blank('ID'), store: blank('DIR') })] : starts;
   const lagging = view.sequencers.find(
     ({ id, alive, child }) => id !== leader.id && alive && child?.behind !== undefined,

@@ -3,6 +3,7 @@
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Posts } from '../../nodes/roster-posts.js';
 import type { ChildReport } from '../../base/child-report.js';
+import type { Launch } from '../../base/launch.js';
 import type { LoadSummary } from '../../base/load.js';
 import type { Cordon } from '../../format/cordon.js';
 import type { CallerRow, ConsumerRow, HttpErrorCount, NodeLink } from '../../format/host-reports.js';
@@ -33,6 +34,8 @@ export interface SequencerRow {
   /** Present while the sequencer is cordoned. It can still be `ready`, as the last resort. */
   cordoned?: Cordon;
   host: string;
+  /** How its process was started. Absent for an older release. */
+  launch?: Launch;
   /** The reason of a leader that keeps fewer blocks on the nodes than its configuration says. '' otherwise. */
   retentionWhy: string;
   /** The heights at which its own store is damaged and not repaired yet. '' when there are none. */
@@ -112,6 +115,8 @@ export interface AbsentSequencer {
   id: string;
   /** How long ago it was last seen, by the nodes' clocks. */
   seenMs: number;
+  /** How its process was started. Absent for an older release. */
+  launch?: Launch;
   /** `CODE: reason`, when it ended on a failure and could still say so. */
   lastWord?: string;
   /** Present for a process of a fleet. That may run on without this lane. */

@@ -7,7 +7,8 @@ import { serverOf } from '../../../protocol/types.js';
 import { addIfNew, INIT_IF_NEW, unknownLaneSteps } from '../../../nodes/unknown-lane.js';
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { isHeld } from '../standstill.js';
-import { idsOf, isSilent, known, list, members, restartSteps, type Facts } from './facts.js';
+import { idsOf, isSilent, list, members, type Facts } from './facts.js';
+import { restartSteps } from './restart.js';
 import { leaderFindings } from './leader.js';
 import { noQuorum } from './quorum.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
@@ -179,7 +180,7 @@ function setBackFindings(facts: Facts, options: SummarizeOptions): Observation[]
   if (height <= head) return [];
   const own = facts.sequencers.find((one) => one.id === id);
   const able = own?.alive === true && own.ready;
-  const start = known(options.startSequencers?.(id), ...restartSteps(facts, id));
+  const start = restartSteps(facts, options, id);
   // A recovery may have gone on without these blocks. Its leader keeps its term, and its next block ends their chain.
   const handOver = able && facts.leader !== null && facts.leader.id !== id ? [seq('stepdown', { to: id })] : [];
   return [

@@ -1,5 +1,5 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
-import { advice, blank, manual, seq, type NextStep, type StepFlags, type Word } from '../../../base/steps.js';
+import { advice, blank, seq, type NextStep, type StepFlags } from '../../../base/steps.js';
 import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
@@ -69,21 +69,6 @@ export function runStep({ producer }: Pick<Facts, 'producer'>, flags: StepFlags)
  */
 export function firstHttpAddress(lane: string): string {
   return lane === DEFAULT_LANE ? '127.0.0.1:7070' : '127.0.0.1:0';
-}
-
-/**
- * How sequencers that have run before are started again. The nodes do not know their stores and flags. With the
- * defaults, one would begin on an empty store, without its lanes, its address and its child. So this is only advice.
- */
-export function restartSteps(facts: Pick<Facts, 'producer'>, ...ids: Word[]): NextStep[] {
-  if (ids.length === 0) return [];
-  return [
-    ...ids.map((id) => runStep(facts, { id, store: blank('DIR') })),
-    manual(
-      { type: 'start-sequencers' },
-      'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply',
-    ),
-  ];
 }
 
 export function known(commands: readonly NextStep[] | undefined, ...otherwise: NextStep[]): NextStep[] {

@@ -1,5 +1,6 @@
 // Findings about leadership: who leads, whether the leader makes progress, and who could take over. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
+import { isRestart } from '../../../base/launch.js';
 import { advice, blank, manual, seq, type NextStep } from '../../../base/steps.js';
 import { generationOf } from '../../../format/generation.js';
 import { inWords, isLate, leaseTiming } from '../lease.js';
@@ -16,18 +17,8 @@ import {
   whyUnable,
 } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
-import {
-  firstHttpAddress,
-  idsOf,
-  isSilent,
-  known,
-  letIn,
-  list,
-  members,
-  restartSteps,
-  runStep,
-  type Facts,
-} from './facts.js';
+import { firstHttpAddress, idsOf, isSilent, known, letIn, list, members, runStep, type Facts } from './facts.js';
+import { restartSteps } from './restart.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { describeUnmatched } from './unmatched-lane.js';
 import { withoutRetired } from './known-stores.js';
@@ -227,7 +218,7 @@ function nobodyLeads(facts: Facts, options: SummarizeOptions): Observation {
         `(${holders.some((id) => isAlive(facts, id)) ? 'an election is in progress, or ' : ''}a lease is expiring)`,
       othersAlive(facts, '')
         ? [seq('status', { watch: true })]
-        : known(options.startSequencers?.(), ...restartSteps(facts, holders[0]!)),
+        : known(options.startSequencers?.(), ...restartSteps(facts, options, holders[0]!)),
     );
   const able = sequencers.filter(canLead).map(({ id }) => id);
   if (able.length > 0)
@@ -314,15 +305,16 @@ function fromAbandonedStore({ absent, lane }: Facts, floor: number): NextStep[] 
 }
 
 /** The nodes know of no sequencer. If the lane has blocks, there was one, and its store has the chain. */
-function startUnknown(facts: Facts, { newId: id = 'seq-a' }: SummarizeOptions): NextStep[] {
-  if (facts.committed?.height !== 0) return restartSteps(facts, blank('ID'));
+function startUnknown(facts: Facts, options: SummarizeOptions): NextStep[] {
+  const { newId: id = 'seq-a' } = options;
+  if (facts.committed?.height !== 0) return restartSteps(facts, options, blank('ID'));
   // Where nobody ever ran the default lane, the lanes of the cluster may be what is used.
   const otherLanes = facts.lane === DEFAULT_LANE ? [seq('lane ls')] : [];
   const http = firstHttpAddress(facts.lane);
   if (!wasRecovered(facts)) return [runStep(facts, { id, http }), ...otherLanes];
   // The nodes may have lost every trace of a sequencer. The first block of a new one would end the chain in its store.
   return [
-    ...restartSteps(facts, blank('ID')),
+    ...restartSteps(facts, options, blank('ID')),
     advice(
       'the lane was recovered with an empty chain; start a sequencer with a new store only if no ' +
         'existing store has blocks of this lane',
@@ -344,11 +336,13 @@ function makeAble(facts: Facts, except: string, options: SummarizeOptions): Next
   // The record of one that was stopped, or that died, is there for a while.
   const unready = others.filter((one) => one.alive && one.role !== 'stopping');
   const gone = [...others.filter((one) => !unready.includes(one)), ...absent.filter((one) => !holdsOtherChain(one))];
-  const own = gone.flatMap(({ id }) => options.startSequencers?.(id) ?? []);
+  const starts = restartSteps(facts, options, ...gone.map(({ id }) => id));
   const unexplained = others.some(({ alive }) => !alive) || absent.some(({ lastWord }) => lastWord === undefined);
   return [
     ...beforeStart(absent),
-    ...known(own, ...restartSteps(facts, ...gone.map(({ id }) => id)), ...(unexplained ? [IF_IT_RUNS] : [])),
+    ...starts,
+    // The lab sees for itself whether a process runs.
+    ...(unexplained && (starts.length === 0 || starts.some(isRestart)) ? [IF_IT_RUNS] : []),
     ...(unready.length > 0 ? [waitOrHelp(unready, facts.lane, findMissingBlock(facts))] : []),
   ];
 }
@@ -379,7 +373,7 @@ function leaseFindings(facts: Facts, leader: LeaderRow, options: SummarizeOption
   const next =
     canFollow || options.fitting?.includes(leader.id)
       ? [seq('status', { watch: true })]
-      : known(options.startSequencers?.(), ...restartSteps(facts, leader.id), IF_IT_RUNS);
+      : known(options.startSequencers?.(), ...restartSteps(facts, options, leader.id), IF_IT_RUNS);
   if (own?.alive !== true) {
     const gone = absent.find((one) => one.id === leader.id);
     const since = gone === undefined ? '' : ` for ${inWords(gone.seenMs)}`;

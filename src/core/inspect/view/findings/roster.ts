@@ -1,7 +1,8 @@
 // What the roster of stores says of a cluster: for which store a recovery waits, or would. Pure.
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
-import { advice, blank, isSeq, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { restartedId, startStep } from '../../../base/launch.js';
+import { advice, blank, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
@@ -10,6 +11,7 @@ import { isMember, isOn, openForks, type Seat } from '../../../protocol/roster.j
 import type { NodeRow, SummarizeOptions } from '../cluster-view.js';
 import { LATE_MS } from '../power-cut.js';
 import { isAtClientLimit, isSilent, known, list, members, runStep, type Facts } from './facts.js';
+import { launchOf } from './restart.js';
 import { verb } from '../words.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 
@@ -81,7 +83,7 @@ export function withRecovery(finding: Observation, facts: Facts, options: Summar
   if (finding.code === 'NO_QUORUM' && !isLost && isShort)
     return { ...finding, next: [...finding.next, WITHOUT_SILENT] };
   if (!isLost && !(finding.code === 'NOT_INITIALISED' && (facts.lane === DEFAULT_LANE || isToldLost)))
-    return withNewcomers(finding, seen, options);
+    return withNewcomers(finding, seen, facts, options);
   const isMinority =
     forgetful.length > 0 && nodes.length - forgetful.length >= quorum && answering.length < nodes.length;
   const lost = isGivenUp
@@ -104,7 +106,7 @@ export function withRecovery(finding: Observation, facts: Facts, options: Summar
       `${lost}; the recovery waits for ${list(absent.map(seatText))}${ifCopy}`,
       finding.nodes,
       [
-        ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, options)),
+        ...absent.flatMap((seat) => giveSecondStore(seat, seen) ?? bringBack(seat, seen, facts, options)),
         manual(
           { type: 'pass-stores' },
           'if a store is permanently lost, recover manually, and pass the other stores with --store DIR',
@@ -199,7 +201,7 @@ function placesOf(some: readonly Member[]): string {
 }
 
 /** Only a member of the roster leads. While none runs, the stores that do cannot join. */
-function withNewcomers(finding: Observation, seen: Posts, options: SummarizeOptions): Observation {
+function withNewcomers(finding: Observation, seen: Posts, facts: Facts, options: SummarizeOptions): Observation {
   const running = seen.posts.filter(({ isLive, hasStopped }) => isLive && !hasStopped);
   const isUnled = finding.code === 'NO_LEADER' || finding.code === 'NODES_SET_BACK';
   if (!isUnled || running.length === 0 || running.some((post) => isMember(post, seen.roster))) return finding;
@@ -210,7 +212,7 @@ function withNewcomers(finding: Observation, seen: Posts, options: SummarizeOpti
       : seq('cluster set', { 'auto-recover': 'on' });
   if (absent.length === 0 && seen.founding) return finding;
   const steps = [
-    ...absent.flatMap((seat) => bringBack(seat, seen, options)),
+    ...absent.flatMap((seat) => bringBack(seat, seen, facts, options)),
     advice(
       'only if every store that is registered for automatic recovery is lost, register the stores of ' +
         'the running sequencers instead',
@@ -243,7 +245,7 @@ function rosterFindings(facts: Facts, options: SummarizeOptions): Observation[] 
         lane: DEFAULT_LANE,
       };
       const effect = 'automatic recovery is unavailable until that store is';
-      const restart = bringBack(seat, seen, options);
+      const restart = bringBack(seat, seen, facts, options);
       const retire = advice(`every lane has two sequencers without ${seat.name}; if it will not return`, forget);
       const [state, next] = isReplaced(seat, seen)
         ? [`was replaced; ${effect} forgotten`, [forget]]
@@ -277,8 +279,8 @@ export function withLostHosts(finding: Observation, facts: Facts, options: Summa
   if (finding.code !== 'NO_STANDBY' || roster === undefined) return finding;
   const names = [...roster.roster.stores.values()].map(({ name }) => name);
   const next = finding.next.map((step) => {
-    const id = isSeq(step, 'run') && step.flags['store'] !== undefined ? step.flags['id'] : undefined;
-    if (typeof id !== 'string' || names.includes(id) || roster.roster.gone.size === 0) return step;
+    const id = restartedId(step);
+    if (id === undefined || names.includes(id) || roster.roster.gone.size === 0) return step;
     return manual(
       { type: 'start-sequencers', ids: [id] },
       `the store of ${id} is not registered for automatic recovery; if it was removed with seq store ` +
@@ -288,13 +290,20 @@ export function withLostHosts(finding: Observation, facts: Facts, options: Summa
   return { ...finding, next: [...next, ...forget] };
 }
 
-function bringBack(seat: Seat, seen: Posts, options: SummarizeOptions): NextStep[] {
-  const start = manual(
-    { type: 'start-sequencers', ids: [seat.name] },
-    `start ${seat.name} on ${seat.host} with its store ${seat.dir}; an emptied or restored store counts as lost`,
-  );
+function bringBack(seat: Seat, seen: Posts, facts: Facts, options: SummarizeOptions): NextStep[] {
   if (isReplaced(seat, seen))
     return [advice(`${seat.name} now runs with a different store, which was emptied, copied or restored`)];
+  const launch = launchOf(facts, options, seat.name);
+  // The last start under this name may have been on another store.
+  const isOfSeat = launch?.host === seat.host && (launch.by !== 'command' || launch.store === seat.dir);
+  const start: NextStep = isOfSeat
+    ? startStep(seat.name, launch)
+    : {
+        kind: 'advice',
+        text: `start ${seat.name} on ${seat.host} with its store ${seat.dir}, by its service or else by hand`,
+        command: seq('run', { again: true, store: seat.dir }),
+        action: { type: 'start-sequencers', ids: [seat.name] },
+      };
   return known(options.startSequencers?.(seat.name), start);
 }
 

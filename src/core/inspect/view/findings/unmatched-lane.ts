@@ -1,7 +1,8 @@
 // Explains a lane that has no leader because no running process of the fleet has a pattern for it. Pure.
+import { isRestart, restartedId } from '../../../base/launch.js';
 import { namesText } from '../../../base/names-text.js';
 import { shellWord } from '../../../base/step-lines.js';
-import { advice, blank, isBlank, isSeq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, isSeq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import type { Facts } from './facts.js';
 
@@ -22,8 +23,8 @@ export function describeUnmatched(
       'otherwise the same flags',
   );
   const others = start.flatMap((step): NextStep[] => {
+    if (isRestart(step)) return isRunning(restartedId(step)) ? [] : [step];
     if (!isSeq(step, 'run')) return [step];
-    if (isBlank(step.flags['store'])) return isRunning(step.flags['id']) ? [] : [step];
     // With a wider pattern, a new process would take over healthy lanes, at an address that their callers do not know.
     return [
       { ...step, flags: { id: blank('NEW'), http: blank('HOST:PORT'), producer: step.flags['producer'], lanes: lane } },

@@ -1,0 +1,72 @@
+// Finds out how this process was started. A shell inherits the variables and the cgroup of whatever runs it, so a unit
+// or a container counts only if this process is its main process.
+import { readFileSync } from 'node:fs';
+import type { Launch } from '../../core/base/launch.js';
+import { mayExist } from '../../core/base/missing-file.js';
+import { readProc } from '../../core/base/processes.js';
+import { labDirectory } from '../../lab/state.js';
+
+export interface ProcessContext {
+  env: NodeJS.ProcessEnv;
+  pid: number;
+  ppid: number;
+  /** The text of /proc/self/cgroup. */
+  cgroup: string;
+  parentArgs: readonly string[];
+  isInContainer: boolean;
+  /** The text of /etc/resolv.conf, whose first search domain names a pod's namespace. */
+  resolver: string;
+  labDirectory: string;
+}
+
+export function readProcessContext(): ProcessContext {
+  const { pid, ppid } = process;
+  // A copy, because the service manager's variables are removed from the environment later.
+  const env = { ...process.env };
+  return {
+    env,
+    pid,
+    ppid,
+    cgroup: readProc('self/cgroup'),
+    parentArgs: readProc(`${ppid}/cmdline`).split('\0'),
+    isInContainer: mayExist('/.dockerenv') || mayExist('/run/.containerenv'),
+    resolver: env['KUBERNETES_SERVICE_HOST'] ? readResolver() : '',
+    labDirectory: labDirectory(),
+  };
+}
+
+/** `store` is an absolute path. */
+export function detectLaunch(context: ProcessContext, host: string, store: string): Launch {
+  const { env, pid, ppid, parentArgs } = context;
+  if (store.startsWith(`${context.labDirectory}/`)) return { host, by: 'lab' };
+  const unit = findUnit(context);
+  if (unit !== undefined) return { host, by: 'systemd', ...unit };
+  // An init such as tini has this command among its own arguments.
+  const isMainProcess = pid === 1 || (ppid === 1 && parentArgs.includes('run'));
+  if (isMainProcess && env['KUBERNETES_SERVICE_HOST']) {
+    const namespace = /^search\s+([a-z0-9-]+)\.svc\./m.exec(context.resolver)?.[1];
+    return { host, by: 'kubernetes', pod: host, ...(namespace && { namespace }) };
+  }
+  return isMainProcess && context.isInContainer ? { host, by: 'container' } : { host, by: 'command', store };
+}
+
+function findUnit({ env, pid, cgroup, parentArgs }: ProcessContext): { unit: string; isUserUnit?: true } | undefined {
+  // systemd sets SYSTEMD_EXEC_PID since version 248. A wrapper script passes NOTIFY_SOCKET on to the real service.
+  const isMainProcess =
+    env['SYSTEMD_EXEC_PID'] === String(pid) ||
+    Boolean(env['NOTIFY_SOCKET']) ||
+    (Boolean(env['INVOCATION_ID']) && !env['SYSTEMD_EXEC_PID'] && /\/(systemd|init)$/.test(parentArgs[0] ?? ''));
+  const path = (/^\d+:name=systemd:(.*)$/m.exec(cgroup) ?? /^0::(.*)$/m.exec(cgroup))?.[1] ?? '';
+  const unit = path.split('/').findLast((part) => /\.(service|scope)$/.test(part)) ?? '';
+  // The unit of systemd-run disappears when its process ends.
+  if (!isMainProcess || !unit.endsWith('.service') || /^(user@|run-[a-z]\w+(-i\d+)?\.)/.test(unit)) return undefined;
+  return { unit, ...(/\/user@\d+\.service\//.test(path) && { isUserUnit: true }) };
+}
+
+function readResolver(): string {
+  try {
+    return readFileSync('/etc/resolv.conf', 'utf8');
+  } catch {
+    return '';
+  }
+}

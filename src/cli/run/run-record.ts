@@ -1,0 +1,193 @@
+// The record of a start, from which `seq run --again` repeats it. It has the effective settings, whatever their source,
+// with absolute paths. It refers to secrets and never holds one.
+import { resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+import * as z from 'zod/mini';
+import { DEFAULT_LANE } from '../../core/base/default-lane.js';
+import { SeqError } from '../../core/base/errors.js';
+import { readLaunch, type Launch } from '../../core/base/launch.js';
+import type { GivenSettings, RunHistory } from '../../core/base/run-history.js';
+import { withoutPasswords } from '../../core/base/url-password.js';
+import type { ClusterSettings } from '../cluster/settings.js';
+import { setting, type Sources } from '../config/settings.js';
+import type { SettingType } from '../support/setting-types.js';
+import { declarationOf, RUN_SETTINGS, type SettingName } from '../support/settings-table.js';
+import { formatDuration } from '../support/units.js';
+
+export const RUN_RECORD_FORMAT = 1;
+
+export interface ChildCommand {
+  command: string;
+  args: string[];
+  /** Its working directory. Absent: that of this process. */
+  cwd?: string | undefined;
+}
+
+/** The part of a record that is known before the store is opened. */
+export interface StartDescription {
+  settings: GivenSettings;
+  /** Each `passwordCommand` is replaced by its key in `passwordCommandsOf`, because a command may hold the password. */
+  cluster: ClusterSettings;
+  configPath: string;
+  child?: ChildCommand | undefined;
+  /** For a backup to S3: the variables that say where the bucket is, and the names of those that held its keys. */
+  s3Variables: Record<string, string>;
+  s3SecretVariables: string[];
+}
+
+export interface RunRecord extends Omit<StartDescription, 'settings'> {
+  format: number;
+  history: RunHistory;
+  launch?: Launch | undefined;
+}
+
+/** The store is where the record is, so it is no part of it. */
+export const REMEMBERED_SETTINGS: readonly SettingName[] = [
+  'lane',
+  'node-timeout',
+  ...RUN_SETTINGS.filter((name) => name !== 'store' && !declarationOf(name).once),
+];
+
+export const S3_VARIABLES: readonly string[] = [
+  'AWS_ENDPOINT_URL',
+  'AWS_ENDPOINT_URL_S3',
+  'AWS_IGNORE_CONFIGURED_ENDPOINT_URLS',
+  'AWS_REGION',
+  'AWS_DEFAULT_REGION',
+  'AWS_PROFILE',
+  'AWS_CONFIG_FILE',
+  'AWS_SHARED_CREDENTIALS_FILE',
+  'AWS_CA_BUNDLE',
+  'AWS_ROLE_ARN',
+  'AWS_WEB_IDENTITY_TOKEN_FILE',
+  'AWS_EC2_METADATA_DISABLED',
+  'AWS_REQUEST_CHECKSUM_CALCULATION',
+  'AWS_RESPONSE_CHECKSUM_VALIDATION',
+  'AWS_MAX_ATTEMPTS',
+];
+const S3_SECRET_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
+const PATH_KEYS = ['passwordFile', 'ca', 'cert', 'key'];
+
+export function describeStart(
+  sources: Sources,
+  cluster: ClusterSettings,
+  exec: (ChildCommand & { applies: boolean }) | null,
+): StartDescription {
+  const { env, configPath, lastStart } = sources;
+  const settings = { ...givenSettings(sources, cluster), ...(exec && { child: exec.applies ? 'apply' : 'exec' }) };
+  const commands = [...(lastStart?.passwordCommands ?? []), ...passwordCommandsOf(sources)];
+  const isSet = (name: string): boolean => setting(sources, 'backup').value.startsWith('s3://') && Boolean(env[name]);
+  return {
+    settings,
+    cluster: mapTexts(cluster, (key, text) => {
+      if (key === 'passwordCommand') return commands.find(([, command]) => command === text)?.[0] ?? '';
+      return PATH_KEYS.includes(key) ? resolve(text) : text;
+    }),
+    configPath: resolve(configPath),
+    child: exec ? { command: exec.command, args: exec.args, cwd: exec.cwd ?? workingDirectory() } : undefined,
+    s3Variables: Object.fromEntries(
+      S3_VARIABLES.filter(isSet).map((name) => [
+        name,
+        /_(FILE|BUNDLE)$/.test(name) && !env[name]!.startsWith('~')
+          ? resolve(env[name]!)
+          : withoutPasswords(env[name]!),
+      ]),
+    ),
+    s3SecretVariables: S3_SECRET_VARIABLES.filter(isSet),
+  };
+}
+
+/** Every password command of the environment and the config file, by a text that says where it is. */
+export function passwordCommandsOf({ env, config }: Pick<Sources, 'env' | 'config'>): Map<string, string> {
+  const places = [
+    ...Object.entries(env).filter(([name]) => name.startsWith('SEQ_PASSWORD_COMMAND')),
+    ...Object.entries(config?.contexts ?? {}).flatMap(([name, context]) => [
+      [`the passwordCommand of context ${name}`, context.passwordCommand],
+      ...context.nodes.flatMap(({ url, passwordCommand, sentinel }) => [
+        [`the passwordCommand of ${url} in context ${name}`, passwordCommand],
+        [`the passwordCommand of the sentinels of ${url} in context ${name}`, sentinel?.passwordCommand],
+      ]),
+    ]),
+  ];
+  return new Map(places.filter((place): place is [string, string] => Boolean(place[1])));
+}
+
+/** A copy in which `replace` has mapped every text, at any depth. */
+export function mapTexts(cluster: ClusterSettings, replace: (key: string, text: string) => string): ClusterSettings {
+  const revive = (key: string, value: unknown): unknown => (typeof value === 'string' ? replace(key, value) : value);
+  return JSON.parse(JSON.stringify(cluster), revive) as ClusterSettings;
+}
+
+function givenSettings(sources: Sources, { lane }: ClusterSettings): GivenSettings {
+  const entries = REMEMBERED_SETTINGS.flatMap((name): [string, string][] => {
+    // A context may name the lane outside its settings.
+    if (name === 'lane') return lane === DEFAULT_LANE ? [] : [[name, lane]];
+    const { value, origin } = setting(sources, name);
+    if (origin === 'default' || value === false || value === '' || isDeepStrictEqual(value, [])) return [];
+    const { type } = declarationOf(name);
+    const text = exactText(type as SettingType<unknown>, value);
+    const isPath = type.placeholder === 'FILE' || (name === 'backup' && !text.startsWith('s3://'));
+    return [[name, isPath ? resolve(text) : withoutPasswords(text)]];
+  });
+  return Object.fromEntries(entries);
+}
+
+/** The first spelling that is read back as the same value. The usual format of sizes and durations rounds. */
+function exactText(type: SettingType<unknown>, value: unknown): string {
+  const numbers = (typeof value === 'object' ? Object.values(value!) : [value]).filter(Number.isFinite) as number[];
+  const spellings = [
+    type.format?.(value) ?? String(value),
+    ...numbers.flatMap((number) => [String(number), formatDuration(number), `${number}ms`]),
+    'all',
+    'never',
+  ];
+  return spellings.find((text) => readsAs(type, text, value)) ?? String(value);
+}
+
+function readsAs(type: SettingType<unknown>, text: string, value: unknown): boolean {
+  try {
+    return isDeepStrictEqual(type.parse(text, ''), value);
+  } catch (error) {
+    if (error instanceof SeqError) return false;
+    throw error;
+  }
+}
+
+/** Undefined if the directory was deleted, which does not keep a child from starting. */
+function workingDirectory(): string | undefined {
+  try {
+    return process.cwd();
+  } catch {
+    return undefined;
+  }
+}
+
+const texts = z.record(z.string(), z.string());
+const START = { settings: texts, startedAtMs: z.number() };
+const SCHEMA = z.object({
+  format: z.literal(RUN_RECORD_FORMAT),
+  history: z.object({
+    ...START,
+    previous: z.optional(z.object(START)),
+    lost: z.array(z.object({ name: z.string(), value: z.string(), atMs: z.number() })),
+    intended: z.array(z.object({ name: z.string(), atMs: z.number() })),
+  }),
+  launch: z.optional(z.unknown()),
+  cluster: z.looseObject({
+    nodes: z.array(z.looseObject({ url: z.string() })).check(z.minLength(1)),
+    unlisted: z.looseObject({}),
+    lane: z.string(),
+    cluster: z.string(),
+    sequencers: z.array(z.string()),
+  }),
+  configPath: z.string(),
+  child: z.optional(z.object({ command: z.string(), args: z.array(z.string()), cwd: z.optional(z.string()) })),
+  s3Variables: texts,
+  s3SecretVariables: z.array(z.string()),
+});
+
+/** Undefined if it is damaged, or has a later format. */
+export function parseRunRecord(content: unknown): RunRecord | undefined {
+  const { data } = SCHEMA.safeParse(content);
+  return data && { ...data, cluster: data.cluster as unknown as ClusterSettings, launch: readLaunch(data.launch) };
+}

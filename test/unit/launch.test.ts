@@ -1,0 +1,73 @@
+// How a process finds out how it was started, and the step that starts it again.
+import { expect, test } from 'vitest';
+import { detectLaunch, type ProcessContext } from '../../src/cli/run/launch.js';
+import { readLaunch } from '../../src/core/base/launch.js';
+import { stepLines } from '../../src/core/base/step-lines.js';
+import { inLane, seq } from '../../src/core/base/steps.js';
+import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
+import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
+import { suggestedAction } from '../../src/tui/model/action.js';
+
+const SHELL: ProcessContext = {
+  env: {},
+  pid: 50,
+  ppid: 40,
+  cgroup: '0::/user.slice/user-1000.slice/session-3.scope\n',
+  parentArgs: ['bash'],
+  isInContainer: false,
+  resolver: 'search prod.svc.cluster.local svc.cluster.local\n',
+  labDirectory: '/lab',
+};
+const HOST = '0123456789ab';
+const UNIT = '0::/system.slice/seq-prod.service\n';
+const MAIN = { INVOCATION_ID: 'x', SYSTEMD_EXEC_PID: '50' };
+const POD = { KUBERNETES_SERVICE_HOST: 'x' };
+const AGAIN = "seq run --again --store '/data/a b'";
+
+test.each<[string, Partial<ProcessContext>, string]>([
+  ['a shell', {}, AGAIN],
+  ['a unit', { env: MAIN, cgroup: UNIT }, 'systemctl start seq-prod.service'],
+  ["a unit's wrapper", { env: { NOTIFY_SOCKET: '/n' }, cgroup: UNIT }, 'systemctl start seq-prod.service'],
+  [
+    'an old systemd',
+    {
+      env: { INVOCATION_ID: 'x' },
+      parentArgs: ['/sbin/init'],
+      cgroup: '2:cpu:/\n1:name=systemd:/system.slice/seq@a.service\n',
+    },
+    'systemctl start seq@a.service',
+  ],
+  [
+    'a user unit',
+    { env: MAIN, cgroup: '0::/user.slice/user-1000.slice/user@1000.service/app.slice/seq.service\n' },
+    'systemctl --user start seq.service',
+  ],
+  ['a job of cron', { env: { ...MAIN, SYSTEMD_EXEC_PID: '9' }, cgroup: '0::/system.slice/cron.service\n' }, AGAIN],
+  ['systemd-run', { env: MAIN, cgroup: '0::/system.slice/run-u12.service\n' }, AGAIN],
+  ['a pod', { env: POD, pid: 1 }, `kubectl describe pod ${HOST} -n prod`],
+  ['a shell in a pod', { env: POD, isInContainer: true }, AGAIN],
+  ['an orphan in a pod', { env: POD, ppid: 1, parentArgs: ['sleep', 'infinity'] }, AGAIN],
+  ['an init', { isInContainer: true, ppid: 1, parentArgs: ['docker-init', 'seqctl', 'run'] }, `docker start ${HOST}`],
+  ['the lab', { labDirectory: '/data' }, 'seq lab start a'],
+])('a sequencer that %s has started → its own restart, as advice that watch does not run', (_, context, command) => {
+  const launch = readLaunch(JSON.parse(JSON.stringify(detectLaunch({ ...SHELL, ...context }, HOST, '/data/a b'))));
+  const facts = { producer: 'exec:1', sequencers: [], absent: [{ id: 'a', launch }] } as unknown as Facts;
+  const steps = inLane('orders', restartSteps(facts, {}, 'a'));
+  const aim = { cluster: { c: 'prod' }, lane: 'orders' };
+  expect(stepLines(steps, aim).map(({ label, text }) => [label, text.split(': ')[1]])).toEqual([['advice', command]]);
+  expect(steps).toMatchObject([{ action: { type: 'start-sequencers', ids: ['a'] } }]);
+  const action = suggestedAction({ allowsActions: true, isFrozen: false, steps: [...steps, seq('status')], aim });
+  expect(action).toHaveProperty('refusal');
+});
+
+test.each([
+  null,
+  'systemd',
+  { host: 'h', by: 'nomad' },
+  { host: 'h; reboot', by: 'lab' },
+  { host: 'h', by: 'systemd', unit: '--all' },
+  { host: 'h', by: 'command', store: 'relative' },
+  { host: 'h', by: 'command', store: '/'.repeat(2000) },
+])('a launch on the nodes is malformed (%#) → it is unknown', (value) => {
+  expect(readLaunch(value)).toBeUndefined();
+});
