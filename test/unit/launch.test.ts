@@ -44,6 +44,7 @@ test.each<[string, Partial<ProcessContext>, string]>([
   ],
   ['a job of cron', { env: { ...MAIN, SYSTEMD_EXEC_PID: '9' }, cgroup: '0::/system.slice/cron.service\n' }, AGAIN],
   ['systemd-run', { env: MAIN, cgroup: '0::/system.slice/run-u12.service\n' }, AGAIN],
+  ['runit', { parentArgs: ['runsv', 'seq'] }, 'sv up seq'],
   ['a pod', { env: POD, pid: 1 }, `kubectl describe pod ${HOST} -n prod`],
   ['a shell in a pod', { env: POD, isInContainer: true }, AGAIN],
   ['an orphan in a pod', { env: POD, ppid: 1, parentArgs: ['sleep', 'infinity'] }, AGAIN],

@@ -1,6 +1,7 @@
 // Finds out how this process was started. A shell inherits the variables and the cgroup of whatever runs it, so a unit
 // or a container counts only if this process is its main process.
 import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
 import type { Launch } from '../../core/base/launch.js';
 import { mayExist } from '../../core/base/missing-file.js';
 import { readProc } from '../../core/base/processes.js';
@@ -41,6 +42,8 @@ export function detectLaunch(context: ProcessContext, host: string, store: strin
   if (store.startsWith(`${context.labDirectory}/`)) return { host, by: 'lab' };
   const unit = findUnit(context);
   if (unit !== undefined) return { host, by: 'systemd', ...unit };
+  const [parent = '', service] = parentArgs;
+  if (basename(parent) === 'runsv' && service) return { host, by: 'runit', unit: basename(service) };
   // An init such as tini has this command among its own arguments.
   const isMainProcess = pid === 1 || (ppid === 1 && parentArgs.includes('run'));
   if (isMainProcess && env['KUBERNETES_SERVICE_HOST']) {

@@ -80,8 +80,8 @@ export default class ClusterSet extends ChangeCommand<'cluster.set'> {
     const options = { ...(await this.lanesOptions(flags, cluster)), leavesLanes: true };
     if (on === undefined) return changeInLanes(cluster, change, options);
     const inAllLanes = { ...options, leavesLanes: false, confirm: async () => undefined };
-    const { result, effect, warnings } = await switchAutoRecover(cluster, on, options, () =>
-      changeInLanes(cluster, change, inAllLanes),
+    const { result, effect, warnings } = await switchAutoRecover(cluster, on, options, (dryRun) =>
+      changeInLanes(cluster, change, { ...inAllLanes, dryRun }),
     );
     // The parser does not accept --lanes together with --auto-recover.
     if (result instanceof KindedResult) return result;

@@ -4,6 +4,7 @@ import { isBlank, isSeq, program, seq, type AdviceStep, type NextStep } from './
 
 export type Launch = { host: string } & (
   | { by: 'systemd'; unit: string; isUserUnit?: true }
+  | { by: 'runit'; unit: string }
   | { by: 'kubernetes'; pod: string; namespace?: string }
   | { by: 'container' }
   | { by: 'lab' }
@@ -25,6 +26,7 @@ export function readLaunch(value: unknown): Launch | undefined {
   if (!isName(host)) return undefined;
   if (by === 'lab' || by === 'container') return { host, by };
   if (by === 'systemd' && isName(unit)) return { host, by, unit, ...(isUserUnit === true && { isUserUnit }) };
+  if (by === 'runit' && isName(unit)) return { host, by, unit };
   if (by === 'kubernetes' && isName(pod)) return { host, by, pod, ...(isName(namespace) && { namespace }) };
   const isPath = typeof store === 'string' && store.startsWith('/') && store.length <= MAX_PATH_LENGTH;
   return by === 'command' && isPath ? { host, by, store } : undefined;
@@ -44,6 +46,8 @@ function describeStart(id: string, launch: Launch): Pick<AdviceStep, 'text' | 'c
       return { text, command: seq('lab start', id) };
     case 'systemd':
       return { text, command: program('systemctl', ...(launch.isUserUnit ? ['--user'] : []), 'start', launch.unit) };
+    case 'runit':
+      return { text, command: program('sv', 'up', launch.unit) };
     case 'kubernetes':
       return {
         text: `Kubernetes restarts ${id}; find out why its pod is not running`,

@@ -29,6 +29,8 @@ import { laneAccess } from '../fleet/lane-access.js';
 import { acceptedViews, type OpenCluster } from '../nodes/found-cluster.js';
 
 const POLL_MS = 200;
+/** A check that is older than this when the operator has confirmed is repeated. */
+const STALE_MS = 1000;
 
 /** The members of the default lane as they are now. Their connections end with the cluster's. */
 export async function rosterAt(cluster: OpenCluster): Promise<RosterAt & LaneAccess> {
@@ -74,12 +76,13 @@ interface Switching {
 /**
  * `inLanes` sets the lanes' own setting, which keeps stores from leading that are not on the roster. The roster's
  * switch allows recoveries. It is turned on last and off first, so it is on only while all lanes have the setting.
+ * Nothing is written until a dry run of `inLanes` has passed.
  */
 export async function switchAutoRecover<Result>(
   cluster: OpenCluster,
   on: boolean,
   request: Switching,
-  inLanes: () => Promise<Result>,
+  inLanes: (dryRun: boolean) => Promise<Result>,
 ): Promise<{ result: Result; effect?: string[]; warnings: string[] }> {
   if (on) requireLevel(levelOf(acceptedViews(cluster)), 2, 'automatic recovery');
   const at = await rosterAt(cluster);
@@ -104,10 +107,13 @@ export async function switchAutoRecover<Result>(
           `${FORK_REMEDIES}`,
       ]
     : [];
-  if (request.dryRun) return { result: await inLanes(), effect, warnings };
+  if (request.dryRun) return { result: await inLanes(true), effect, warnings };
   if (running.length === 0 || (!on && isOn(before.roster) && !isKept)) throw nobodyRuns();
+  await inLanes(true);
+  const checkedAt = at.clock.now();
   const what = `turn automatic recovery ${on ? 'on' : 'off'}`;
   await request.confirm({ level: 'disruptive', what, effect: [...effect, ...warnings.map((text) => `  ${text}`)] });
+  if (at.clock.now() - checkedAt > STALE_MS) await inLanes(true);
   if (!on) requireOffInStore(await changeRoster(at, switching(false)));
   else if (!isKept)
     await forgetStores(
@@ -115,7 +121,7 @@ export async function switchAutoRecover<Result>(
       absent.map(({ id }) => id),
       { members: [] },
     );
-  const result = await inLanes().catch((error: unknown) => {
+  const result = await inLanes(false).catch((error: unknown) => {
     if (!(error instanceof SeqError) || error.changed !== 'nothing' || (on ? isKept : !isOn(before.roster)))
       throw error;
     const done = on

@@ -10,15 +10,16 @@ type Settings = ClusterView['settings'];
 const NOT_CHOSEN = 'not chosen yet';
 const MAX_NAMED_LANES = 3;
 
-export function settingsText(settings: Settings): string {
+export function settingsText(settings: Settings, findings: readonly { code: string }[] = []): string {
   if (!settings) return 'unknown';
+  const isPartial = findings.some(({ code }) => code === 'AUTO_RECOVERY_PARTIAL');
   return [
     ...NUMERIC_SETTINGS.map((setting) => {
       const value = settings[setting.name];
       return `${setting.flag} ${value === null ? NOT_CHOSEN : formatSettingValue(setting, value)}`;
     }),
     `producer ${settings.producerType === null ? NOT_CHOSEN : producerText(settings.producerType)}`,
-    `auto-recover ${settings.autoRecover ? 'on' : 'off'}`,
+    `auto-recover ${isPartial ? 'half applied' : settings.autoRecover ? 'on' : 'off'}`,
   ].join(', ');
 }
 

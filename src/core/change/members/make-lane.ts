@@ -49,11 +49,14 @@ export interface MakeOptions extends LaneAccess {
 /** The format level from which every process runs a lane that has a cluster id of its own. */
 const ANEW_LEVEL = 2;
 
-export async function makeLane(name: string, registry: Registry, options: MakeOptions): Promise<MadeLane> {
-  const { limitMs, clock, random, dryRun } = options;
+/** Only reads. Throws if the name cannot be added, because of what the nodes or the registry show of it. */
+export async function checkLane(
+  name: string,
+  registry: Registry,
+  options: MakeOptions,
+): Promise<{ found: FoundLane; shows: ReturnType<typeof whatLaneShows> }> {
   const found = await findLane(options, name);
   const shows = whatLaneShows(found, options.cluster);
-  if (shows === 'made') return { how: 'found', isAnew: false, absent: [] };
   if (shows === 'removed') throw laneRemoved([name]);
   if (shows === 'other-cluster')
     throw otherCluster(
@@ -61,7 +64,15 @@ export async function makeLane(name: string, registry: Registry, options: MakeOp
       memberViews(found).map((view) => view.cluster),
       options.cluster,
     );
-  if (shows === 'nothing' && !options.anew && hadChain(name, registry, options)) throw laneLost(name);
+  if (shows === 'nothing' && !options.anew && hadChain(name, registry, options))
+    throw laneLost(name, { 'list-was-lost': options.listWasLost });
+  return { found, shows };
+}
+
+export async function makeLane(name: string, registry: Registry, options: MakeOptions): Promise<MadeLane> {
+  const { limitMs, clock, random, dryRun } = options;
+  const { found, shows } = await checkLane(name, registry, options);
+  if (shows === 'made') return { how: 'found', isAnew: false, absent: [] };
   const { isAnew, absent } = shows === 'nothing' ? howToBegin(found, registry, options) : howToFinish(found);
   const generation = Math.max(generationOf(options.cluster), generationAfter(options.roster, name));
   const anew = `${familyOf(options.cluster)}.${generation}`;

@@ -247,7 +247,7 @@ async function refuseFormerLane(lane: string, { nodes, cluster, limitMs }: NewCh
   }
 }
 
-export function laneLost(name: string): SeqError {
+export function laneLost(name: string, flags: { 'list-was-lost'?: boolean } = {}): SeqError {
   return new SeqError({
     code: 'LANE_LOST',
     message: `lane ${name} exists or may have existed, but no node has any of its data`,
@@ -259,7 +259,7 @@ export function laneLost(name: string): SeqError {
       seq('cluster recover', { store: blank('DIR'), 'dry-run': true }),
       advice(
         "only if no store or backup has the lane's chain, start a new chain",
-        seq('lane add', name, { anew: true }),
+        seq('lane add', name, { anew: true, ...flags }),
       ),
     ],
   });

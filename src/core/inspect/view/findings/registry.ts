@@ -9,6 +9,7 @@ import { FAILOVERS } from './flapping.js';
 import { FORK } from './fork.js';
 import { FREEZE } from './freeze.js';
 import { GROUPS } from './groups.js';
+import { HALF_APPLIED } from './half-applied.js';
 import { LEADER } from './leader.js';
 import { LINKS } from './links.js';
 import { NODES } from './nodes.js';
@@ -41,6 +42,7 @@ export const TOPICS = [
   FREEZE,
   GROUPS,
   CREDENTIALS,
+  HALF_APPLIED,
   // New topics go last, so that a state keeps the code that a release reported for it.
 ] as const;
 
