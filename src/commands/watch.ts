@@ -241,7 +241,11 @@ export default class Watch extends SeqCommand<'status'> {
 async function fleetSourceOf(fleet: Fleet<Cluster>): Promise<Source> {
   const { reader, cluster } = fleet;
   await fleet.refuseMistakes('closed too');
-  return new FleetSource({ reader, aim: aimAt(cluster), redact: cleaner(secretsOf(cluster)) });
+  return new FleetSource({
+    reader,
+    aim: { ...aimAt(cluster), marksBlanks: true },
+    redact: cleaner(secretsOf(cluster)),
+  });
 }
 
 /** How it shows the cluster. Data is what `seq status --watch` prints. */

@@ -156,6 +156,7 @@ async function everyCommand(staged: Staged) {
 const REPAIR = 'seq repair';
 const WAIT = 'seq wait --for healthy --timeout 30s';
 const ADMIT = 'seq node admit --on r3';
+const START_SERVER = expect.stringMatching(/^start the Redis server of r3 /) as string;
 const PING = 'redis-cli -u memory://r3 ping';
 const FIREWALL = 'check the firewall, DNS and TLS between seq-a and memory://r3';
 const CONFLICT = `seq stream inspect --from ${LOW} --to ${LOW}`;
@@ -223,7 +224,8 @@ describe.each(TABLE)('r3 is %s, leader: %s', (state, leader, code, checks, strea
     if (height !== null) expect(tables![0]!.rows.map((row) => row['height'])).toContain(height);
 
     if (step === null) return;
-    expect(stepTexts(status.findings.find((one) => one.code === code)!.next)[0]).toBe(step);
+    const own = stepTexts(status.findings.find((one) => one.code === code)!.next);
+    expect(own.slice(0, step === PING ? 2 : 1)).toEqual(step === PING ? [START_SERVER, PING] : [step]);
     const { inspect: inspected, diff, verify } = said.streams;
     const holdsEveryBlock = state === 'partial write' || state === 'restarted';
     const withStep =
@@ -232,7 +234,9 @@ describe.each(TABLE)('r3 is %s, leader: %s', (state, leader, code, checks, strea
       expect(stepTexts(next!), command).toContain(step);
     if (step !== REPAIR) return;
     expect(said.plan.steps.map(({ node }) => node)).toContain('r3');
-    for (const { next } of [status, said.check, inspected, verify]) expect(stepTexts(next!)[0]).toBe(REPAIR);
+    // The outage comes first, except for the commands that were asked about the streams.
+    for (const { next } of [status, said.check]) expect(stepTexts(next!)[0]).toMatch(/^seq run --id seq-a /);
+    for (const { next } of [inspected, verify]) expect(stepTexts(next!)[0]).toBe(REPAIR);
   });
 
   if (step === WAIT || step === ADMIT)

@@ -3,9 +3,11 @@ import { expect, test } from 'vitest';
 import { asSummary, bestStep } from '../../src/cli/present/best-step.js';
 import type { AnyResult } from '../../src/cli/present/result.js';
 import { renderParts, type TextStyle } from '../../src/cli/present/text.js';
-import { advice, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
+import { advice, essential, orExplain, seq, type NextStep } from '../../src/core/base/steps.js';
 import { restartSteps } from '../../src/core/inspect/view/findings/restart.js';
 import { IF_IT_RUNS } from '../../src/core/inspect/view/why-unable.js';
+
+const resumeIn = (lanes: string): NextStep[] => [...lanes].map((lane) => ({ ...seq('resume'), lane }));
 
 test.each<[string, NextStep[], unknown[], number]>([
   ['two commands', [seq('repair'), seq('resume')], ['seq repair'], 1],
@@ -14,15 +16,20 @@ test.each<[string, NextStep[], unknown[], number]>([
   [
     'a silent sequencer',
     [...restartSteps({ producer: '', sequencers: [], absent: [] }, {}, 'a'), IF_IT_RUNS],
-    [expect.stringContaining('frozen'), 'seq run --id a --store DIR', expect.stringContaining('flags')],
+    ['seq run --id a --store DIR', expect.stringContaining('flags'), expect.stringContaining('still runs')],
     0,
   ],
   [
     'two restarts',
     restartSteps({ producer: '', sequencers: [], absent: [] }, {}, 'a', 'b'),
-    ['seq run --id a --store DIR', expect.stringContaining('flags')],
-    1,
+    ['seq run --id a --store DIR', 'seq run --id b --store DIR', expect.stringContaining('flags')],
+    0,
   ],
+  ['an explanation', [seq('explain', 'Y'), seq('repair'), seq('status')], ['seq explain Y', 'seq repair'], 1],
+  ['an alternative', [advice('fix it'), seq('status'), essential(advice('or not'))], ['fix it', 'or not'], 1],
+  ['the caution of a later step', [seq('resume'), seq('run'), IF_IT_RUNS], ['seq resume'], 2],
+  ['two lanes', resumeIn('ab'), ['seq resume --lane a', 'seq resume --lane b'], 0],
+  ['many lanes', resumeIn('abcd'), ['for lane in a b c d; do seq resume --lane $lane; done'], 0],
 ])('best step: %s', (_, steps, texts, omitted) => {
   const best = bestStep(orExplain('X', steps));
   expect([best.lines.map(({ text }) => text), best.omitted]).toEqual([texts, omitted]);

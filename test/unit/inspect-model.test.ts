@@ -186,12 +186,12 @@ test('inspect: the leader finds an unknown server at the old address of a node �
 });
 
 test.each([
-  ['no sequencer runs', [], 0],
-  ['the sequencer is not ready', [announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its child' } })], -1],
-])('inspect: no leader, different epochs, and %s → the place of epoch heal among the steps', (_, sequencers, at) => {
+  ['no sequencer runs', []],
+  ['the sequencer is not ready', [announced('seq-b', 'follower', { extra: { ready: 'no', why: 'its child' } })]],
+])('inspect: no leader, different epochs, and %s → epoch heal is the last step', (_, sequencers) => {
   const { next } = shown('-x9@3 -x9@3 -x9@2', said(sequencers));
   expect(next.length).toBeGreaterThan(1);
-  expect(next.at(at)).toMatchObject({ command: 'epoch heal' });
+  expect(next.at(-1)).toMatchObject({ command: 'epoch heal' });
 });
 
 describe('inspect: is the leader alive, can anybody take over, can these locks be leases?', () => {
@@ -447,7 +447,7 @@ test.each([
 
 test.each([
   ['x9@3r x9@3r x9@3r ?', /^seq cluster recover/],
-  ['x9@3r x9@3r ? ?', /^redis-cli .* ping$/],
+  ['x9@3r x9@3r ? ?', /^start the Redis servers of r3 .* and r4 /],
 ])('inspect: %s → a recovery comes first only where enough nodes answer for it', (words, first) => {
   expect(stepTexts(show(words).view.next)[0]).toMatch(first);
 });

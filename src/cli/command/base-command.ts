@@ -178,8 +178,9 @@ export abstract class SeqCommand<K extends Kind> extends Command {
   }
 
   /** How next steps name the cluster. A command needs it only to write a step into a text of its own. */
-  protected aim(): Promise<Aim> {
-    return this.nodes.aim();
+  protected async aim(): Promise<Aim> {
+    const format = await this.format().catch(() => null);
+    return { ...(await this.nodes.aim()), marksBlanks: format === 'table' || format === 'wide', mayRunUnread: true };
   }
 
   /** The lanes of `--lanes`. `withUnlisted`: a command that judges also covers those of `cluster init --lane`. */

@@ -11,14 +11,23 @@ export type Wrap = (prefix: string, text: string) => string[];
 const LEAST = 20;
 /** Room for text beside a label. */
 const LEAST_BESIDE = 16;
-const COMMAND = /^(REDISCLI_AUTH=("\$\(.*?\)"|\S+) |)(seq|redis-cli|curl|openssl|rm|ls|ss|mkdir|head) /;
+const COMMAND = /^(REDISCLI_AUTH=("\$\(.*?\)"|\S+) |)(seq|redis-cli|curl|openssl|rm|ls|ss|mkdir|head|for lane in) /;
+/** Advice that ends with a command. */
+const CONDITION = /^(.+?:) ((?:seq|systemctl|kubectl|docker) .+)$/;
 
 export function wrapTo(width: number): Wrap {
-  return (prefix, text) => {
+  const wrap: Wrap = (prefix, text) => {
     const column = stringWidth(prefix);
     if (width < LEAST || column + stringWidth(text) <= width) return [prefix + text];
     if (COMMAND.test(text))
       return stringWidth(text) <= width && prefix.trim() !== '' ? [prefix.trimEnd(), text] : [prefix + text];
+    const [, condition, command = ''] = (/advice: +$|^ +$/.test(prefix) && CONDITION.exec(text)) || [];
+    if (condition !== undefined) {
+      const lines = wrap(prefix, condition);
+      const joined = `${lines.at(-1)} ${command}`;
+      if (stringWidth(joined) <= width) return [...lines.slice(0, -1), joined];
+      return [...lines, column + stringWidth(command) <= width ? ' '.repeat(column) + command : command];
+    }
     // If the column leaves too little room for text, the text goes below its label.
     const narrow = width - column < LEAST_BESIDE;
     const indent = ' '.repeat(narrow ? 2 : column);
@@ -27,4 +36,5 @@ export function wrapTo(width: number): Wrap {
       ? [prefix.trimEnd(), ...lines.map((line) => indent + line)]
       : lines.map((line, at) => (at === 0 ? prefix : indent) + line);
   };
+  return wrap;
 }

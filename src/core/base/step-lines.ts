@@ -19,6 +19,10 @@ export interface Aim {
   lanes?: { pattern: string; command: string };
   /** Writes the command for a server with its TLS files, user and password. */
   redisCli?: (step: RedisStep) => StepLine;
+  /** A person may paste the line, so an unknown value is written `<LIKE-THIS>`, which a shell refuses. */
+  marksBlanks?: boolean;
+  /** A script may run `next` without asking anybody, so the end of a cordon, freeze or hold is advice. */
+  mayRunUnread?: boolean;
 }
 
 /** Commands and topics that ask no cluster, or bring their own. */
@@ -37,6 +41,9 @@ const READS_LANES = [
   'repair plan',
   'repair verify',
 ];
+
+/** An unknown value in a command or flag that a sentence quotes. */
+const QUOTED_BLANK = /(?<=(?:--[a-z-]+|seq backup [a-z]+) )(?:DIR|FILE|ID|NAME|NEW|PATTERN|TARGET|URL)(?![\w=/-])/g;
 
 export function stepLines(steps: readonly NextStep[], aim: Aim = {}): StepLine[] {
   const isFallback = (step: NextStep): boolean => isSeq(step) && step.fallback === true;
@@ -70,23 +77,32 @@ export function stepLine(step: NextStep, aim: Aim = {}): StepLine {
 
 function written(step: NextStep, aim: Aim): StepLine {
   switch (step.kind) {
-    case 'advice':
-      return { label: 'advice', text: step.command ? `${step.text}: ${written(step.command, aim).text}` : step.text };
+    case 'advice': {
+      const text = aim.marksBlanks ? step.text.replace(QUOTED_BLANK, '<$&>') : step.text;
+      return { label: 'advice', text: step.command ? `${text}: ${written(step.command, aim).text}` : text };
+    }
     case 'shell':
       return { label: 'next', text: step.line };
     case 'given':
-      return commandLine(['seq', ...step.command.split(' '), ...step.words]);
+      return commandLine(['seq', ...step.command.split(' '), ...step.words], aim);
     case 'program':
-      return commandLine(step.words);
+      return commandLine(step.words, aim);
     case 'redis': {
       const login = step.denial === undefined ? [] : ['--user', 'ADMIN', '--askpass'];
       const line = aim.redisCli?.(step) ?? commandLine(['redis-cli', '-u', step.url, ...login, ...step.words]);
       if (step.denial === undefined) return line;
       return { label: 'advice', text: `${step.denial}, or as an administrator: ${line.text}` };
     }
-    case 'seq':
-      return commandLine(['seq', ...seqArguments(step, aim)]);
+    case 'seq': {
+      const line = commandLine(['seq', ...seqArguments(step, aim)], aim);
+      return aim.mayRunUnread && endsMaintenance(step) ? { ...line, label: 'advice' } : line;
+    }
   }
+}
+
+function endsMaintenance({ command, flags, isOwnUndo }: SeqStep): boolean {
+  if (isOwnUndo || flags['dry-run']) return false;
+  return command === 'resume' || (flags['undo'] === true && ['cordon', 'lane freeze'].includes(command));
 }
 
 /** The words after `seq`, unquoted. */
@@ -121,10 +137,13 @@ function aimedFlags(step: SeqStep, aim: Aim): StepFlags {
 
 /** A command that suggests itself without `--lanes` means the default lane, which holds the list of lanes. */
 function coversTypedLanes(step: SeqStep, typedCommand: string): boolean {
+  return readsLanes(step) && step.command !== typedCommand && step.lane === undefined;
+}
+
+/** Whether the step only reads, and could be given `--lanes`. */
+export function readsLanes(step: SeqStep): boolean {
   return (
     READS_LANES.some((command) => isUnder(step, command)) &&
-    step.command !== typedCommand &&
-    step.lane === undefined &&
     !has(step, 'lane', 'lanes', 'on', 'node', 'choose-block', 'acl')
   );
 }
@@ -137,8 +156,9 @@ export function flagWords(flags: StepFlags): Word[] {
   });
 }
 
-export function commandLine(words: readonly Word[]): StepLine {
-  const text = words.map((word) => (isBlank(word) ? word.blank : shellWord(String(word)))).join(' ');
+export function commandLine(words: readonly Word[], { marksBlanks }: Aim = {}): StepLine {
+  const blankText = (name: string): string => (marksBlanks ? name.replace(/^[A-Z][A-Z:=-]*/, '<$&>') : name);
+  const text = words.map((word) => (isBlank(word) ? blankText(word.blank) : shellWord(String(word)))).join(' ');
   // Scripts and people in a hurry run `next` without reading, so it must never accept a loss of data.
   const needsDecision = words.some((word) => isBlank(word) || word === '--accept-possible-loss');
   return { label: needsDecision ? 'advice' : 'next', text };

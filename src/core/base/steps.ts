@@ -24,6 +24,8 @@ export interface SeqStep {
   lane?: string;
   /** It is shown only if no other step of its list can be pasted. */
   fallback?: true;
+  /** It undoes what the command that shows it has done, so it is not somebody else's work. */
+  isOwnUndo?: true;
 }
 
 /** The operator's own command line, to be repeated. It names its cluster and lane already. */
@@ -71,6 +73,8 @@ export interface AdviceStep {
   text: string;
   command?: SeqStep | GivenStep | ProgramStep;
   action?: ManualAction;
+  /** A caution or an alternative, which a terminal shows together with the step before it. */
+  isEssential?: true;
 }
 
 export type NextStep = SeqStep | GivenStep | RedisStep | ProgramStep | { kind: 'shell'; line: string } | AdviceStep;
@@ -116,6 +120,10 @@ export function manual(action: ManualAction, text: string): NextStep {
   return { kind: 'advice', text, action };
 }
 
+export function essential(step: NextStep): NextStep {
+  return step.kind === 'advice' ? { ...step, isEssential: true } : step;
+}
+
 export function blank(name: string): Blank {
   return { blank: name };
 }
@@ -132,6 +140,17 @@ export function inLane(lane: string, steps: readonly NextStep[]): NextStep[] {
 /** Is it a command of seq, or this very one? */
 export function isSeq(step: NextStep | undefined, command?: string): step is SeqStep {
   return step?.kind === 'seq' && (command === undefined || step.command === command);
+}
+
+/** The command of seq that a step is, or that its advice ends with. */
+export function seqIn(step: NextStep | undefined): SeqStep | undefined {
+  const inner = step?.kind === 'advice' ? step.command : step;
+  return isSeq(inner) ? inner : undefined;
+}
+
+/** Replaces what `seqIn` returns. */
+export function withCommand(step: NextStep, command: SeqStep): NextStep {
+  return step.kind === 'advice' ? { ...step, command } : command;
 }
 
 /** Each step once, in the order of its first appearance. */

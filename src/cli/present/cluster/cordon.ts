@@ -18,7 +18,7 @@ export function cordonResult(result: CordonResult, command: GivenStep): ResultOf
   const verb = cordoned ? 'cordon' : 'uncordon';
   const facts: [string, string][] = [[dryRun ? `would ${verb}` : `${verb}ed`, changed ? id : `${id} (no change)`]];
   if (cordoned) facts.push([dryRun ? 'would hand over' : 'handed over', handoverText(result)]);
-  const after = cordoned ? seq('cordon', id, { undo: true }) : seq('status');
+  const after = cordoned ? ({ ...seq('cordon', id, { undo: true }), isOwnUndo: true } as const) : seq('status');
   return { data, warnings, facts, next: [dryRun ? command : after] };
 }
 

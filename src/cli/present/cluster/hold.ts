@@ -6,7 +6,7 @@ import type { ResultOf } from '../result.js';
 
 export function holdResult(done: HoldDone, dryRun: boolean, command: GivenStep, forMs: number): ResultOf<'hold'> {
   const { before, after, leader, nodes, warnings } = done;
-  const undo = seq('resume');
+  const undo = { ...seq('resume'), isOwnUndo: true } as const;
   return {
     data: { hold: after, replaced: before, leader, forMs, nodes, dryRun },
     warnings,

@@ -231,7 +231,7 @@ function timedOut(unmoved: readonly SequencerLane[], options: CordonOptions): Se
     message: `no successor of ${id} leads ${laneNames(unmoved)} after ${timeoutMs} ms (${whyNotHandedOver(first)})`,
     why: `${id} stays cordoned, and hands each lane over as soon as another sequencer can take it`,
     changed: 'some',
-    next: [...inLane(first.lane, [seq('status')]), command, seq('cordon', id, { undo: true })],
+    next: [...inLane(first.lane, [seq('status')]), command, { ...seq('cordon', id, { undo: true }), isOwnUndo: true }],
     retryable: true,
   });
 }

@@ -1,7 +1,7 @@
 // The state of a cluster: one word, one sentence, one stable code, and the next command. Pure. CRIT: the cluster does
 // not write, or an invariant is broken. WARN: it writes, but it needs an operator. UNKNOWN: too few nodes answered.
-// Findings are in the order in which they must be repaired. docs/PROTOCOL.md sections 8 and 9.
-import { distinct, isSeq, orExplain, type NextStep } from '../../base/steps.js';
+// Findings are listed worst first, and plan.ts orders their steps. docs/PROTOCOL.md sections 8 and 9.
+import { distinct, orExplain } from '../../base/steps.js';
 import { judgeFindings } from '../../base/verdicts.js';
 import type { Diagnosis, Finding, Notice, SummarizeOptions } from './cluster-view.js';
 import { LOCKS_ONLY, type Facts } from './findings/facts.js';
@@ -9,11 +9,13 @@ import { clusterFindings } from './findings/cluster.js';
 import { withoutCordonedHosts } from './findings/cordon.js';
 import { withFork } from './findings/fork.js';
 import { withGroup, withLanesFlag } from './findings/groups.js';
+import { obstaclesTo } from './findings/hand-over.js';
 import { declarationOf, TOPICS } from './findings/registry.js';
 import { withLostHosts, withRecovery } from './findings/roster.js';
 import { isFault, type Observation } from './findings/topic.js';
 import { withStoreDirectories } from './findings/known-stores.js';
 import { withStartReports } from './findings/start-reports.js';
+import { planSteps, stageOf, withPreconditions } from './plan.js';
 
 export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const observations = runRules(facts, options);
@@ -21,14 +23,9 @@ export function judge(facts: Facts, options: SummarizeOptions): Diagnosis {
   const untoldFailures = facts.absent.filter(({ id, lastWord }) => lastWord !== undefined && !told.has(id));
   const { availability, service, notices } = groupByKind(observations);
   const judgement = judgeFindings(availability, healthyText(facts));
-  // Without a leader nothing heals the nodes, so their remedies are listed too. They come first, because
-  // they would be pointless after the steps that start a sequencer.
-  const remedies =
-    judgement.reasonCode === 'NO_LEADER' ? availability.flatMap(({ next }) => next.filter(isRemedy)) : [];
-  // Differing epochs never keep a running sequencer from leading, so healing them must not hide the real step.
-  const isRunning = facts.sequencers.some(({ alive, role }) => alive && role !== 'stopping');
-  const first = remedies.filter((step) => !(isRunning && isSeq(step, 'epoch heal')));
-  const next = distinct([...first, ...judgement.next, ...remedies]);
+  // Without a leader nothing repairs the nodes, so the plan has those steps too.
+  const repairs = availability.map(({ next }) => next.filter((step) => stageOf(step) === 'repair'));
+  const next = planSteps(judgement.next, judgement.reasonCode === 'NO_LEADER' ? repairs : []);
   const serviceFindings = service.length === 0 ? undefined : judgeFindings(service, '').findings;
   return { untoldFailures, serviceFindings, notices, ...judgement, next };
 }
@@ -53,7 +50,8 @@ function runRules(facts: Facts, options: SummarizeOptions): Observation[] {
     .map((one) => withoutCordonedHosts(one, facts, options))
     .map((one) => withStoreDirectories(one, facts, options))
     .map((one) => withGroup(one, options))
-    .map((one) => withLanesFlag(one, facts));
+    .map((one) => withLanesFlag(one, facts))
+    .map((one) => ({ ...one, next: withPreconditions(one.next, obstaclesTo(one, facts)) }));
   return withStartReports(withFork(advised, facts, options), facts);
 }
 
@@ -82,10 +80,6 @@ function withRootCause({ code, reason, nodes, next }: Observation, all: readonly
     next: orExplain(cause.code, distinct([...cause.next, ...next])),
     cause: { code: cause.code, reason: cause.reason },
   };
-}
-
-function isRemedy(step: NextStep): boolean {
-  return isSeq(step, 'repair') || isSeq(step, 'repair plan') || isSeq(step, 'epoch heal');
 }
 
 function healthyText({ leader, committed, margin, locksOnly, configured, sequencers }: Facts): string {

@@ -1,5 +1,5 @@
 // Explains why a sequencer cannot lead, and what helps. It knows only what sequencers announce on the nodes. Pure.
-import { advice, manual, seq, type NextStep } from '../../base/steps.js';
+import { advice, essential, manual, seq, type NextStep } from '../../base/steps.js';
 import { lastingFailure, NOT_DETERMINISTIC, stepsAfter, withLastWords } from '../../format/child-report.js';
 import { codeOfLastWord } from '../../format/final-record.js';
 import { saysLockedOut } from '../../format/unready-words.js';
@@ -25,8 +25,8 @@ export function lastSeen({ id, seenMs, lastWord, lanes }: AbsentSequencer): stri
 }
 
 /** A sequencer that every node locks out cannot announce itself, and looks like one that is dead. */
-export const IF_IT_RUNS: NextStep = advice(
-  'if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access',
+export const IF_IT_RUNS: NextStep = essential(
+  advice('if the silent sequencer still runs, do not start another; it is paused, partitioned or denied access'),
 );
 
 /** It says that it cannot lead because nodes do not let it in. */

@@ -1,5 +1,6 @@
 // What every finding is made from, and the words and steps that all of them share. Pure.
 import { advice, blank, seq, type NextStep, type StepFlags } from '../../../base/steps.js';
+import { isAboutCertificate, mismatchedProtocol } from '../../../base/tls-causes.js';
 import { reachCommand } from '../reach-command.js';
 import { clusterNamed, familyOf, generationOf } from '../../../format/generation.js';
 import { deniedNext, locksUsOut } from '../no-answer.js';
@@ -45,8 +46,22 @@ export function letIn(node: NodeRow, options: SummarizeOptions): NextStep {
   return node.state === 'DOWN' ? reach(node, options) : seq('explain', code ?? 'NO_ANSWER');
 }
 
+/** The steps for nodes that show no state. A command can only test the connection, so advice comes first. */
+export function restoreNodes(nodes: readonly NodeRow[], options: SummarizeOptions): NextStep[] {
+  const stopped = nodes.filter((node) => mayHaveStopped(node) && options.startCommand?.(node.id) === undefined);
+  const [server, has, it] = stopped.length === 1 ? ['server', 'it has', 'it'] : ['servers', 'they have', 'them'];
+  const names = list(stopped.map(({ id, url }) => `${id} (${url})`));
+  const start = advice(`start the Redis ${server} of ${names} if ${has} stopped, or restore the connection to ${it}`);
+  return [...(stopped.length > 0 ? [start] : []), ...nodes.map((node) => letIn(node, options))];
+}
+
+function mayHaveStopped(node: NodeRow): boolean {
+  const isTlsFault = isAboutCertificate(node.note) || mismatchedProtocol(node.note) !== undefined;
+  return node.state === 'DOWN' && !node.hangs && !isAtClientLimit(node) && !locksUsOut(node) && !isTlsFault;
+}
+
 /** A server that takes connections and does not answer lets `redis-cli` wait for ever. */
-export function reach(node: NodeRow, options: SummarizeOptions): NextStep {
+function reach(node: NodeRow, options: SummarizeOptions): NextStep {
   if (isAtClientLimit(node))
     return advice('close unused connections to these servers, or raise maxclients over a connection that is open');
   return (

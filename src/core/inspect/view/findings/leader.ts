@@ -17,7 +17,7 @@ import {
   whyUnable,
 } from '../why-unable.js';
 import { isHeld } from '../standstill.js';
-import { firstHttpAddress, idsOf, isSilent, known, letIn, list, members, runStep, type Facts } from './facts.js';
+import { firstHttpAddress, idsOf, isSilent, known, list, members, restoreNodes, runStep, type Facts } from './facts.js';
 import { restartSteps } from './restart.js';
 import { observed, type Declarations, type Observation, type Topic } from './topic.js';
 import { describeUnmatched } from './unmatched-lane.js';
@@ -171,7 +171,7 @@ function leaderUnknown(facts: Facts, options: SummarizeOptions): Observation {
   return {
     code: 'LEADER_UNKNOWN',
     nodes: idsOf(silent),
-    next: silent.map((n) => letIn(n, options)),
+    next: restoreNodes(silent, options),
     reason: `the leader is unknown, because too few nodes responded; ${list(idsOf(silent))} may hold its lock`,
   };
 }

@@ -12,7 +12,17 @@ import { describeNodeProblem } from '../../../format/node-problems.js';
 import { activeLeader, leaderProblem } from '../leader-view.js';
 import { isInConflict } from '../node-row.js';
 import { count } from '../words.js';
-import { idsOf, isAtClientLimit, isMisnamed, isOfFamily, letIn, list, members, reach, type Facts } from './facts.js';
+import {
+  idsOf,
+  isAtClientLimit,
+  isMisnamed,
+  isOfFamily,
+  letIn,
+  list,
+  members,
+  restoreNodes,
+  type Facts,
+} from './facts.js';
 import {
   cutOffFromLeader,
   needsManualRepair,
@@ -224,7 +234,7 @@ function nodeFinding(
         'NODE_DOWN',
         `${id} ${isAtClientLimit(n) ? 'accepts no new connections' : 'is unreachable'} (${note})`,
         [id],
-        [reach(n, options)],
+        restoreNodes([n], options),
       );
     case 'REFUSED':
       return observed('NODE_REFUSED', `${id} rejects requests (${note})`, [id], [letIn(n, options)]);

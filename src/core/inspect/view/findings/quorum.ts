@@ -9,7 +9,7 @@ import { deniedNext, locksUsOut } from '../no-answer.js';
 import { isLockedOut, whyUnable } from '../why-unable.js';
 import { verb } from '../words.js';
 import { canVote, letWrite, voterCount } from '../write-refusal.js';
-import { idsOf, isAtClientLimit, isMisnamed, isSilent, letIn, list, members, type Facts } from './facts.js';
+import { idsOf, isAtClientLimit, isMisnamed, isSilent, list, members, restoreNodes, type Facts } from './facts.js';
 import { nodesUnreached } from './reach.js';
 import { observed, type Observation } from './topic.js';
 
@@ -44,7 +44,7 @@ export function noQuorum(facts: Facts, options: SummarizeOptions): Observation |
   const enoughWithSilent = admitted.length + silent.length >= quorum;
   // Before anything is recovered: what somebody wrote by hand is undone, and these nodes are as they were.
   const undone = out.flatMap((n) => undoByHand(facts, n));
-  const bringBack = silent.map((n) => letIn(n, options));
+  const bringBack = restoreNodes(silent, options);
   // A plan would have nothing to go on with.
   const hasNoSource = facts.sequencers.length === 0 && admitted.length === 0 && out.every((n) => n.state === 'EMPTY');
   const sources = [
@@ -106,7 +106,7 @@ function tooFewWrite(facts: Facts, options: SummarizeOptions): Observation | nul
   const notes = others.map(({ id, note }) => `${id}: ${note}`).join('; ');
   return observed('NO_QUORUM', `${noQuorumText(facts)}; ${notes}`, idsOf(others), [
     ...others.filter((n) => n.admitted).flatMap((n) => (isNearEnd(n) ? deleteEpoch(n.url, facts.lane) : letWrite(n))),
-    ...others.filter(isSilent).map((n) => letIn(n, options)),
+    ...restoreNodes(others.filter(isSilent), options),
   ]);
 }
 

@@ -1,15 +1,17 @@
 // The steps that start sequencers again. Every finding takes them from here. Pure.
 import { startStep, type Launch } from '../../../base/launch.js';
-import { blank, manual, type NextStep, type Word } from '../../../base/steps.js';
+import { blank, essential, manual, type NextStep, type Word } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import { runStep, type Facts } from './facts.js';
 
 type KnownSequencers = Pick<Facts, 'sequencers' | 'absent'>;
 type StartOptions = Pick<SummarizeOptions, 'startSequencers' | 'hosts'>;
 
-const WITH_ALL_FLAGS = manual(
-  { type: 'start-sequencers' },
-  'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply',
+const WITH_ALL_FLAGS = essential(
+  manual(
+    { type: 'start-sequencers' },
+    'start a sequencer again with the store and all flags that it had, such as --lanes, --http and --apply',
+  ),
 );
 
 /** Undefined for a sequencer of an older release, and after the nodes have lost their data. */

@@ -2,7 +2,7 @@
 import { DEFAULT_LANE } from '../../../base/default-lane.js';
 import { startMembers } from '../../../base/remedies.js';
 import { restartedId, startStep } from '../../../base/launch.js';
-import { advice, blank, manual, redis, seq, type NextStep } from '../../../base/steps.js';
+import { advice, blank, essential, manual, redis, seq, type NextStep } from '../../../base/steps.js';
 import { HOST_TIMES } from '../../../base/times.js';
 import { absentStores, LIVE_MS, seatText, type Posts } from '../../../nodes/roster-posts.js';
 import { parseConfiguration, type Member } from '../../../protocol/configuration.js';
@@ -272,9 +272,14 @@ export function withLostHosts(finding: Observation, facts: Facts, options: Summa
   // A node that a known command starts, as in the lab, has not lost its host.
   const isRunning = facts.nodes.some((node) => node.id === finding.nodes[0] && isAtClientLimit(node));
   if (finding.code === 'NODE_DOWN' && !isRunning && startCommand?.(finding.nodes[0]!) === undefined) {
-    const replace = seq('node replace', { on: finding.nodes[0], to: blank('URL'), 'dry-run': true });
+    const replace = seq('node replace', {
+      on: finding.nodes[0],
+      to: blank('URL'),
+      'old-server-is-gone': true,
+      'dry-run': true,
+    });
     const text = 'if its host is permanently lost, start an empty Redis server, and move the node to it';
-    return { ...finding, next: [...finding.next, advice(text, replace), ...forget] };
+    return { ...finding, next: [...finding.next, essential(advice(text, replace)), ...forget] };
   }
   if (finding.code !== 'NO_STANDBY' || roster === undefined) return finding;
   const names = [...roster.roster.stores.values()].map(({ name }) => name);
