@@ -9,8 +9,13 @@ import { REHEARSED_COMMANDS as files } from './rehearsed-commands.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const ids = files.map((file) => file.replace(/(\/index)?\.ts$/, '').replaceAll('/', ':'));
-const feature = ['purges', 'cordons'].find((name) => process.argv.includes(`--${name}`));
-const stories = feature ? `scenarios/${feature}/stories` : 'rehearsal/run';
+const MODES = {
+  '--purges': 'scenarios/purges/stories',
+  '--cordons': 'scenarios/cordons/stories',
+  '--refusals': 'scenarios/refusals/stories',
+  '--everyday': 'rehearsal/everyday/stories',
+};
+const stories = Object.entries(MODES).find(([flag]) => process.argv.includes(flag))?.[1] ?? 'rehearsal/run';
 const contents = [
   `import { rehearse } from './test/${stories}.ts';`,
   ...files.map((file, at) => `import command${at} from './src/commands/${file}';`),

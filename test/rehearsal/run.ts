@@ -12,6 +12,7 @@ import { drawStory, type Story } from './story.js';
 import { WRITTEN_STORIES } from './written-stories.js';
 
 const USAGE = `npm run rehearse -- [--from SEED] [--seeds N] [--only SEED,SEED] [--minutes M] [OPTION…]
+  --everyday plays stories of everyday faults instead of recoveries
   --minutes  begins no story after this time
   --fault    puts a fault of test/rehearsal/faults.mjs back, in virtual time
   --first    stops at the first story that fails
@@ -34,7 +35,7 @@ interface Outcome {
 type Tell = ((line: string) => void) | undefined;
 type StageOf = (story: Story, tell: Tell) => Stage;
 
-function say(line: string): void {
+export function say(line: string): void {
   for (let rest = Buffer.from(`${line}\n`); rest.length > 0;) {
     try {
       rest = rest.subarray(writeSync(1, rest));
@@ -61,7 +62,7 @@ async function perform(story: Story, stageOf: StageOf, traces = false): Promise<
   return outcome;
 }
 
-function optionsOf(args: string[]) {
+export function optionsOf(args: string[]) {
   const text = { type: 'string' } as const;
   const on = { type: 'boolean', default: false } as const;
   try {
@@ -82,7 +83,7 @@ function* countFrom(first: number, count: number): Generator<string> {
   for (let seed = first; seed < first + count; seed++) yield String(seed);
 }
 
-function memoryStages(commands: Commands): StageOf {
+export function memoryStages(commands: Commands): StageOf {
   captureOutput();
   useNoFiles();
   // Commands copy the environment, and the real one is slow to read.

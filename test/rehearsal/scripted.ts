@@ -12,7 +12,7 @@ import type { Deployment, Story } from './story.js';
 export type ScriptedStory<S> = [name: string, deployment: Partial<Deployment>, play: (site: S) => Promise<void>];
 
 const PATIENCE_MS = 60_000;
-const DEPLOYMENT: Deployment = {
+export const DEPLOYMENT: Deployment = {
   nodes: 3,
   persistence: 'dumps',
   autoRecover: true,

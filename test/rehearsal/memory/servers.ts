@@ -17,6 +17,11 @@ import type { Life } from './time.js';
 
 const DOWN = { outcome: 'unknown', step: 'connect', cause: 'ECONNREFUSED' } as const;
 const FULL = { outcome: 'refused', reason: 'OOM', detail: { message: "OOM used memory > 'maxmemory'" } } as const;
+const UNSAVED = {
+  outcome: 'refused',
+  reason: 'MISCONF',
+  detail: { message: 'MISCONF Errors writing to disk' },
+} as const;
 /** A full server refuses only these (docs/PROTOCOL.md section 4). */
 const NEED_ROOM = ['backfill', 'note_lanes', 'raise_format'];
 
@@ -26,6 +31,10 @@ export class Server {
   /** Undefined while it does not run. */
   lanes: Map<string, MemoryServer> | undefined;
   starts = 0;
+  /** It runs, but no process reaches it. */
+  isCutOff = false;
+  /** It cannot save, so it refuses every write. */
+  isDiskFull = false;
   readonly listeners = new Set<{ lane: string; tell: (hint: NodeHint) => void }>();
   readonly onKill = new Set<() => void>();
   private saved: Keys = new Map();
@@ -106,7 +115,8 @@ export class Server {
   info(): Record<string, string> {
     const { maxmemory, persistence } = this.settings;
     const room = maxmemory && { maxmemory: String(maxmemory), used_memory: String(this.usedBytes()) };
-    return { aof_enabled: persistence === 'append-only' ? '1' : '0', ...(room || {}) };
+    const refusal = this.isDiskFull && { write_refusal: 'MISCONF' };
+    return { aof_enabled: persistence === 'append-only' ? '1' : '0', ...(room || {}), ...refusal };
   }
 }
 
@@ -143,7 +153,7 @@ export class ServerPort implements NodePort {
 
   get connectionGeneration(): number {
     const server = this.servers.get(this.url);
-    return 1000 * this.moves + 2 * (server?.starts ?? 0) + Number(server?.lanes === undefined);
+    return 1000 * this.moves + 2 * (server?.starts ?? 0) + Number(server?.lanes === undefined || server.isCutOff);
   }
 
   call<C extends NodeCall>(call: C): Promise<ReplyTo<C>> {
@@ -245,7 +255,7 @@ export class ServerPort implements NodePort {
     this.life.contacted.add(this.url);
     const server = this.servers.get(this.url);
     return new Promise((resolve) =>
-      this.life.after(server?.latencyMs ?? 1, () => resolve(server?.lanes ? answer(server) : DOWN)),
+      this.life.after(server?.latencyMs ?? 1, () => resolve(server?.lanes && !server.isCutOff ? answer(server) : DOWN)),
     );
   }
 
@@ -253,6 +263,7 @@ export class ServerPort implements NodePort {
     const endsLanes =
       call.script === 'note_lanes' && !call.fills && !call.entries.some(({ text }) => / open /.test(text));
     if (NEED_ROOM.includes(call.script) && !endsLanes && server.isFull()) return FULL as ReplyTo<C>;
+    if (server.isDiskFull && !/^(inspect$|read_)/.test(call.script)) return UNSAVED as ReplyTo<C>;
     const id = call.script === 'inspect' && this.options.guessed ? '' : this.id;
     const reply = server.lane(this.lane).apply(call, this.identity, id);
     if (call.script === 'inspect' && reply.outcome === 'accepted') (reply.value as NodeView).info = server.info();

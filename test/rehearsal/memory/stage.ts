@@ -121,6 +121,15 @@ export class MemoryStage implements Stage {
     this.servers.get(urlOf(name))!.kill();
   }
 
+  serverOf(name: string): Server {
+    return this.servers.get(urlOf(name))!;
+  }
+
+  /** Undefined if no process at this address has opened the lane. */
+  roleOf(address: string, lane: string): string | undefined {
+    return this.web.at(address)?.lanes.get(lane)?.status().role;
+  }
+
   setClocksBack(ms: number): void {
     this.clockBackMs = ms;
   }

@@ -1,0 +1,196 @@
+// The obedient operator of everyday faults. It knows only its own machines and the text on its screen. It takes the
+// first step, and the next one below the same finding only if the first needs a host that is lost.
+import type { StepLine } from '../../../src/core/base/step-lines.js';
+import { wordsOf } from '../answer.js';
+import { nameOf } from '../ledger.js';
+import { Failure, lineOf, type Service } from '../site.js';
+import { readScreen, type Screen } from './screen.js';
+import type { EverydaySite } from './site.js';
+
+const MAX_ROUNDS = 16;
+/** The operator comes this long after the faults. */
+const ALARM_MS = 3500;
+/** Until then, a sequencer that has died may look alive. */
+const DETECTION_MS = 8000;
+const MAX_REPEATS = 2;
+/** Between a step and the next look at the screen. */
+const READING_MS = 1500;
+/** A failover or a handover takes less. */
+const PATIENCE_MS = 8000;
+/** The step that continues or undoes somebody's work, which the operator takes even below OK. */
+const ENDS_WORK = /seq (.* --undo|lane move|node replace|cluster resize)/;
+const ONLY_SHOWS = /^(status|wait|explain|doctor|history|config show|epoch show|node (admit|list)|stream|lane ls)\b/;
+
+/** `nothing`: it had no effect that the operator could notice. `impossible`: it needs a host that is lost. */
+type Outcome = 'changed' | 'nothing' | 'impossible';
+
+export class EverydayOperator {
+  private readonly taken = new Map<string, number>();
+  private lastScreen = '';
+
+  constructor(
+    private readonly site: EverydaySite,
+    private readonly status: readonly string[],
+  ) {}
+
+  async work(): Promise<void> {
+    const { site } = this;
+    const detectedAt = site.stage.now() + DETECTION_MS;
+    await site.stage.sleep(ALARM_MS);
+    for (let round = 0; ; round++) {
+      const isEarly = site.stage.now() < detectedAt;
+      const screen = await this.look();
+      const remedy = screen.remedies.find(([first]) => screen.verdict !== 'OK' || ENDS_WORK.test(first!.text));
+      if (remedy === undefined && screen.verdict === 'OK') {
+        const failure = await this.checkOk();
+        if (failure === undefined) return;
+        if (!isEarly) throw failure;
+        await site.stage.sleep(READING_MS);
+        continue;
+      }
+      if (remedy === undefined) throw new Failure(2, 'the screen has no step');
+      if (round >= MAX_ROUNDS) throw new Failure(2, `the steps lead nowhere at ${kindOf(remedy[0]!)}`);
+      const led = site.servedLanes().filter((lane) => site.leaderOf(lane) !== undefined);
+      const failing = await site.failingLanes(0, led);
+      const committing = led.filter((lane) => !failing.includes(lane));
+      const step = await this.follow(remedy);
+      await site.stage.sleep(step === undefined ? 2 * READING_MS : READING_MS);
+      const [stopped] = step === undefined ? [] : await site.failingLanes(PATIENCE_MS, committing);
+      if (stopped !== undefined) throw new Failure(4, `a lane stops after ${kindOf(step!)}`, nameOf(stopped));
+    }
+  }
+
+  private async look(): Promise<Screen> {
+    const screen = await readScreen(this.site, this.status);
+    if (screen.text.replace(/\d+/g, '') !== this.lastScreen)
+      for (const line of [lineOf(this.status), ...screen.text.split('\n').map((one) => `| ${one}`)])
+        this.site.note(line);
+    this.lastScreen = screen.text.replace(/\d+/g, '');
+    return screen;
+  }
+
+  private async checkOk(): Promise<Failure | undefined> {
+    const { site } = this;
+    const [failing] = await site.failingLanes(1000);
+    if (failing !== undefined) return new Failure(3, 'OK while callers fail', nameOf(failing));
+    for (const lane of site.servedLanes()) {
+      const why = await site.whyUnprotected(lane);
+      if (why !== undefined) return new Failure(3, `OK while a lane ${why}`, nameOf(lane));
+    }
+    return undefined;
+  }
+
+  /** Returns the step that has changed something. */
+  private async follow(remedy: readonly StepLine[]): Promise<StepLine | undefined> {
+    for (const step of remedy) {
+      const outcome = await this.take(step);
+      if (outcome === 'impossible') continue;
+      if (outcome === 'nothing') return undefined;
+      this.taken.set(step.text, (this.taken.get(step.text) ?? 0) + 1);
+      if (this.taken.get(step.text)! > MAX_REPEATS) throw new Failure(2, `the steps loop at ${kindOf(step)}`);
+      return step;
+    }
+    // A step for a lost host is true for a moment, as before a standby has taken over.
+    return undefined;
+  }
+
+  private async take({ text }: StepLine): Promise<Outcome> {
+    const { site } = this;
+    const nodes = (names: string): string[] => names.match(/\br\d\b/g) ?? [];
+    let match;
+    if ((match = /^start the Redis servers? of (.*?) if/.exec(text))) return this.restoreNodes(nodes(match[1]!));
+    if ((match = /^free up space on the disk of (\S+),/.exec(text))) return this.freeDisk(match[1]!);
+    if ((match = /^start (\w) on |^seq run .*--id (\w) /.exec(text))) return this.start(match[1] ?? match[2]!);
+    if ((match = /^seq run .*<NEW>.* --group (\S+)/.exec(text))) return this.addProcess(match[1]!);
+    if ((match = /^for lane in (.*); do seq (.*); done$/.exec(text))) {
+      for (const lane of wordsOf(match[1]!)) await this.type(wordsOf(match[2]!.replace('$lane', lane)));
+      return 'changed';
+    }
+    const line = /(?:^|: )seq (.*)$/.exec(text)?.[1];
+    if (line === undefined) return 'nothing';
+    if (/^if .*\blost\b/.test(text) && !this.hasLostHost()) return 'impossible';
+    // It reads `status` again instead of watching it.
+    if (line.startsWith('status')) return 'nothing';
+    if (line.startsWith('run')) throw new Failure(4, 'a new sequencer is to replace one that has a store', text);
+    const replaced = /--on (\S+) --to <URL>/.exec(line)?.[1];
+    const filled = replaced ? line.replace('<URL>', await site.startServer(`${replaced}-${site.servers.size}`)) : line;
+    if (/<[A-Z]/.test(filled)) throw new Failure(2, `only the cluster knows a value of ${kindOf({ text })}`);
+    if (!ONLY_SHOWS.test(filled)) return this.type(wordsOf(filled));
+    await site.type(wordsOf(filled));
+    return 'nothing';
+  }
+
+  private hasLostHost(): boolean {
+    return this.site.lostServers.size > 0 || this.site.services.some(({ state }) => state === 'lost');
+  }
+
+  /** Confirms the command as it asks, and takes a refusal for a step that could not succeed. */
+  private async type(words: string[]): Promise<Outcome> {
+    const { site } = this;
+    let answer = await site.type(words);
+    for (let asked = 0, last = words; asked < 3; asked++) {
+      const again = answer.steps.flatMap(({ step, text }) =>
+        (step.kind === 'advice' ? step.command : step)?.kind === 'given' ? /(?:^|: )seq (.*)$/.exec(text)![1]! : [],
+      );
+      const asks = answer.exit === 0 ? last.includes('--dry-run') : answer.code === 'CONFIRMATION_NEEDED';
+      if (again.length === 0 || !asks) break;
+      answer = await site.type((last = wordsOf(again[0]!)));
+    }
+    if (answer.exit !== 0)
+      throw new Failure(5, `${kindOf({ text: lineOf(words) })} fails with ${answer.code}`, answer.says);
+    return 'changed';
+  }
+
+  private async restoreNodes(ids: readonly string[]): Promise<Outcome> {
+    const { site } = this;
+    const broken = ids
+      .flatMap((id) => site.serversOf(id))
+      .filter((name) => site.down.has(name) || site.stage.serverOf(name).isCutOff);
+    const repairable = broken.filter((name) => !site.lostServers.has(name));
+    for (const name of repairable) {
+      site.note(`# ${name} is brought back`);
+      site.stage.serverOf(name).isCutOff = false;
+      await site.startServer(name);
+    }
+    return repairable.length > 0 ? 'changed' : broken.length > 0 ? 'impossible' : 'nothing';
+  }
+
+  private async freeDisk(id: string): Promise<Outcome> {
+    const { site } = this;
+    const full = site.serversOf(id).filter((name) => site.stage.serverOf(name).isDiskFull);
+    for (const name of full) {
+      site.note(`# the disk of ${name} gets space`);
+      site.stage.serverOf(name).isDiskFull = false;
+    }
+    return full.length > 0 ? 'changed' : 'nothing';
+  }
+
+  /** On the host of the sequencer, the operator sees whether it is only paused. */
+  private async start(id: string): Promise<Outcome> {
+    const { site } = this;
+    const service = site.services.find((one) => one.id === id) as Service;
+    if (service.state === 'lost') return 'impossible';
+    if (site.paused.delete(service)) {
+      site.note(`# SIGCONT for ${id}`);
+      service.running!.signal('SIGCONT');
+    } else if (service.running === undefined) site.start(service);
+    else return 'nothing';
+    return 'changed';
+  }
+
+  private async addProcess(group: string): Promise<Outcome> {
+    const service = await this.site.add({ lanes: '*' });
+    this.site.flags.set(service.id, { group });
+    this.site.start(service);
+    return 'changed';
+  }
+}
+
+/** The first words of a step, by which failures are counted. */
+function kindOf({ text }: Pick<StepLine, 'text'>): string {
+  return `"${text
+    .replace(/\b(r\d|l\d|[a-e])\b/g, 'X')
+    .split(' ')
+    .slice(0, 4)
+    .join(' ')}"`;
+}
