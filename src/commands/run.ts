@@ -36,6 +36,14 @@ export default class Run extends SeqCommand<'run'> {
       helpGroup: 'SEQUENCER',
       description: "use the settings, nodes and child of this store's last start; given flags override them",
     }),
+    // Not a setting: in a variable or a file it would hide every later mistake.
+    intended: Flags.string({
+      helpGroup: 'SEQUENCER',
+      helpValue: 'NAME[,NAME]',
+      description:
+        'state that dropping or changing these settings is intended, which ends their findings; for example ' +
+        'backup, child, http or group (use once)',
+    }),
     // Not a setting: in a variable or a file it would replace the history at every start.
     'trust-state': Flags.boolean({
       helpGroup: 'APPLICATION',

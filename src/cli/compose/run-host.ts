@@ -20,6 +20,7 @@ import { Interrupted } from '../support/interrupt.js';
 import { laneAccess } from '../../core/fleet/lane-access.js';
 import { openTarget } from './backups.js';
 import type { Cluster } from './open-cluster.js';
+import { ownSummary } from '../run/own-summary.js';
 import { retryStart } from '../run/retry-start.js';
 import { RunningBackup } from '../run/running-backup.js';
 import type { RunMachine } from './run-machine.js';
@@ -153,6 +154,7 @@ async function runOnce(
       children: store.children,
       roster: store.roster,
       cordon: store.cordon,
+      summary: ownSummary(remembered.history, remembered.launch),
       makeProducer: await producersOf(settings, agreed, log, store.dir),
       snapshots: snapshotsOf(settings, { dir: store.dir, signal, onClose: (close) => closers.push(close) }),
       utilization: machine.utilization,

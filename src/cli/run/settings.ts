@@ -20,12 +20,12 @@ import { HttpFiles } from '../../core/adapters/serve/http-files.js';
 import { checkListen, parseListen, type Listen } from '../../core/adapters/serve/listen.js';
 import { checkAdvertised } from '../../core/adapters/serve/advertised-url.js';
 import { agreedGiven } from './agreed-given.js';
-import { describeStart, type ChildCommand, type StartDescription } from './run-record.js';
+import { describeStart, REMEMBERED_SETTINGS, type ChildCommand, type StartDescription } from './run-record.js';
 import { checkTarget } from '../support/backup-target.js';
 import { usageError } from '../support/failure.js';
 import { shortStoreAgeWarning } from '../support/short-age.js';
 import { parseBound } from '../support/units.js';
-import { asChoice } from '../support/setting-types.js';
+import { asChoice, asList } from '../support/setting-types.js';
 import { checkSettings } from '../config/rules.js';
 import { setting, withoutEmptyProtection, type Sources } from '../config/settings.js';
 import { LOG_LEVELS, RUN_SETTINGS, type SettingName, type SettingValue } from '../support/settings-table.js';
@@ -174,7 +174,7 @@ export async function runSettings(
     agreed,
     warnings,
     description: describeStart(sources, cluster, exec),
-    intended: [],
+    intended: intendedOf(sources.flags['intended'] as string | undefined),
     logLevel: logLevelOf(sources),
     secrets: files.tokens === undefined ? [] : files.tokens.current().map((one) => one.token),
   };
@@ -264,6 +264,17 @@ export function logLevelOf(sources: Sources): LogLevel {
 function unusedPinWarnings({ env, lastStart }: Sources, { pinned, nodesFrom }: ClusterSettings): string[] {
   if (!env['SEQ_CLUSTER_ID'] || lastStart || pinned !== undefined) return [];
   return [`SEQ_CLUSTER_ID is ignored, because it pins only the nodes of SEQ_NODE, and these come from ${nodesFrom}`];
+}
+
+/** `apply` is accepted for `child`, because that is the flag which an operator has dropped. */
+function intendedOf(text = ''): string[] {
+  const names = asList(text).map((name) => name.replace(/^--/, ''));
+  const unknown = names.find((name) => name !== 'child' && !REMEMBERED_SETTINGS.includes(name as SettingName));
+  if (unknown !== undefined)
+    throw usageError(`--intended: '${unknown.slice(0, 80)}' is not a setting of seq run`, [
+      advice('name the flag that was dropped or changed, such as backup, http or group, or name child'),
+    ]);
+  return names.flatMap((name) => (name === 'apply' || name === 'child' ? ['apply', 'child'] : name));
 }
 
 export function groupOf(name: string): string | undefined {

@@ -29,6 +29,8 @@ export interface Declaration<T> {
   common?: true;
   /** It is meant for one start, so `seq run --again` does not repeat it. */
   once?: true;
+  /** Every host has its own value, so `seq doctor` only compares whether it is set. */
+  perHost?: true;
 }
 
 type Options<T> = Omit<Declaration<T>, 'type' | 'default' | 'help'>;
@@ -40,6 +42,7 @@ function declare<T>(type: SettingType<T>, initial: T, help: string, options: Opt
 const optional = <T>(type: SettingType<T>): SettingType<T | undefined> => type;
 
 const FILE = { file: true } as const;
+const PER_HOST = { file: true, perHost: true } as const;
 const ONCE = { once: true } as const;
 const SERVICE = { file: true, service: true } as const;
 const COMMON = { file: true, common: true } as const;
@@ -120,13 +123,16 @@ export const RUN_GROUPS = {
     ...AGREED_BY_LANE,
   },
   HTTP: {
-    http: declare(text('HOST:PORT'), '', 'listen address for the HTTP API (port 0 picks a free port)', FILE),
-    admin: declare(text('HOST:PORT'), '', 'separate listen address for health checks and metrics', FILE),
+    http: declare(text('HOST:PORT'), '', 'listen address for the HTTP API (port 0 picks a free port)', PER_HOST),
+    admin: declare(text('HOST:PORT'), '', 'separate listen address for health checks and metrics', PER_HOST),
     advertise: declare(text('URL'), '', 'URL at which other sequencers reach this one', {
-      ...FILE,
+      ...PER_HOST,
       defaultHelp: 'derived from --http',
     }),
-    peer: declare(types.repeated('URL'), [], 'sequencer to fetch old blocks from (repeatable)', SERVICE),
+    peer: declare(types.repeated('URL'), [], 'sequencer to fetch old blocks from (repeatable)', {
+      ...SERVICE,
+      perHost: true,
+    }),
     'http-token-file': declare(text('FILE'), '', 'bearer tokens; required beyond loopback unless TLS is on', FILE),
     'http-cert': declare(text('FILE'), '', 'TLS certificate (PEM) for HTTPS', FILE),
     'http-key': declare(text('FILE'), '', 'private key (PEM) of --http-cert', FILE),
@@ -354,6 +360,8 @@ export const RULES: readonly Rule[] = [
 export const RUN_SETTINGS: readonly SettingName[] = SETTINGS.filter(({ group }) => group in RUN_GROUPS).map(
   ({ name }) => name,
 );
+
+export const PER_HOST_SETTINGS: readonly SettingName[] = SETTINGS.flatMap(({ name, perHost }) => (perHost ? name : []));
 
 export function declarationOf<Name extends SettingName>(name: Name): DeclaredSetting<SettingValue<Name>> {
   return SETTINGS.find((one) => one.name === name) as DeclaredSetting<SettingValue<Name>>;

@@ -28,8 +28,11 @@ export function nextHistory(
   const declared = [...new Set(intendedNames)].map((name) => ({ name, atMs: nowMs }));
   if (before === undefined) return { settings, startedAtMs: nowMs, lost: [], intended: declared };
   const previous = { settings: before.settings, startedAtMs: before.startedAtMs };
+  // A start that returns to an earlier value has undone a mistake, so the mistaken value is no loss.
+  const isUndone = (name: string): boolean =>
+    before.lost.some((one) => one.name === name && one.value === settings[name]);
   const lost = [
-    ...Object.entries(before.settings).map(([name, value]) => ({ name, value, atMs: nowMs })),
+    ...Object.entries(before.settings).flatMap(([name, value]) => (isUndone(name) ? [] : { name, value, atMs: nowMs })),
     ...before.lost,
   ]
     .filter(({ name, value }) => settings[name] !== value && !intendedNames.includes(name))

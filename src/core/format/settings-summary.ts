@@ -1,6 +1,7 @@
 // The summary of a sequencer's settings, as the nodes keep it (docs/PROTOCOL.md section 2). It is apart from the
 // heartbeat, so that a renewal does not carry it and so that it outlives the process. It has no secret. Pure.
 import { parseObject } from '../base/http-answer.js';
+import { readLaunch, type Launch } from '../base/launch.js';
 import type { NodeCall, NodeView } from '../protocol/types.js';
 import { BY_PROCESS } from './process-lane.js';
 
@@ -11,7 +12,7 @@ const MAX_ENTRIES = 128;
 const MAX_CACHED_TEXTS = 256;
 
 /** A setting that differs from the previous start. '' stands for the default. */
-export interface SettingChange {
+interface SettingChange {
   name: string;
   from: string;
   to: string;
@@ -26,6 +27,8 @@ export interface OwnSummary {
   lost: readonly { name: string; value: string; atMs: number }[];
   /** The settings that an operator has named with `--intended`. */
   intended: readonly { name: string; atMs: number }[];
+  /** How its process was started. */
+  launch?: Launch | undefined;
 }
 
 export interface PublishedSummary extends OwnSummary {
@@ -48,6 +51,18 @@ export function hasChild({ settings }: OwnSummary): boolean {
 
 export function hasBackup({ settings }: OwnSummary): boolean {
   return settings['backup'] !== undefined;
+}
+
+/** What a start has changed, for the timeline. '' if it has changed nothing. */
+export function describeChanges({ id, host, changes, intended }: PublishedSummary): string {
+  const texts = changes.map(({ name, from, to }) => {
+    const flag = name === 'child' ? 'the child process' : `--${name}`;
+    const isBare = name === 'child' || [from, to].some((value) => value === 'true' || value === 'set');
+    const value = isBare ? '' : ` ${to || from}`;
+    const change = from && to ? `${flag} ${to} (was ${from})` : `${to ? 'added' : 'dropped'} ${flag}${value}`;
+    return intended.some((one) => one.name === name) ? `${change}, as intended` : change;
+  });
+  return texts.length === 0 ? '' : `${id} on ${host} restarted with other settings: ${texts.join('; ')}`;
 }
 
 /** A process of one lane and a process of a fleet may share an id, so their summaries have different names. */
@@ -104,6 +119,7 @@ function readSummary(text: string): PublishedSummary | undefined {
     changes: rowsOf(fields['changes'], { name: '', from: '', to: '' }),
     lost: rowsOf(fields['lost'], { name: '', value: '', atMs: 0 }),
     intended: rowsOf(fields['intended'], { name: '', atMs: 0 }),
+    launch: readLaunch(fields['launch']),
   };
 }
 
