@@ -115,7 +115,7 @@ export const PUBLIC_FILES = {
     report/event-log report/history report/timeline report/trace report/wait
     stream/chunks stream/matrix stream/matrix-diff stream/strays
     stream/stream-findings stream/verify survey/fleet survey/overview survey/reader survey/scope survey/survey
-    survey/hanging view/findings/cordon
+    survey/hanging view/findings/cordon survey/fleet-report
     view/delays view/fleet-facts view/lane-load view/leader-view view/pending-text view/write-refusal
     survey/whole view/check-answer view/cluster-view view/epochs view/findings/quorum view/findings/facts
     view/findings/restart view/unfinished

@@ -70,6 +70,7 @@ export default class HistoryCommand extends SeqCommand<'history'> {
       clean: cleaner(secretsOf(cluster)),
     });
     progress.end();
-    return (window ? timelineResult : historyResult)(history, { byLane: fleet !== null });
+    const isForPeople = ['table', 'wide'].includes(await this.format());
+    return (window ? timelineResult : historyResult)(history, { byLane: fleet !== null, isForPeople });
   }
 }

@@ -15,7 +15,8 @@ export default class Status extends SeqCommand<'status'> {
       '`format` and the column FLOOR (highest trimmed height) appear only when they need attention. -o wide ' +
       'shows all of them, and every step.',
     '--lanes evaluates many lanes and lists the worst first. Without it, the default lane is shown, and the verdict ' +
-      'is OK only if every other lane can commit too.',
+      'is OK only if every other lane can commit too. If every sequencer runs with --lanes, a terminal shows the ' +
+      'lanes, groups and sequencers instead.',
     'Exits with 0 whenever at least one node responds, even if the verdict is CRIT, and with 69 otherwise. Use ' +
       '`seq check` for exit codes that follow the verdict.',
   ].join('\n');
@@ -39,8 +40,11 @@ export default class Status extends SeqCommand<'status'> {
     const scope = await this.scope(flags.lanes);
     const asLaneList = scope.listed === null ? null : this.switchKind('lane.ls');
     this.step('asking every node');
-    const status = await readStatus(scope);
     const display = { isBrief: await this.isBrief(), on: scope.cluster.settings.on };
+    // --on and --fields select from the table of nodes.
+    const isSelected = flags.on !== undefined || flags.fields !== undefined || Boolean(flags.quiet);
+    const isForPeople = !isSelected && ['table', 'wide'].includes(await this.format());
+    const status = await readStatus(scope, { isForPeople });
     if (asLaneList) return asLaneList(fleetStatusResult(status, display));
     const result = statusResult(status, display);
     const { view } = status.own;

@@ -198,7 +198,7 @@ const rows: Row[] = [
     shows: [
       /CRIT {3}there is no quorum \(1 of 3 nodes can vote, 2 needed\)/,
       /1\/3 can vote, no quorum/,
-      /committed 3\?/,
+      /committed >=3/,
       /pending \?/,
     ],
   },

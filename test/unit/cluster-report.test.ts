@@ -17,6 +17,7 @@ import type { Facts } from '../../src/core/inspect/view/findings/facts.js';
 import { inspectCluster } from '../../src/core/inspect/view/inspect.js';
 import { isObservable } from '../../src/core/inspect/view/observable.js';
 import type { SequencerRow } from '../../src/core/inspect/view/presence.js';
+import { findingText } from '../../src/core/inspect/view/report-text.js';
 import { startFactsIn } from '../../src/core/inspect/view/start-facts.js';
 import { judge } from '../../src/core/inspect/view/verdict.js';
 import type { NodeProbe } from '../../src/core/nodes/node-probe.js';
@@ -94,6 +95,18 @@ test.each<[string, ClusterView, string[], string]>([
   const { findings, headline } = reportForLane('', view);
   expect(findings.map(({ code }) => code)).toEqual(codes);
   expect(stepTexts(headline.next)[0]).toContain(step);
+});
+
+test.each([
+  ['the same reason', 'no leader for 8.1 s; a is gone', 'l1, l2: no leader for 8 s; a is gone'],
+  ['another detail', 'no leader for 8 s; b is gone', 'l1, l2: no leader for 8 s; in l1, a is gone'],
+  ['another headline', 'b is silent', 'l1: no leader for 8 s; a is gone; NO_LEADER also in l2'],
+])('a merged finding states of all lanes only what holds in all: %s', (_, other, text) => {
+  const lanes = ['no leader for 8 s; a is gone', other].map((reason, at) => ({
+    lane: `l${at + 1}`,
+    findings: [{ verdict: 'CRIT' as const, code: 'NO_LEADER', reason, nodes: [], next: [] }],
+  }));
+  expect(buildReport(lanes).findings.map((one) => findingText(one))).toEqual([text]);
 });
 
 test('a slow host in 600 lanes is one finding, with the lanes that it leads and a cordon', () => {

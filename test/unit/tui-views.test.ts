@@ -68,7 +68,7 @@ describe('one lane', () => {
 
   test.each([
     ['? ? ?', /CRIT.*this command cannot reach/],
-    ['x9@3 ? ?', /^(?!.*height fell).*locks \?\/3.*committed 9\?.*pending \? +diverged \? +conflict \?/s],
+    ['x9@3 ? ?', /^(?!.*height fell).*locks \?\/3.*committed >=9.*pending \? +diverged \? +conflict \?/s],
     ['x7@3 x7@3 x7@3', /committed 7 /],
     ['x10@3 x10@3 y10@3', /diverged 0 +conflict 1/],
     [HEALTHY, /items\/s \? +receipt p99 \? +oldest \?/],

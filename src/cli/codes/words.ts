@@ -139,9 +139,13 @@ export const WORDS: Record<string, Term[]> = {
         'configured differently.',
       'seq doctor',
     ),
-    term('claimant', 'The sequencer that last raised the epoch of this node, for a term as leader.', 'seq epoch show'),
     term(
-      'standing',
+      'claimant, raised by',
+      'The sequencer that last raised the epoch of this node, for a term as leader.',
+      'seq epoch show',
+    ),
+    term(
+      'standing, epoch is',
       'How the epoch of this node compares with the leader\'s epoch: "same", "below", "above", ' +
         '"unknown" or "left out". Without a leader, the node\'s epoch is compared with the epoch that the ' +
         'other nodes have reached.',

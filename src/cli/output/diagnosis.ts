@@ -15,6 +15,7 @@ import {
   text,
   texts,
   uint64,
+  words,
   type Outputs,
 } from './declare.js';
 import { clusterReport, verdictCounts } from './findings.js';
@@ -133,6 +134,7 @@ const timelineEntry = fields(
   {
     lane: text.describe('Only in the timeline of many lanes.'),
     about: text.describe('The subject of a finding that is about neither a node nor a lane, as `KIND ID`.'),
+    bound: words('earliest', 'latest').describe('Present when `at` is only the earliest or the latest possible time.'),
   },
 ).describe('One event of the incident timeline.');
 

@@ -16,6 +16,7 @@ import type { BackupTarget } from '../../core/backup/target.js';
 import { PruneSchedule } from '../../core/backup/prune-schedule.js';
 import { formatSize } from '../../core/base/units.js';
 import { shortBackupAgeWarning } from '../support/short-age.js';
+import { BackupMark } from './backup-mark.js';
 import type { BackupSettings } from './settings.js';
 
 const NICENESS = 10;
@@ -60,8 +61,9 @@ interface BackupHost {
 export class RunningBackup {
   private readonly startedAtMs = systemClock.wall();
   private child: ChildProcess | undefined;
-  /** The backup has everything that the store had at this time. Before the first success: the start. */
-  private asOfMs = systemClock.wall();
+  /** The backup has everything that the store had at this time. Before any success: the first start. */
+  private asOfMs: number;
+  private readonly mark: BackupMark;
   private failure = '';
   private failedAt = 0;
   /** The last round found a lane foreign. No later one will mend that, so it is reported at once. */
@@ -84,6 +86,10 @@ export class RunningBackup {
     private readonly settings: BackupSettings,
     private readonly host: BackupHost,
   ) {
+    this.mark = new BackupMark(host.dir, settings.target);
+    const marked = this.mark.read();
+    this.asOfMs = Math.min(marked ?? Infinity, this.startedAtMs);
+    if (marked === undefined) void this.mark.write(this.asOfMs);
     if (settings.keepMs !== undefined) this.prunes = new PruneSchedule(settings.keepMs);
     const shortAge = shortBackupAgeWarning('--backup-keep', settings.keepMs ?? Infinity);
     if (shortAge !== undefined) host.log.line('warn', shortAge, { event: 'backup', keepMs: settings.keepMs });
@@ -175,6 +181,7 @@ export class RunningBackup {
     if (failure) return;
     if (this.failure !== '') this.host.log.line('info', 'backups are succeeding again', { event: 'backup' });
     this.asOfMs = Date.parse(data.asOf);
+    void this.mark.write(this.asOfMs);
     this.failure = '';
     this.noteLag();
   }
@@ -197,7 +204,9 @@ export class RunningBackup {
     facts.backupLagMs = lagMs;
     facts.backupFailure = this.failure.slice(0, MOST_REASON_CHARACTERS) || undefined;
     const maxLagMs = Math.max(BEHIND.leastMs, BEHIND.rounds * this.settings.everyMs);
-    if (this.isForeign || lagMs > maxLagMs) {
+    // After a planned stop the backup is old too, so its first rounds get their time unless one of them fails.
+    const hasHadTime = this.failure !== '' || systemClock.wall() - this.startedAtMs > maxLagMs;
+    if (this.isForeign || (lagMs > maxLagMs && hasHadTime)) {
       // An error that no later run has repeated may have been fixed meanwhile.
       const isOld = !this.isForeign && systemClock.now() - this.failedAt > maxLagMs;
       const cause =

@@ -9,7 +9,7 @@ export default class EpochShow extends SeqCommand<'epoch.show'> {
   static override summary = "Show each node's epoch and compare it with the leader's";
   static override description =
     'The epoch is the fencing token. It rises with every term, and a node rejects writes from a lower epoch. ' +
-    'CLAIMANT is the sequencer that last raised it, and HOLDER has the lock on that node. ' +
+    'RAISED BY (CLAIMANT in -o plain) is the sequencer that last raised it, and HOLDER has the lock on that node. ' +
     '`seq epoch heal` raises an epoch that is behind.';
   static override examples = [
     '<%= config.bin %> epoch show -c lab',

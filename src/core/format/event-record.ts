@@ -24,6 +24,8 @@ export interface EventRecord {
   node: string;
   /** `KIND ID`, unless the finding is about a node or the lane. Releases before 0.6.0 ignore it. */
   about?: string;
+  /** The finding was there at the sequencer's first look, so it may have begun earlier. Releases before 0.7.0 omit it. */
+  wasOngoing?: true;
   severity: Verdict;
   /** The reason of a finding that began. */
   message: string;
@@ -72,10 +74,14 @@ export function openFindings(records: readonly EventRecord[]): Map<string, Event
   const open = new Map<string, EventRecord>();
   for (const record of records) {
     const key = findingKey(record);
-    if (record.phase === 'began') open.set(key, { ...record, at: open.get(key)?.at ?? record.at });
+    if (record.phase === 'began') open.set(key, withStartOf(open.get(key) ?? record, record));
     else open.delete(key);
   }
   return open;
+}
+
+export function withStartOf({ at, wasOngoing }: EventRecord, { wasOngoing: _, ...record }: EventRecord): EventRecord {
+  return { ...record, at, ...(wasOngoing && { wasOngoing }) };
 }
 
 export function writeEventRecord(record: EventRecord): string {

@@ -11,8 +11,9 @@ const MAX_DESCRIBED = 3;
 export function describeReports(reports: readonly SeenReport[]): string {
   const names = [...new Set(reports.map(sequencerName))].join(', ');
   const details = describeFirst(reports, (report) => {
-    const state = isStillWaiting(report) ? 'is waiting' : 'has stopped';
-    return `${report.id} ${state} (${report.code}: ${report.message})`;
+    // An earlier process with this id may still be running.
+    const state = isStillWaiting(report) ? `${report.id} is waiting` : `an attempt to start ${report.id} failed`;
+    return `${state} (${report.code}: ${report.message})`;
   });
   return `${names} cannot start; ${details}`;
 }

@@ -2,7 +2,7 @@
 import type { ReactNode } from 'react';
 import { VERDICT_RANK } from '../../core/base/verdicts.js';
 import { countsText } from '../../core/inspect/survey/whole.js';
-import { voterCount } from '../../core/inspect/view/write-refusal.js';
+import { voterCount, whyFewerVoters } from '../../core/inspect/view/write-refusal.js';
 import { useWatch } from '../hooks/use-watch.js';
 import { reasonWithLanes } from '../model/findings.js';
 import { staleAgeMs, type Reading } from '../model/reading.js';
@@ -34,7 +34,8 @@ export function Header(): ReactNode {
   const wanted = vitalsOf(state, reading).filter(({ optional = 0 }) => optional <= (rows < 24 ? 0 : 1));
   const minVitalsWidth = widthOfVitals(wanted);
 
-  const firstWidth = columns - PADDING - widthOf(`${title} ${reading?.verdict ?? '?'}   `);
+  const verdict = (reading?.fleetHeadline ?? reading)?.verdict;
+  const firstWidth = columns - PADDING - widthOf(`${title} ${verdict ?? '?'}   `);
   const restWidth = columns - PADDING - GAP;
   const [first = ''] = maxRows === 1 ? [text] : wrap(text, firstWidth);
   const rest = first === text ? [] : wrap(text.slice(text.indexOf(first) + first.length).trimStart(), restWidth);
@@ -46,7 +47,7 @@ export function Header(): ReactNode {
     <>
       <Line width={columns} right={rest.length === 0 && right}>
         <Label tone="bold">{title}</Label>
-        <Badge verdict={reading?.verdict} />
+        <Badge verdict={verdict} />
         {`  ${first}`}
       </Line>
       {rest.map((line, index) => (
@@ -60,7 +61,8 @@ export function Header(): ReactNode {
 
 /** The first clause of the reason. The findings have the rest. */
 function headline(reading: Reading): string {
-  const { fleet, verdict, reason, reasonCode, report } = reading;
+  const { fleet, fleetHeadline, verdict, reason, reasonCode, report } = reading;
+  if (fleetHeadline) return fleetHeadline.reason.split('; ', 1)[0]!;
   const worst = report.findings.find(({ code }) => code === reasonCode) ?? report.findings[0];
   if (fleet?.lanes.length === 0) return 'no lane is known';
   if (!worst) return fleet ? countsText(fleet.whole.counts) : reason.replace(/, [^;]*/, '');
@@ -74,9 +76,15 @@ function vitalsOf(state: WatchState, reading: Reading | undefined): Vital[] {
   const { margin, cluster, lane, wall } = reading;
   const freshness = freshnessText(state, reading);
   const marginTone = margin === 0 ? 'WARN' : (margin ?? 0) < 0 ? 'CRIT' : 'plain';
+  const voterNote = whyFewerVoters(cluster).trim();
   const vitals: (Vital | false)[] = [
-    Boolean(lane) && { text: `${voterCount(cluster)}/${cluster.configured} can vote,`, tone: 'plain', optional: 1 },
+    Boolean(lane) && {
+      text: `${voterCount(cluster)}/${cluster.configured} can vote,`,
+      tone: 'plain',
+      optional: 1,
+    },
     state.size.columns - freshness.length >= 36 && { text: marginText(reading), tone: marginTone },
+    Boolean(lane) && voterNote !== '' && { text: voterNote, tone: 'plain', optional: 3 },
     freshness !== '' && { text: freshness, tone: 'UNKNOWN badge' },
     { text: ` ${clockOf(wall)}`, tone: 'dim', optional: 2 },
   ];

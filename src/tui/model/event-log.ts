@@ -7,6 +7,7 @@ import type { OtherLanes } from '../../core/inspect/survey/scope.js';
 import type { ClusterFinding, ClusterReport } from '../../core/inspect/view/cluster-report.js';
 import type { ClusterView } from '../../core/inspect/view/cluster-view.js';
 import { isObservable } from '../../core/inspect/view/observable.js';
+import { isMinCommitted } from '../../core/inspect/view/write-refusal.js';
 import { laneName } from '../text.js';
 import { EVENT_LIMIT, levelOf, type WatchEvent } from './lane-events.js';
 import type { LaneData } from './lane-state.js';
@@ -23,6 +24,8 @@ export interface EventRow extends Omit<WatchEvent, 'seq' | 'at' | 'kind'> {
 export interface EventLog {
   /** The findings that have not ended. `beganAt` is null if the start was neither seen nor recorded. */
   open: ReadonlyMap<string, OpenFinding>;
+  /** Whether the latest reading lacked a quorum, and so could not show most findings. */
+  wasBlind?: boolean;
   /** Both lists are newest first. */
   observed: readonly EventRow[];
   recorded: readonly EventRow[];
@@ -32,6 +35,8 @@ interface OpenFinding {
   /** As it was first seen. */
   finding: ClusterFinding;
   beganAt: number | null;
+  /** It may have begun before `beganAt`. */
+  isMinAge?: boolean | undefined;
 }
 
 interface Moment {
@@ -49,27 +54,37 @@ const SAME_EVENT_MS = 60_000;
 export function trackFindings(log: EventLog | undefined, now: Moment): EventLog {
   const open = new Map<string, OpenFinding>();
   const added: EventRow[] = [];
+  const present = new Set(now.report.findings.map(identityOf));
+  const gone = new Map([...(log?.open ?? [])].filter(([id]) => !present.has(id)));
   for (const finding of now.report.findings) {
     const id = identityOf(finding);
     if (open.has(id)) continue;
-    const known = log?.open.get(id);
+    const [formerId, former] = [...gone].find(([, one]) => isContinuedBy(one.finding, finding)) ?? [];
+    const known = log?.open.get(id) ?? former;
+    if (formerId !== undefined && known === former) gone.delete(formerId);
     const ageMs = finding.ageMs ?? (log ? 0 : null);
-    open.set(id, known ?? { finding, beganAt: ageMs === null ? null : now.wall - ageMs });
+    const isMinAge = finding.ageMs === null ? log?.wasBlind : finding.isMinAge;
+    open.set(id, known ?? { finding, beganAt: ageMs === null ? null : now.wall - ageMs, isMinAge });
     if (log && !known) added.push(findingEvent('began', { finding, beganAt: null }, now));
   }
-  for (const [id, known] of log?.open ?? []) {
-    if (open.has(id)) continue;
+  for (const [id, known] of gone) {
     const isUnread = now.others?.survey === null && known.finding.lane !== DEFAULT_LANE;
     if (!isUnread && isObservable(known.finding, now.cluster)) added.push(findingEvent('ended', known, now));
     else open.set(id, known);
   }
-  return { open, observed: added.reduceRight(addCounted, log?.observed ?? []), recorded: log?.recorded ?? [] };
+  const wasBlind = isMinCommitted(now.cluster) || now.cluster.committed === null;
+  return {
+    open,
+    wasBlind,
+    observed: added.reduceRight(addCounted, log?.observed ?? []),
+    recorded: log?.recorded ?? [],
+  };
 }
 
 export function withAges(report: ClusterReport, { open }: EventLog, wall: number): ClusterReport {
   const findings = report.findings.map((finding) => {
-    const { beganAt } = open.get(identityOf(finding))!;
-    return beganAt === null ? finding : { ...finding, ageMs: wall - beganAt };
+    const { beganAt, isMinAge = false } = open.get(identityOf(finding))!;
+    return beganAt === null ? finding : { ...finding, ageMs: wall - beganAt, isMinAge };
   });
   return { ...report, findings };
 }
@@ -79,11 +94,22 @@ function identityOf({ code, subject }: ClusterFinding): string {
   return `${code} ${subject.kind === 'lane' ? '' : subject.id}`;
 }
 
-function findingEvent(phase: 'began' | 'ended', { finding, beganAt }: OpenFinding, now: Moment): EventRow {
+/** A lane's outage is its group's while the group has no process, and is the lane's own before and after that. */
+function isContinuedBy(former: ClusterFinding, finding: ClusterFinding): boolean {
+  const kinds = [former.subject.kind, finding.subject.kind].sort().join();
+  return (
+    kinds === 'group,lane' && former.code === finding.code && former.lanes.some((one) => finding.lanes.includes(one))
+  );
+}
+
+function findingEvent(phase: 'began' | 'ended', { finding, beganAt, isMinAge }: OpenFinding, now: Moment): EventRow {
   const { code, subject, verdict, reason, lanes } = finding;
   const about = subject.kind === 'lane' ? '' : subject.id;
   const record = { phase, code, node: subject.kind === 'node' ? about : '', message: reason, at: now.wall };
-  const text = eventText(record, beganAt === null ? undefined : { ...record, at: beganAt });
+  const text = eventText(
+    record,
+    beganAt === null ? undefined : { ...record, at: beganAt, ...(isMinAge && { wasOngoing: true }) },
+  );
   const namesLanes = (!now.lane || now.others) && about === '' && lanes.length > 0;
   return {
     id: `${now.wall} ${phase} ${identityOf(finding)}`,
@@ -125,7 +151,7 @@ function addCounted(events: readonly EventRow[], event: EventRow): readonly Even
 }
 
 function recordedRows(entries: readonly TimelineEntry[]): EventRow[] {
-  return groupAcrossLanes(entries).map(({ at, kind, severity, code, phase, subject, text, lane, lanes }) => ({
+  return groupAcrossLanes(entries).map(({ at, kind, bound, severity, code, phase, subject, text, lane, lanes }) => ({
     id: `${at} ${lane} ${text}`,
     transition: `${code} ${phase}`,
     wall: at,
@@ -133,7 +159,7 @@ function recordedRows(entries: readonly TimelineEntry[]): EventRow[] {
     kind: 'history',
     subject,
     // The other entries of a fleet's default lane concern all lanes.
-    text: lane || (lane === DEFAULT_LANE && kind === 'term') ? `${lanes}: ${text}` : text,
+    text: `${lane || (lane === DEFAULT_LANE && kind === 'term') ? `${lanes}: ` : ''}${text}${bound === 'latest' ? ' (at this time or earlier)' : ''}`,
     count: 1,
     facts: [],
   }));

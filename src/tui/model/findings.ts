@@ -8,6 +8,7 @@ import {
   workSteps,
   type UnfinishedWork,
 } from '../../core/inspect/view/unfinished.js';
+import { findingText } from '../../core/inspect/view/report-text.js';
 import { lanesText } from './event-log.js';
 import type { Reading } from './reading.js';
 
@@ -33,6 +34,7 @@ export function findingsAbout(reading: Reading, kind: 'node' | 'sequencer', id: 
 
 /** Names the lanes where the report covers several. */
 export function reasonWithLanes({ fleet, others }: Reading, row: FindingRow): string {
+  if (row.ownClauses && (fleet ?? others)) return findingText(row, null);
   const isSelfEvident = row.lane === null || row.subject.kind !== 'lane' || !(fleet ?? others);
   return isSelfEvident ? row.reason : `${lanesText(row)}: ${row.reason}`;
 }

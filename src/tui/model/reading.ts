@@ -4,6 +4,7 @@ import type { Aim } from '../../core/base/step-lines.js';
 import type { Judgement } from '../../core/base/verdicts.js';
 import { factOf } from '../../core/format/presence.js';
 import { rateOf, type Overview } from '../../core/inspect/survey/overview.js';
+import { reportForFleet } from '../../core/inspect/survey/fleet-report.js';
 import type { OtherLanes } from '../../core/inspect/survey/scope.js';
 import { reportForLane } from '../../core/inspect/survey/scoped-report.js';
 import type { ClusterReport } from '../../core/inspect/view/cluster-report.js';
@@ -34,6 +35,8 @@ export interface Reading extends Judgement {
   fleet?: FleetData;
   /** With `lane`: the other lanes that the verdict and the report cover too. */
   others?: OtherLanes | null;
+  /** With `lane`: the first line of `seq status`, where a fleet only holds the default lane. */
+  fleetHeadline?: Judgement | undefined;
   leaderChanges: number;
   samples: readonly Sample[];
   log: EventLog;
@@ -58,7 +61,8 @@ export function nextLaneReading(
   const { headline, findings, notices, unfinished } = reportForLane(options.lane ?? '', view, others?.sources);
   const report = { verdict: headline.verdict, findings, notices, unfinished };
   const rate = heights.at(-1)?.at === at ? slope(heights, Math.max(RATE_WINDOW_MS, 1.5 * intervalMs)) : null;
-  const lane = { aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
+  const fleetHeadline = reportForFleet(view, others?.survey)?.headline;
+  const lane = { fleetHeadline, aim: options.aim ?? {}, cluster: view, lane: data, leaderChanges: data.elections };
   return withHistory(
     before,
     { ...headline, margin: view.margin, report, others, at, wall, polls, intervalMs, ...lane },

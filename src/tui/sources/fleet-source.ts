@@ -42,7 +42,8 @@ export class FleetSource implements Source {
     const own = (await reader.each([openEntry(DEFAULT_LANE)], (lane) => lane))[0]!;
     const cluster = own.view;
     reader.hosts = cluster.sequencers;
-    const lanes = reader.over(() => ({ ...list, entries: this.entries }));
+    const doubt = list.doubt && this.entries.length === 0 ? await reader.withRecovery(list.doubt) : list.doubt;
+    const lanes = reader.over(() => ({ ...list, doubt, entries: this.entries }));
     const survey: typeof lanes.survey = (evaluate) => lanes.survey(evaluate, LANES_AT_ONCE);
     const overview = await overviewOf({ ...lanes, survey }, request.isOnly ? ONCE_RATE_MS : 0);
     const intervalMs = request.intervalMs ?? Math.max(DEFAULT_INTERVAL_MS, PAUSE_MS_PER_LANE * this.entries.length);

@@ -26,7 +26,12 @@ function columnsOf(reading: Reading, isPanel: boolean): Column<FindingRow>[] {
   return [
     { head: 'STATE', text: ({ verdict }) => verdict ?? 'notice', tone: ({ verdict }) => verdict ?? 'dim' },
     { head: 'CODE', text: ({ code }) => code, tone: () => 'bold', optional: 1 },
-    { head: 'AGE', text: ({ ageMs }) => (ageMs === null ? '-' : shortAge(ageMs)), isNumber: true, optional: 2 },
+    {
+      head: 'AGE',
+      text: ({ ageMs, isMinAge }) => (ageMs === null ? '-' : `${isMinAge ? '>' : ''}${shortAge(ageMs)}`),
+      isNumber: true,
+      optional: 2,
+    },
     { head: 'WHY', text: (row) => reasonWithLanes(reading, row), minWidth: isPanel ? 90 : 44 },
   ];
 }
@@ -108,7 +113,7 @@ export function FindingDetails(): ReactNode {
         [verdict ?? 'notice', reason, { tone: verdict }],
         reading.lane && nodes.length > 0 && divergenceFact(divergentHeight(reading.cluster)),
         ...steps,
-        ageMs !== null && ['began', `${age(ageMs)} ago`],
+        ageMs !== null && ['began', `${finding.isMinAge ? 'at least ' : ''}${age(ageMs)} ago`],
         harmedLanes.length > 0 && [
           'impact',
           `callers wait or fail in ${harmedLanes.length} of ${plural(lanes.length, 'lane')}`,

@@ -19,7 +19,12 @@ const COLUMNS: Column<LaneRow>[] = [
   { head: 'LEADER', text: ({ leader }) => leader ?? '-' },
   { head: 'EPOCH', optional: 6, isNumber: true, text: ({ epoch }) => epoch ?? '-' },
   { head: 'LAG', optional: 5, isNumber: true, text: ({ lag }) => lag ?? '-' },
-  { head: 'HEIGHT', optional: 3, isNumber: true, text: ({ height }) => height ?? '-' },
+  {
+    head: 'HEIGHT',
+    optional: 3,
+    isNumber: true,
+    text: (row) => (row.isMinHeight ? `>=${row.height}` : (row.height ?? '-')),
+  },
   { head: 'RATE', optional: 2, isNumber: true, text: ({ rate }) => rate?.toFixed(1) ?? '-' },
   { head: 'ITEMS/S', optional: 4, isNumber: true, text: ({ load }) => (load ? countText(load.itemsPerSecond) : '?') },
   {

@@ -1,6 +1,7 @@
 // Who leads a lane, and what it has committed. The overview shows the first facts of each page on one line.
 import type { ReactNode } from 'react';
 import { sequencerOf } from '../../core/protocol/types.js';
+import { isMinCommitted } from '../../core/inspect/view/write-refusal.js';
 import { Details, type Fact } from '../components/details.js';
 import { Label, Line, type Tone } from '../components/label.js';
 import { useReading, useWatch } from '../hooks/use-watch.js';
@@ -68,9 +69,10 @@ function chainFacts({ cluster, lane, samples, at }: Reading): Fact[] {
   const count = (name: string, value: number, tone: Tone): Fact =>
     cluster.answered < cluster.quorum ? [name, '?', { tone: 'UNKNOWN' }] : [name, value, value > 0 ? { tone } : {}];
   const isProven = committed !== null && (cluster.committed?.height ?? 0) >= committed.height;
+  const bound = committed !== null && isMinCommitted(cluster) ? '>=' : '';
   const route = committed?.height ? { view: 'height', height: committed.height } : undefined;
   return [
-    ['committed', `${committed?.height ?? ''}${isProven ? '' : '?'}`, { tone: 'bold', route }],
+    ['committed', `${bound}${committed?.height ?? ''}${isProven || bound ? '' : '?'}`, { tone: 'bold', route }],
     ['age', sinceText(committed, at)],
     count('pending', Number(cluster.pending !== null), 'WARN'),
     count('diverged', divergenceFindings(cluster).length, 'WARN'),

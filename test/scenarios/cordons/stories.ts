@@ -7,6 +7,7 @@ import { playStories, type ScriptedStory } from '../../rehearsal/scripted.js';
 import type { Deployment, Duty } from '../../rehearsal/story.js';
 import { raceFailovers } from './failovers.js';
 import { LEASE_MS, CordonSite } from './site.js';
+import { STATUS_STORIES } from './status-stories.js';
 
 type Play = ScriptedStory<CordonSite>[2];
 
@@ -209,7 +210,7 @@ export async function rehearse(args: string[], commands: Commands): Promise<numb
   const searches = Array.from({ length: seeds }, (_, seed) =>
     inEveryDeployment(`failovers (seed ${seed})`, async (site) => void gapsMs.push(await raceFailovers(site, seed))),
   );
-  const exit = await playStories([...STORIES, ...searches.flat()], CordonSite, args, commands);
+  const exit = await playStories([...STORIES, ...searches.flat(), ...STATUS_STORIES], CordonSite, args, commands);
   writeSync(1, `longest stall in failovers: ${(Math.max(...gapsMs) / LEASE_MS).toFixed(2)} leases\n`);
   return exit;
 }

@@ -7,6 +7,7 @@ import type { Finding } from '../../../core/base/verdicts.js';
 import type { ClusterView, NodeRow } from '../../../core/inspect/view/cluster-view.js';
 import { delaysText, type Delay } from '../../../core/inspect/view/delays.js';
 import { isUsedByLeaderOnly } from '../../../core/inspect/view/leader-view.js';
+import { isMinCommitted } from '../../../core/inspect/view/write-refusal.js';
 import { laneLoad } from '../../../core/inspect/view/lane-load.js';
 import { powerCutText, type PowerCut } from '../../../core/inspect/view/power-cut.js';
 import { marginText, type RestartSafety } from '../../../core/inspect/view/restart-safety.js';
@@ -108,6 +109,7 @@ export function laneDetails(
     wideFacts: [['settings', settingsText(view.settings)]],
     terminalFacts: {
       ...recoveryFact(powerCut),
+      ...(isMinCommitted(view) && { committed: ['committed', `at least ${committed!.height}`] }),
       ...(committed &&
         pending?.mayBeCommitted && {
           committed: ['committed', `at least ${committed.height} (block ${pending.height} may be committed too)`],

@@ -7,8 +7,10 @@ import type { ResultOf, Table } from '../result.js';
 import { isoTime } from '../text.js';
 import { rangeData } from '../range.js';
 
+const BOUND_MARKS = { earliest: '≥ ', latest: '≤ ' };
+
 /** With --since or --until. The data is the same, and the table is the timeline. */
-export function timelineResult(history: History, { byLane = false } = {}): ResultOf<'history'> {
+export function timelineResult(history: History, { byLane = false, isForPeople = false } = {}): ResultOf<'history'> {
   const { timeline, ongoing, completeSince } = history;
   const entries = [...timeline, ...ongoing.map((one) => ({ ...one, text: `${one.text} (began before this period)` }))];
   const result = historyResult(history, { byLane });
@@ -26,8 +28,8 @@ export function timelineResult(history: History, { byLane = false } = {}): Resul
       { key: 'event', prose: true },
       { key: 'by', wide: true },
     ],
-    rows: groupAcrossLanes(entries).map(({ at, lanes, severity, kind, text, by }) => ({
-      at: isoTime(at),
+    rows: groupAcrossLanes(entries).map(({ at, bound, lanes, severity, kind, text, by }) => ({
+      at: `${isForPeople && bound ? BOUND_MARKS[bound] : ''}${isoTime(at)}`,
       ...(byLane && { lane: lanes }),
       severity,
       kind,
@@ -45,7 +47,7 @@ export function timelineResult(history: History, { byLane = false } = {}): Resul
   };
 }
 
-export function historyResult(history: History, { byLane = false } = {}): ResultOf<'history'> {
+export function historyResult(history: History, { byLane = false, isForPeople = false } = {}): ResultOf<'history'> {
   const { view, range, terms, changes, timeline, lacksOlder } = history;
   const laneColumn = byLane ? [{ key: 'lane' }] : [];
   const rows = terms.map((term) => ({ ...term, durationMs: term.lastAt - term.firstAt }));
@@ -100,7 +102,7 @@ export function historyResult(history: History, { byLane = false } = {}): Result
           blocks: t.trimmed || t.truncated ? `≥ ${t.blocks}` : t.blocks,
           began: t.trimmed ? `≤ ${isoTime(t.firstAt)}` : isoTime(t.firstAt),
           lasted: t.trimmed || t.truncated ? `≥ ${seconds(t.durationMs)}` : seconds(t.durationMs),
-          gap: t.gapBeforeMs === null ? '?' : seconds(t.gapBeforeMs),
+          gap: t.gapBeforeMs === null ? '?' : `${isForPeople && t.mayHaveIdled ? '≤ ' : ''}${seconds(t.gapBeforeMs)}`,
           ended: t.current ? 'leads now' : [t.ended || 'not recorded', t.endDetail].filter(Boolean).join('; '),
         })),
       },

@@ -85,10 +85,7 @@ function membersResult({ plan, made, warnings }: ChangeDone, around: Around): Ho
     ['margin', made === null ? `${before.margin} → ${after.margin}` : `${before.margin} before, ${made.margin} now`],
     ...(made === null
       ? []
-      : ([['noted', `the nodes saved the change after ${made.waitedMs} ms (configuration ${made.version})`]] as [
-          string,
-          string,
-        ][])),
+      : ([['noted', `the nodes saved the change after ${made.waitedMs} ms`]] as [string, string][])),
     ...(made === null || made.retired === 'none' || change.kind !== 'remove'
       ? []
       : ([['server', `${change.id}: ${RETIRED[made.retired]}`]] as [string, string][])),

@@ -54,18 +54,23 @@ export function fleetDetails(
   const lanes = [...survey.lanes].sort(worstFirst);
   const { columns, rows } = laneTable(lanes, brief);
   const table = { columns: columns.filter(({ key }) => key !== 'rate'), rows };
-  const stateOf = (id: string): string =>
-    brief && survey.processes.some((one) => one.id === id && one.cordoned) ? 'cordoned' : 'running';
+  const stateOf = (id: string, isAlive: boolean): string => {
+    const isCordoned = brief && report.unfinished.some(({ kind, subject }) => kind === 'cordon' && subject.id === id);
+    if (isCordoned) return isAlive ? 'cordoned' : 'gone, cordoned';
+    return isAlive ? 'running' : 'gone';
+  };
   const shares: Table = {
     columns: [
       { key: 'sequencer' },
       { key: 'state' },
       { key: 'led', align: 'right' },
       { key: 'standby', align: 'right' },
+      ...(brief ? [{ key: 'url', spare: 1 }] : []),
     ],
     rows: sequencers.map(({ id, alive, ...lanes }) => ({
       sequencer: id,
-      state: alive ? stateOf(id) : 'gone',
+      state: stateOf(id, alive),
+      url: survey.processes.find((one) => one.id === id)?.record.url,
       ...lanes,
     })),
   };
@@ -179,11 +184,13 @@ function laneTable(lanes: readonly LaneRow[], isBrief: boolean): Table {
         load: _load,
         settings: _settings,
         freeze,
+        isMinHeight,
         ...row
       }) => ({
         lane: name,
         ...row,
         ...(isBrief && freeze && row.state === 'open' && { state: 'frozen' }),
+        ...(isBrief && isMinHeight && { height: `≥ ${row.height}` }),
         leader: leader ?? '-',
         rate: rate?.toFixed(1),
         code: reasonCode,

@@ -63,17 +63,21 @@ function withCondition(step: NextStep): NextStep {
 
 export function withAge(text: string, found: ClusterNotice | undefined): string {
   const ageMs = found?.ageMs ?? 0;
-  return ageMs < MIN_SHOWN_AGE_MS ? text : `${text} (began ${duration(ageMs)} ago)`;
+  return ageMs < MIN_SHOWN_AGE_MS ? text : `${text} (${beganText(ageMs, found?.isMinAge)})`;
+}
+
+function beganText(ageMs: number, isMin = false): string {
+  return `began ${isMin ? 'at least ' : ''}${duration(ageMs)} ago`;
 }
 
 /** For `-o wide`. */
 export function findingFacts({ findings }: ScopedReport): [string, string][] {
-  return findings.map(({ code, subject, lanes, impact, ageMs }) => {
+  return findings.map(({ code, subject, lanes, impact, ageMs, isMinAge }) => {
     const parts = [
       subject.kind === 'lane' ? code : `${code} of ${subject.kind} ${subject.id}`,
       ...(lanes.length > 1 ? [count(lanes.length, 'lane')] : []),
       ...(impact === 'callers' ? ['harms callers'] : []),
-      ageMs === null ? 'start unknown' : `began ${duration(ageMs)} ago`,
+      ageMs === null ? 'start unknown' : beganText(ageMs, isMinAge),
     ];
     return ['finding', parts.join(', ')];
   });

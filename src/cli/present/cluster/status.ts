@@ -1,6 +1,7 @@
 // The Result of `seq status`: the cluster report, followed by the details of one lane or the table of many. Pure.
 import { DEFAULT_LANE } from '../../../core/base/default-lane.js';
 import type { Status } from '../../../core/inspect/report/status.js';
+import type { Overview } from '../../../core/inspect/survey/overview.js';
 import { overallVerdict } from '../../../core/inspect/survey/scoped-report.js';
 import { countsText } from '../../../core/inspect/survey/whole.js';
 import { summarizeCallers, withCallersOf } from '../../../core/inspect/view/callers.js';
@@ -26,7 +27,27 @@ interface StatusDisplay {
 }
 
 export function statusResult(status: Status, display: StatusDisplay = {}): ResultOf<'status'> {
-  return withReport(ownLaneDetails(status, clusterFacts(status), display), status, display);
+  const { fleet, own } = status;
+  if (fleet === undefined) return withReport(ownLaneDetails(status, clusterFacts(status), display), status, display);
+  const { survey, report } = fleet;
+  const shown = { ...status, others: { survey, sources: survey.sources }, report };
+  const facts = clusterFacts(shown);
+  const ofLane = ownLaneDetails(shown, facts, display);
+  const { isBrief = false } = display;
+  const ofFleet = fleetDetails(survey, facts, { isBrief, autoRecover: own.view.autoRecover });
+  const tables = ofFleet.tables ?? [];
+  if (!isBrief) return withReport({ ...ofLane, tables: [...tables, ...(ofLane.tables ?? [])] }, shown, display);
+  const ofLaneNamed = (...names: string[]) => ofLane.facts?.filter(([name]) => names.includes(name)) ?? [];
+  const allFacts = [
+    ...ofLaneNamed('cluster', ...(report.findings.length > 0 ? ['lanes'] : [])),
+    ...(ofFleet.facts ?? []).filter(([name]) => name !== 'power cut' && (name !== 'load' || hasLeader(survey))),
+    ...ofLaneNamed('restart', 'power cut', 'format'),
+  ];
+  return withReport({ ...ofLane, facts: allFacts, tables }, shown, display);
+}
+
+function hasLeader({ lanes }: Overview): boolean {
+  return lanes.some(({ leader }) => leader !== null);
 }
 
 /** For `--lanes`. */

@@ -44,6 +44,8 @@ export class EventRecorder {
   private links: LinkWatch | undefined;
   /** Undefined before the first sample. */
   private wasResponsible: boolean | undefined;
+  /** The time of the first sample, if this sequencer had to evaluate the lane from its start. */
+  private firstSampleAt: number | undefined;
   private exchangeAt = 0;
   private failedExchanges = 0;
 
@@ -84,8 +86,9 @@ export class EventRecorder {
     const isResponsible = role === 'leader' || leader === null;
     // After a recovery, the store of a follower may have open findings that the leader has never read.
     if (this.wasResponsible === undefined || (isResponsible && !this.wasResponsible)) await this.adoptOpenFindings();
+    const isFirst = this.wasResponsible === undefined;
     this.wasResponsible = isResponsible;
-    if (isResponsible || this.tracker.hasOpen || this.hasUnconfirmed) await this.recordChanges(isResponsible);
+    if (isResponsible || this.tracker.hasOpen || this.hasUnconfirmed) await this.recordChanges(isResponsible, isFirst);
     else if (!isFleetLane) await this.watchNodes();
     if (clock.now() >= this.exchangeAt && status().role !== 'stopping') await this.exchange();
   }
@@ -94,7 +97,7 @@ export class EventRecorder {
     this.tracker.adopt(readEventRecords(await this.exchange(), this.options.identity.cluster));
   }
 
-  private async recordChanges(isResponsible: boolean): Promise<void> {
+  private async recordChanges(isResponsible: boolean, isFirst: boolean): Promise<void> {
     const { id, identity, nodes, clock, timeoutMs, status, isFleetLane } = this.options;
     const { cluster } = identity;
     const startedAt = clock.now();
@@ -106,6 +109,7 @@ export class EventRecorder {
     this.setClock(probes, view.quorum);
     if (!isFleetLane) this.publishLinks(probes);
     const at = Math.round(startedAt + this.clockOffsetMs);
+    if (isFirst) this.firstSampleAt = at;
     const findings = findingsOf(view, id).filter(
       (one) => !isFleetLane || !concernsAllLanes({ phase: 'began', ...one }),
     );
@@ -117,7 +121,8 @@ export class EventRecorder {
     });
     const readmissions = this.takeReadmissions(probes, at);
     for (const change of isResponsible && !isFleetLane ? [...changes, ...readmissions] : changes) {
-      this.log.add(writeEventRecord({ cluster, by: id, ...change }));
+      const wasOngoing = change.phase === 'began' && change.at === this.firstSampleAt;
+      this.log.add(writeEventRecord({ cluster, by: id, ...change, ...(wasOngoing && { wasOngoing }) }));
       this.exchangeAt = 0;
     }
   }

@@ -34,7 +34,7 @@ import { count, verb } from '../view/words.js';
 import type { Stray } from '../stream/strays.js';
 import { streamFindings } from '../stream/stream-findings.js';
 import { MatrixSummary, type MatrixRow } from '../stream/matrix.js';
-import { canVote, voterCount } from '../view/write-refusal.js';
+import { canVote, voterCount, whyFewerVoters } from '../view/write-refusal.js';
 import { declarationOf } from '../view/findings/registry.js';
 
 export interface Seen {
@@ -106,7 +106,7 @@ function quorum({ view }: Seen, limits: Thresholds): Answer {
   const missing =
     stuck.length > 0 ? `the lock is stuck on ${stuck.join(', ')}` : 'the other nodes are behind or unavailable';
   const reason =
-    `${voterCount(view)} of ${view.configured} nodes can vote; ` +
+    `${voterCount(view)} of ${view.configured} nodes can vote${view.margin < 0 ? '' : whyFewerVoters(view)}; ` +
     (view.margin < 0 ? missing : marginText(view.margin, view.quorum));
   const ofNodes = view.findings.filter(({ nodes }) => nodes.length > 0).flatMap(({ next }) => next);
   const answer = marginAnswer({ ...view, next: ofNodes.length > 0 ? distinct(ofNodes) : view.next }, limits, reason);

@@ -56,6 +56,8 @@ export async function addRecordedAges(
     const key = findingKey({ code, ...subjectFields(subject) });
     // A fleet records the faults of its servers only in the default lane.
     const began = logs.find((log, at) => log.has(key) && (subject.kind !== 'lane' || lanes[at] === lane))?.get(key);
-    if (began !== undefined) finding.ageMs = Math.max(finding.ageMs ?? 0, now - began.at);
+    if (began === undefined) continue;
+    if (began.wasOngoing && finding.ageMs === null) finding.isMinAge = true;
+    finding.ageMs = Math.max(finding.ageMs ?? 0, now - began.at);
   }
 }

@@ -230,6 +230,7 @@ function termOf({ record, ...span }: Span, next: Span | undefined, view: Cluster
     blocks: span.heightTo - span.heightFrom + 1,
     recorded: record !== undefined,
     truncated: !span.copied && !endsAtNext && record?.end === undefined,
+    ...([...view.sequencers, ...view.absent].some(({ lanes }) => lanes === 'many') && { mayHaveIdled: true }),
     current,
     ended: audited || (end?.text ?? inferredEnd(span, next)),
     endCause: end?.cause ?? null,

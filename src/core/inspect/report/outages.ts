@@ -41,9 +41,10 @@ export function inferOutages(
     movedAt,
     ...heartbeats.flatMap((one) => (one.id === term?.leader ? (factOf(one, 'startedAtMs') ?? []) : [])),
   ];
+  const nowMs = Math.max(...probes.map(({ reply }) => (reply.outcome === 'accepted' ? reply.value.timeMs : 0)));
   const isLeaderless = view.findings.some(({ code }) => code === 'NO_LEADER');
   const gaps = terms.flatMap((term, at) =>
-    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view, arrivalsOf(terms[at + 1])) : [],
+    (terms[at + 1] ?? isLeaderless) ? gapAfter(term, terms[at + 1], view, arrivalsOf(terms[at + 1]), nowMs) : [],
   );
   const [first] = terms;
   if (addedAt !== undefined && (first ? first.recorded && first.heightFrom === 1 : isLeaderless))
@@ -55,13 +56,20 @@ export function inferOutages(
     });
   const isRecorded = ({ from, to }: Gap): boolean =>
     events.some(
-      ({ at, severity }) => severity === 'CRIT' && at >= from - MIN_OUTAGE_MS && at <= to - MIN_OUTAGE_MS / 2,
+      ({ at, severity, wasOngoing }) =>
+        severity === 'CRIT' && !wasOngoing && at >= from - MIN_OUTAGE_MS && at <= to - MIN_OUTAGE_MS / 2,
     );
   return gaps.filter((gap) => gap.to - gap.from >= MIN_OUTAGE_MS && !isRecorded(gap)).flatMap(entriesOf);
 }
 
 /** `arrivals`: when the next leader was started, or its group was given the lane. */
-function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterView, arrivals: number[]): Gap[] {
+function gapAfter(
+  term: Term,
+  next: Term | undefined,
+  { sequencers, absent }: ClusterView,
+  arrivals: number[],
+  nowMs: number,
+): Gap[] {
   const { leader, endCause, endCode, endedAt, lastAt } = term;
   if (!term.recorded || endCause === 'renewal' || (next && next.heightFrom !== term.heightTo + 1)) return [];
   const to = next?.firstAt ?? Infinity;
@@ -70,7 +78,10 @@ function gapAfter(term: Term, next: Term | undefined, { sequencers }: ClusterVie
   // An idle lane of a fleet makes no blocks, so a standby may have taken over at once, unless it came only then.
   const isNewcomer = arrivals.some((at) => at - lastAt >= MIN_OUTAGE_MS && Math.abs(to - at) < ARRIVAL_MS);
   if (!isNewcomer && next && next.leader !== leader && sequencers.some(({ lanes }) => lanes === 'many')) return [];
-  const from = next ? to - (next.gapBeforeMs ?? 0) : lastAt;
+  const lastBlockAt = next ? to - (next.gapBeforeMs ?? 0) : lastAt;
+  // In an idle lane, the leader's last heartbeat is much closer to its end than its last block is.
+  const lastSeenAt = nowMs - (absent.find(({ id }) => id === leader)?.seenMs ?? Infinity);
+  const from = lastSeenAt > lastBlockAt && lastSeenAt < to ? lastSeenAt : lastBlockAt;
   return [{ from, to, isExact: false, reason: `${leader} stopped without notice, at this time or later` }];
 }
 
@@ -78,6 +89,7 @@ function entriesOf({ from, to, isExact, reason }: Gap): TimelineEntry[] {
   const began: TimelineEntry = {
     ...NO_LEADER,
     at: from,
+    ...(!isExact && { bound: 'earliest' }),
     phase: 'began',
     severity: 'CRIT',
     text: `NO_LEADER began: ${reason}`,

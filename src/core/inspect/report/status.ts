@@ -4,6 +4,9 @@ import { readLocks } from '../../nodes/keep-locks.js';
 import { readViews, type LaneNodes } from '../../nodes/mistaken-init.js';
 import type { Agreed } from '../../protocol/lock.js';
 import type { LocksView } from '../../protocol/types.js';
+import { isHeldByFleet, reportForFleet } from '../survey/fleet-report.js';
+import type { Overview } from '../survey/overview.js';
+import type { ScopedReport } from '../survey/scoped-report.js';
 import { addHoldTimes } from '../survey/read-work.js';
 import type { ClusterReading, Scope } from '../survey/scope.js';
 import type { ReadLane } from '../survey/survey.js';
@@ -15,9 +18,11 @@ export interface Status extends ClusterReading {
   locks: Agreed<LocksView> | null;
   /** For a named lane of a fleet, the default lane's rows of its processes, which report their callers only there. */
   processes?: SequencerRow[] | undefined;
+  /** What people get in place of the default lane, where a fleet only holds that. */
+  fleet?: { survey: Overview; report: ScopedReport } | undefined;
 }
 
-export async function readStatus(scope: Scope): Promise<Status> {
+export async function readStatus(scope: Scope, { isForPeople = false } = {}): Promise<Status> {
   const { identity, nodes, views, nodeTimeoutMs: limitMs, clock } = scope.cluster;
   const isBundle = nodes.some(({ recordedRttMs }) => recordedRttMs !== undefined);
   // A node that has cost its timeout once is not waited for again.
@@ -26,12 +31,21 @@ export async function readStatus(scope: Scope): Promise<Status> {
     identity.lane === DEFAULT_LANE && !isBundle ? readLocks(answering, '', { limitMs, clock }) : null,
     scope.read('closed too'),
   ]);
+  const fleet = isForPeople ? await readFleet(scope, reading) : undefined;
+  const { findings, unfinished } = (fleet ?? reading).report;
   const [processes] = await Promise.all([
     isBundle ? undefined : readProcesses(reading.own, { limitMs, clock }),
-    addRecordedAges(reading.report.findings, reading.own, { limitMs, clock }),
-    addHoldTimes(reading.report.unfinished, (lane) => (lane === reading.own.name ? answering : []), { limitMs, clock }),
+    addRecordedAges(findings, reading.own, { limitMs, clock }),
+    addHoldTimes(unfinished, (lane) => (lane === reading.own.name ? answering : []), { limitMs, clock }),
   ]);
-  return { ...reading, locks, processes };
+  return { ...reading, locks, processes, fleet };
+}
+
+async function readFleet(scope: Scope, { own, others, isPattern }: ClusterReading): Promise<Status['fleet']> {
+  if (isPattern || own.name !== DEFAULT_LANE || !isHeldByFleet(own.view)) return undefined;
+  const survey = (others ?? (await scope.readFleet(own.view)))?.survey;
+  const report = reportForFleet(own.view, survey);
+  return survey && report ? { survey, report } : undefined;
 }
 
 async function readProcesses(lane: ReadLane, options: Omit<LaneNodes, 'nodes'>): Promise<SequencerRow[] | undefined> {

@@ -32,6 +32,8 @@ export interface Term extends Omit<Span, 'record'> {
   recorded: boolean;
   /** The term may have continued above `heightTo`. */
   truncated: boolean;
+  /** A fleet makes no blocks in an idle lane, so `gapBeforeMs` is only an upper bound of the failover. */
+  mayHaveIdled?: true;
   /** This term holds the lease now. */
   current: boolean;
   /** Why it ended, in words. '' when that is not known. */

@@ -3,13 +3,15 @@ import { duration } from '../../base/duration.js';
 import { formatDuration } from '../../base/units.js';
 import type { Verdict } from '../../base/verdicts.js';
 import { describeAnswer } from '../../format/describe-answer.js';
-import { findingKey, type EventRecord } from '../../format/event-record.js';
+import { findingKey, withStartOf, type EventRecord } from '../../format/event-record.js';
 import { readAnswer } from '../../format/leader-answer.js';
 import type { Term } from './term-timeline.js';
 import { UNKNOWN_LEADER } from './terms.js';
 
 export interface TimelineEntry {
   at: number;
+  /** Present when `at` is only the earliest or the latest possible time. */
+  bound?: 'earliest' | 'latest';
   /** Only in the timeline of many lanes. */
   lane?: string;
   kind: 'term' | 'node' | 'finding' | 'change';
@@ -60,7 +62,8 @@ function termStart(term: Term, previous: Term | undefined): TimelineEntry[] {
   const { leader, epoch, firstAt: at, gapBeforeMs } = term;
   if (term.trimmed || term.copied) return [];
   const isRenewal = previous?.endCause === 'renewal' && previous.leader === leader;
-  const gap = gapBeforeMs === null ? '' : `, ${formatDuration(gapBeforeMs)} after the previous block`;
+  const gap =
+    gapBeforeMs === null || term.mayHaveIdled ? '' : `, ${formatDuration(gapBeforeMs)} after the previous block`;
   const action = isRenewal
     ? `renewed its term without a failover (epoch ${epoch})`
     : `began to lead in epoch ${epoch}${gap}`;
@@ -73,7 +76,9 @@ function termEnd(term: Term): TimelineEntry[] {
   if (at === null || endCause === null || endCause === 'renewal') return [];
   const severity = endCause === 'handover' || endCause === 'shutdown' ? 'OK' : 'WARN';
   const text = `the term of ${leaderName(term)} in epoch ${epoch} ended: ${ended}${endDetail && `; ${endDetail}`}`;
-  return [{ at, kind: 'term', phase: 'ended', severity, code, subject: leader, text, by: '' }];
+  // Without a record of its end, a term is dated by its last block or by the start of the next one.
+  const bound = code === '' && { bound: at > term.lastAt ? ('latest' as const) : ('earliest' as const) };
+  return [{ at, ...bound, kind: 'term', phase: 'ended', severity, code, subject: leader, text, by: '' }];
 }
 
 function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
@@ -85,7 +90,7 @@ function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
       const previous = latest.get(findingKey(record));
       if (previous !== undefined && isDuplicate(record, previous)) return [];
       const isStillOpen = phase === 'began' && previous?.phase === 'began';
-      latest.set(findingKey(record), isStillOpen ? { ...record, at: previous.at } : record);
+      latest.set(findingKey(record), isStillOpen ? withStartOf(previous, record) : record);
       const kind = node === '' ? 'finding' : 'node';
       return [
         {
@@ -96,6 +101,7 @@ function eventEntries(records: readonly EventRecord[]): TimelineEntry[] {
           code,
           subject: node,
           ...(about && { about }),
+          ...(record.wasOngoing && { bound: 'latest' }),
           text: eventText(record, previous),
           by,
         },
@@ -108,7 +114,7 @@ function isDuplicate({ phase, at, by, severity }: EventRecord, previous: EventRe
   return phase === 'ended' || (by !== previous.by && at - previous.at < SAME_EVENT_MS);
 }
 
-type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'at'>;
+type DescribedEvent = Pick<EventRecord, 'phase' | 'code' | 'node' | 'message' | 'at' | 'wasOngoing'>;
 
 export function eventText(
   { phase, code, node, message, at }: DescribedEvent,
@@ -119,7 +125,7 @@ export function eventText(
       return `${code} began: ${message}`;
     case 'ended':
       if (began === undefined) return `${code} ended${node && ` (node ${node})`}`;
-      return `${code} ended after ${duration(at - began.at)} (was: ${began.message.split(/; | \(/)[0]})`;
+      return `${code} ended after ${began.wasOngoing ? 'at least ' : ''}${duration(at - began.at)} (was: ${began.message.split(/; | \(/)[0]})`;
     case 'readmitted':
       return `${node} was re-admitted`;
   }

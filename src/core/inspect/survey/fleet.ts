@@ -108,7 +108,7 @@ export class Fleet<Cluster extends OpenCluster = OpenCluster> {
       await fleetOf(this.cluster);
       if (doubt !== null) throw doubt;
     } catch (error) {
-      throw error instanceof SeqError ? await this.withStartReports(error) : error;
+      throw error instanceof SeqError ? await this.reader.withRecovery(await this.withStartReports(error)) : error;
     }
   }
 

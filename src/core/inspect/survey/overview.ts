@@ -11,6 +11,7 @@ import type { NodeView } from '../../protocol/types.js';
 import type { ClusterView, NodeState } from '../view/cluster-view.js';
 import type { LoadSummary } from '../../base/load.js';
 import { findDelays, longestDelays, type Delay } from '../view/delays.js';
+import { isMinCommitted } from '../view/write-refusal.js';
 import { laneLoad } from '../view/lane-load.js';
 import { restartRisk } from '../view/restart-safety.js';
 import { inTurns } from '../../nodes/in-turns.js';
@@ -33,6 +34,8 @@ export interface LaneRow
   leader: string | null;
   epoch: number | null;
   height: number | null;
+  /** Without a quorum, more may be committed. */
+  isMinHeight?: boolean;
   /** Blocks a second. Null when it was not measured. */
   rate: number | null;
   /** Null when the lane has no leader, or its leader runs an older release. */
@@ -190,6 +193,7 @@ function rowOf({ entry: { name, state, by, atMs, place, group, movingFrom }, vie
     leader: view.leader?.id ?? null,
     epoch: view.leader?.epoch ?? null,
     height: view.committed?.height ?? null,
+    isMinHeight: isMinCommitted(view),
     rate: null,
     load: laneLoad(view),
     lag: view.committed === null ? null : Math.max(0, ...lags),

@@ -2,7 +2,7 @@
 // and judged as `seq status --lane` judges it.
 import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { advice, blank, inLane, isBlank, isSeq, type NextStep } from '../../base/steps.js';
-import { SeqError } from '../../base/errors.js';
+import { amended, SeqError } from '../../base/errors.js';
 import { clusterIdOf, clusterNamed, familyOf } from '../../format/generation.js';
 import { bounded } from '../../nodes/ask-all.js';
 import { pause } from '../../nodes/pause.js';
@@ -11,7 +11,8 @@ import type { NodeReply, NodeView } from '../../protocol/types.js';
 import type { StartCommands } from '../view/cluster-view.js';
 import type { SequencerRow } from '../view/presence.js';
 import { mayBeInFlight } from '../view/in-flight.js';
-import { inspectWithProbes } from '../view/inspect.js';
+import { isOn } from '../../protocol/roster.js';
+import { hasLostQuorum, inspectWithProbes } from '../view/inspect.js';
 import { configurationAmong } from '../../nodes/membership.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { inTurns } from '../../nodes/in-turns.js';
@@ -103,6 +104,17 @@ export class LaneReader {
         return { sources: [processFindings(processes, start)], processes, defaultLane: { nodes, views } };
       },
     };
+  }
+
+  /** Adds what an automatic recovery waits for. While the list is lost, only the default lane shows that. */
+  async withRecovery(error: SeqError): Promise<SeqError> {
+    this.roster = undefined;
+    const { roster } = await this.readRoster();
+    if (!isOn(roster) || roster.stores.size === 0) return error;
+    const nodes = this.options.openLane(DEFAULT_LANE, '').map(this.hanging.guard);
+    const { view } = await inspectWithProbes({ ...this.options, nodes, brief: true });
+    if (!hasLostQuorum(view)) return error;
+    return amended(error, { message: `${view.reason}; ${error.message}`, next: inLane(DEFAULT_LANE, view.next) });
   }
 
   /** Where too few nodes show the list, the cluster may have come up, or been recovered, since it was opened. */

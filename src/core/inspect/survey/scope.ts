@@ -104,6 +104,11 @@ export class Scope<Cluster extends OpenCluster = OpenCluster> {
     return isAvailable || LEADER_FAULTS.includes(reasonCode) ? this.readOthersInTime(verdict, 'all', sequencers) : null;
   }
 
+  /** For people, who want to see a fleet's lanes even while the default lane has no quorum. */
+  async readFleet({ verdict, sequencers }: ClusterView): Promise<OtherLanes | null> {
+    return this.readOthersInTime(verdict, 'all', sequencers);
+  }
+
   private async readListed(fleet: Fleet, listing: Listing, ownLane: Promise<ReadLane>): Promise<Overview> {
     const { overviewOf } = await import('./overview.js');
     // With a hanging node, two readings in a row could outlast the command.

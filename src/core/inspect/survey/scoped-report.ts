@@ -20,10 +20,15 @@ export interface ScopedReport extends Omit<ClusterReport, 'verdict'> {
 }
 
 /** For a command without `--lanes`. `others` are the other lanes, which only the default lane reports on. */
-export function reportForLane(name: string, view: ClusterView, others: readonly LaneFindings[] = []): ScopedReport {
+export function reportForLane(
+  name: string,
+  view: ClusterView,
+  others: readonly LaneFindings[] = [],
+  counts: (one: ClusterFinding) => boolean = countsBeyondItsLane,
+): ScopedReport {
   const own = laneFindings(name, view);
   const { findings, notices, unfinished } = buildReport([own, ...others.map((one) => withoutRepeats(one, own))]);
-  const counted = findings.filter((one) => one.lanes.includes(name) || countsBeyondItsLane(one));
+  const counted = findings.filter((one) => one.lanes.includes(name) || counts(one));
   const [first] = counted;
   const allLanes = seq('status', { lanes: '*' });
   if (first === undefined) {
@@ -81,7 +86,7 @@ function countsBeyondItsLane({ verdict, impact, code, lane, subject }: ClusterFi
 }
 
 function isAboutProcess({ subject }: ClusterFinding): boolean {
-  return ['sequencer', 'backup', 'caller'].includes(subject.kind);
+  return ['sequencer', 'backup', 'caller', 'store'].includes(subject.kind);
 }
 
 /** The default lane has the start reports too. */

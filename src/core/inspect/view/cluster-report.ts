@@ -3,6 +3,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import { isSeq } from '../../base/steps.js';
 import type { Finding as BareFinding, Impact, Subject, Verdict } from '../../base/verdicts.js';
 import type { ClusterView, Finding, FindingDetails, Notice } from './cluster-view.js';
+import { findOwnClauses } from './clauses.js';
 import { laneLoad } from './lane-load.js';
 import { byUrgency, impactOf, withServiceFindings } from './service.js';
 import { mergeWork, workInLane, type UnfinishedWork } from './unfinished.js';
@@ -17,6 +18,10 @@ export interface ClusterNotice extends Omit<BareFinding, 'verdict'>, Pick<Findin
   lane: string | null;
   /** How long ago it began. Null when no durable fact shows that. */
   ageMs: number | null;
+  /** It was already there when a sequencer first looked, so it may be older than `ageMs`. */
+  isMinAge?: boolean;
+  /** The clauses of `reason` that do not hold in all of its lanes, such as the name of a leader. */
+  ownClauses?: string[];
 }
 
 export interface ClusterFinding extends ClusterNotice, Pick<BareFinding, 'verdict'> {
@@ -132,6 +137,8 @@ function isMoreTelling<T extends Found & BareFinding>(one: Occurrence<T>, other:
 
 function merge(group: readonly Occurrence[], { key, found, source: { lane } }: Occurrence): ClusterNotice {
   const { code, reason, nodes, next, cause } = found;
+  const peers = group.filter((one) => one.found.impact === found.impact).map((one) => one.found.reason);
+  const ownClauses = findOwnClauses(reason, peers);
   const ages = group.flatMap((one) => one.found.ageMs ?? []);
   return {
     key,
@@ -143,6 +150,7 @@ function merge(group: readonly Occurrence[], { key, found, source: { lane } }: O
     subject: subjectOf(found, lane ?? ''),
     lanes: namesOf(group),
     lane,
+    ...(ownClauses.length > 0 && { ownClauses }),
     ageMs: ages.length === 0 ? null : Math.max(...ages),
   };
 }

@@ -49,7 +49,7 @@ export interface InspectOptions extends SummarizeOptions, SurveyedLane {
   brief?: boolean;
   /** Gives a brief answer its INFO, from a reading that many lanes share. If that fails, so does the answer. */
   infoOf?: (node: NodePort) => Promise<NodeReply<NodeView>>;
-  /** Reads the roster once for many lanes. Called only for a lane that has a finding and an absent sequencer. */
+  /** Reads the roster once for many lanes. Called only for a lane that lacks its quorum or a sequencer. */
   readSharedRoster?: () => Promise<Posts>;
 }
 
@@ -70,7 +70,10 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   }
   const ofFleet = await fleetFacts(view, options);
   if (ofFleet !== undefined) view = summarize(first, Object.assign(options, ofFleet));
-  if (given.readSharedRoster && view.autoRecover && view.absent.length > 0 && view.verdict !== 'OK')
+  // The roster says what a recovery waits for.
+  if (given.readSharedRoster && options.roster === undefined && hasLostQuorum(view))
+    view = summarize(first, Object.assign(options, { roster: await given.readSharedRoster() }));
+  else if (given.readSharedRoster && view.autoRecover && view.absent.length > 0 && view.verdict !== 'OK')
     view = summarize(first, Object.assign(options, { sharedRoster: await given.readSharedRoster() }));
   const announced = announcedTo(first, view.quorum);
   const setBack = announced.height > Math.max(0, ...view.nodes.map((n) => (n.admitted ? (n.head ?? 0) : 0)));
@@ -87,6 +90,11 @@ export async function inspectWithProbes(given: InspectOptions): Promise<{ view: 
   const atHeads = compared === second ? now : summarize(compared, earlier);
   const forks = await findForks(atHeads, options);
   return { view: forks.length === 0 ? atHeads : summarize(compared, { ...earlier, forks }), probes: compared };
+}
+
+/** Too few nodes are admitted, and some that respond are not. */
+export function hasLostQuorum({ nodes, quorum, answered }: ClusterView): boolean {
+  return nodes.filter(({ admitted }) => admitted).length < Math.min(quorum, answered);
 }
 
 /** The nodes' answers, without an evaluation. */

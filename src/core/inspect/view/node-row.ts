@@ -1,4 +1,5 @@
 // Turns the reply of one node into its row of the cluster view: its state, and a note that explains the state. Pure.
+import { isRetired } from '../../format/generation.js';
 import { describeNodeProblem } from '../../format/node-problems.js';
 import type { NodeProbe } from '../../nodes/node-probe.js';
 import { describeUnknown, isHanging } from '../../protocol/no-answer.js';
@@ -38,7 +39,9 @@ export function strangerRow(
 ): NodeRow {
   const nothing = { lagAgainst: null, committed: null, conflicts: [], forks: [], leader: null, sequencers: [] };
   const row = nodeRow(probe, { expectedCluster, ...nothing });
-  const note = joinNotes(`not a member of the cluster (the members are ${members.join(', ')})`, row.note);
+  const wasRemoved = probe.reply.outcome === 'accepted' && isRetired(probe.reply.value);
+  const standing = wasRemoved ? 'no longer a member, because it was removed' : 'not a member of the cluster';
+  const note = joinNotes(`${standing} (the members are ${members.join(', ')})`, wasRemoved ? '' : row.note);
   return { ...row, state: 'STRANGER', admitted: false, lag: null, note };
 }
 

@@ -30,6 +30,29 @@ export function voterCount({ nodes, margin, quorum }: Pick<ClusterView, 'nodes' 
   return able < quorum ? able : margin + quorum;
 }
 
+/** Such as ` (r3 is behind)`, where more nodes are admitted than can vote. Otherwise ''. */
+export function whyFewerVoters(view: Pick<ClusterView, 'nodes' | 'margin' | 'quorum'>): string {
+  const admitted = view.nodes.filter((node) => node.admitted);
+  if (admitted.length <= voterCount(view)) return '';
+  const obstacles: [(node: NodeRow) => boolean, string][] = [
+    [(node) => !canVote(node), 'rejects writes'],
+    [({ lockStuck }) => lockStuck !== '', 'has a stuck lock'],
+    [({ lag }) => (lag ?? 0) > 0, 'is behind'],
+    [({ state }) => state !== 'OK', 'is not used by the leader'],
+  ];
+  const [first] = obstacles.flatMap(([has, text]) => admitted.filter(has).map(({ id }) => ` (${id} ${text})`));
+  return first ?? '';
+}
+
+/** Whether the committed height is only a lower bound, because the nodes that are missing may hold later blocks. */
+export function isMinCommitted({
+  nodes,
+  quorum,
+  committed,
+}: Pick<ClusterView, 'nodes' | 'quorum' | 'committed'>): boolean {
+  return committed !== null && nodes.filter(({ admitted }) => admitted).length < quorum;
+}
+
 /** The steps after which it takes writes again. */
 export function letWrite({ id, url, info }: NodeRow): NextStep[] {
   if (info['write_refusal'] === 'NOREPLICAS')
