@@ -17,6 +17,8 @@ export class Changes {
   private readonly seen = new Set<string>();
   /** The statement of the last plan that was shown. */
   private statement: DataLoss | undefined;
+  /** That plan names two chains, and only the one that it drops has some receipt. */
+  isDroppingReceipts = false;
 
   constructor(
     private readonly site: Site,
@@ -32,6 +34,8 @@ export class Changes {
     const answer = await site.type(words, killedAfterMs);
     const news = await this.news();
     if (isDryRun) this.statement = answer.dataLoss ?? this.statement;
+    this.isDroppingReceipts =
+      isDryRun && answer.dataLoss !== undefined && (await ledger.reliesOnDropped(answer.dataLoss));
     if (answer.steps.some(({ label, text }) => label === 'next' && text.includes('--accept-possible-loss')))
       throw new Failure(1, 'a next step accepts a loss');
     if (answer.changed === 'nothing' || isDryRun) {

@@ -14,6 +14,8 @@ interface Kept extends Receipt {
   isStated: boolean;
 }
 
+const OBSERVE_MS = 100;
+
 export const nameOf = (lane: string): string => (lane === '' ? 'the default lane' : `lane ${lane}`);
 
 export class Ledger {
@@ -116,6 +118,29 @@ export class Ledger {
     }
   }
 
+  /** Whether clients rely on a chain that this plan drops. */
+  async reliesOnDropped({ chains = [] }: DataLoss): Promise<boolean> {
+    const storesOf = (ids: readonly string[]) => this.site.services.filter(({ id }) => ids.includes(id));
+    for (const { lane, kept, dropped } of chains) {
+      const [keeping, dropping] = [storesOf(kept.sequencers), storesOf(dropped.sequencers)];
+      // A plan that prefers an earlier generation is wrong, and the operator must not hide that.
+      if (this.generationIn(keeping, lane) < this.generationIn(dropping, lane)) continue;
+      for (const one of this.receipts.get(lane)?.filter(({ mayBeLost }) => !mayBeLost) ?? [])
+        if ((await this.isHeld(lane, one, dropping)) && !(await this.isHeld(lane, one, keeping))) return true;
+    }
+    return false;
+  }
+
+  private generationIn(stores: readonly Service[], lane: string): number {
+    const generations = stores.map(({ dir }) => {
+      const folder = this.site.stage.readStore(dir);
+      const generation = folder?.chainOf(lane)?.provenance?.().generation ?? 0;
+      void folder?.close();
+      return generation;
+    });
+    return Math.max(0, ...generations);
+  }
+
   /** An operator starts a new chain in these lanes. */
   abandon(lanes: readonly string[]): void {
     for (const one of lanes.flatMap((lane) => this.receipts.get(lane) ?? [])) one.isStated = true;
@@ -153,6 +178,16 @@ export class Ledger {
         return post?.joined && !post.roster.gone.has(post.id) ? [[service, post] as const] : [];
       }),
     );
+  }
+
+  /** A store that has led may learn within a second that it is forgotten, and then its record no longer shows that. */
+  async observeForgotten(forMs: number): Promise<void> {
+    for (
+      let leftMs = forMs;
+      this.watched.size > 0 && leftMs > OBSERVE_MS && !this.hasForgottenLed();
+      leftMs -= OBSERVE_MS
+    )
+      await this.site.stage.sleep(OBSERVE_MS);
   }
 
   /** Whether a forgotten store has answered a round as a member, and so may have recovered its own chain. */

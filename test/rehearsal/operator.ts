@@ -3,6 +3,7 @@
 // machines, and that its cluster is not new. Condition 2.
 import { stepLine } from '../../src/core/base/step-lines.js';
 import { isBlank, isSeq, type GivenStep, type ManualAction, type SeqStep } from '../../src/core/base/steps.js';
+import type { DataLoss } from '../../src/core/change/recovery/data-loss.js';
 import { parseConfiguration } from '../../src/core/protocol/configuration.js';
 import { latestConfiguration } from '../../src/core/protocol/provenance.js';
 import { wordsOf, type Answer } from './answer.js';
@@ -48,6 +49,7 @@ export class Operator {
   private commands: string[] = [];
   private readonly taken = new Map<string, Step>();
   private haste: number;
+  private hasChosenChain = false;
   /** The command whose answer it reads. Undefined: that of `seq status`, or of a sequencer. */
   private answered: string | undefined;
 
@@ -129,6 +131,8 @@ export class Operator {
   private choose(answer: Answer, isStuck: boolean, mayRepeat: boolean): Act | undefined {
     const { steps, code, says } = answer;
     if (code === 'FORKED') return () => this.resolveFork(steps);
+    if (answer.dataLoss?.chains && this.changes.isDroppingReceipts && !this.hasChosenChain)
+      return () => this.keepOtherChain(answer.dataLoss!);
     const refused = this.site.services.find(({ running, last }) => !running && last === answer);
     const restart = refused && this.afterRefusal(refused, code);
     if (restart !== undefined) return restart;
@@ -330,6 +334,28 @@ export class Operator {
       case 'use-backup':
         return undefined;
     }
+  }
+
+  /** The plan names two chains. Its clients rely on the dropped one, so it retires the hosts of the other. */
+  private async keepOtherChain({ chains = [] }: DataLoss): Promise<Answer> {
+    const { site, changes } = this;
+    const plan = wordsOf(this.answered!.replace(CONFIRMATION, ''));
+    this.hasChosenChain = true;
+    const retired = this.named(chains.flatMap(({ kept }) => kept.sequencers));
+    for (const service of retired) {
+      site.note(`# ${service.id} has the chain that no client relies on, and is switched off`);
+      await site.end(service, 'SIGTERM');
+      service.state = 'away';
+    }
+    site.tally.push('plans name two chains, and the operator keeps the other one');
+    await site.stage.sleep(SLOW_READING_MS);
+    const isRetired = (word: string | undefined) => retired.some(({ dir }) => dir === word);
+    const words = plan.filter((word, at) => !isRetired(word) && !isRetired(plan[at + 1]));
+    const shown = await this.type([...words, '--dry-run']);
+    // It does not start the retired hosts again, which the plan would like to read.
+    const confirmation = shown.steps.map(commandOf).findLast((one) => one && wordsIn(one).includes('--confirm'));
+    if (confirmation === undefined || changes.isDroppingReceipts) throw this.failure('do not change the chain', shown);
+    return this.type(wordsIn(confirmation));
   }
 
   /** Plans again, with every store that it can reach. */

@@ -312,7 +312,7 @@ export class Play {
     await this.switchOn(cut, casualty, isMountedLate ? pick(ran, cut.unmountedAt!) : undefined, afterNodes);
     if (cut.againAfterMs !== undefined) {
       this.lastSync();
-      await stage.sleep(cut.againAfterMs);
+      await Promise.all([stage.sleep(cut.againAfterMs), ledger.observeForgotten(cut.againAfterMs)]);
       await this.switchOff(cut);
       await this.switchOn(cut, casualty);
     }

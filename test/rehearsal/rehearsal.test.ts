@@ -18,6 +18,7 @@ test('rehearsal: the written stories → none fails, and only the fork without a
   const names = Object.keys(WRITTEN_STORIES);
   const printed = await rehearse('--only', names.join(), '--whole');
   expect(printed).toContain('seed fork-without-witness meets a stated limit');
+  expect(printed).toContain('1 plans name two chains, and the operator keeps the other one');
   expect(printed).toContain(`\n${names.length - 1} passed, 0 failed\n`);
 }, 300_000);
 

@@ -128,6 +128,16 @@ export const WRITTEN_STORIES: Record<string, Story> = {
   'move-originals-return': story({}, MOVE, BACK, BACK, { is: 'wait', ms: 6000 }, CUT),
   'move-newer-original-returns': story({}, { ...MOVE, isCopiedEarly: true }, BACK),
   'move-originals-first': story({}, MOVE, { ...CUT, apartMs: 8000 }),
+  // The forgotten originals recover their chain, and the power fails again before the current stores report the fork.
+  'two-chains-unreported': {
+    ...story(
+      { lanes: ['x'], sequencers: [{ lanes: 'x' }, DEFAULT], fleetAloneMs: 8000 },
+      MOVE,
+      { is: 'items', at: 10, count: 1 },
+      { ...CUT, hitsSequencers: false, downMs: 0, apartMs: 30, againAfterMs: 812 },
+    ),
+    seed: 33098166,
+  },
   'move-recovery-off': story({}, SWITCH, MOVE, SWITCH, CUT),
   'move-recovery-on-in-default-lane': moveAfterPartialSwitch(0),
   'move-recovery-on-in-other-lane': moveAfterPartialSwitch(1),

@@ -6,6 +6,7 @@ import type { Chain, Evidence, NodeEvidence, StoreEvidence } from '../../src/cor
 import { dataLossOf } from '../../src/core/change/recovery/data-loss.js';
 import { decideRecovery } from '../../src/core/change/recovery/plan.js';
 import { evidenceOf } from '../../src/core/change/recovery/roster-evidence.js';
+import { twoChainsText } from '../../src/core/change/recovery/two-chains.js';
 import { EMPTY_ROSTER } from '../../src/core/protocol/roster.js';
 import type { NodeView } from '../../src/core/protocol/types.js';
 
@@ -698,3 +699,47 @@ test.each([
     });
   },
 );
+
+describe('two chains', () => {
+  /** `times`: when the generation of each store began. */
+  function planOf(nodes: string[], stores: string[], times: string[] = []) {
+    const evidence = {
+      nodes: nodes.map((text, at) => node(`r${at + 1}`, text)),
+      stores: stores.map((text, at) => ({ ...store(text, at), provenance: { generation: 1, timeUs: times[at] } })),
+      oldGone: ['r1', 'r2', 'r3'],
+    };
+    const decision = decideRecovery(evidence, 'c.1');
+    if (decision.outcome !== 'plan') throw new Error(decision.outcome);
+    return decision.plan;
+  }
+  const EMPTY = ['w', 'w', 'w'];
+
+  test.each<[nodes: string[], stores: string[], times: string[], chains: string[]]>([
+    [['r 6', 'r 6', 'r 6'], ['5', '7'], [], []],
+    [['r 6b@2', 'r 6', 'r 5'], [], [], []],
+    [['r 6', 'r 6', 'r 6'], ['5b'], [], ['5: r1 r2 r3 to 6, not seq-0 to 5']],
+    [['r 6', 'r 6', 'r 6bfrom3'], [], [], ['3: r1 r2 to 6, not r3 to 6']],
+    [EMPTY, ['9', '7bfrom5', '6bfrom5', '4'], [], ['5: seq-0 to 9, not seq-1 seq-2 to 7']],
+    [EMPTY, ['11', '8b'], ['1', '2'], ['8: seq-1 to 8, not seq-0 to 11']],
+    [EMPTY, ['9', '8bfrom5', '7cfrom6'], [], ['5: seq-0 to 9, not seq-1 to 8', '6: seq-0 to 9, not seq-2 to 7']],
+    [EMPTY, ['6..9', '8bfrom3'], [], ['6 or lower: seq-0 to 9, not seq-1 to 8']],
+  ])('nodes %j, stores %j, begun at %j → %j', (nodes, stores, times, expected) => {
+    const idsOf = ({ holders }: { holders: string[] }): string => holders.map((one) => one.split(' ').at(-1)).join(' ');
+    const named = planOf(nodes, stores, times).chains.map(
+      ({ fromHeight, isExact, kept, dropped }) =>
+        `${fromHeight}${isExact ? '' : ' or lower'}: ${idsOf(kept)} to ${kept.height}, ` +
+        `not ${idsOf(dropped)} to ${dropped.height}`,
+    );
+    expect(named).toEqual(expected);
+  });
+
+  test('the later of two stores wins → the plan says what each choice loses, and how to choose', () => {
+    const { chains, doubts } = planOf(EMPTY, ['11', '8b'], ['1', '2']);
+    expect(twoChainsText({ lane: '', ...chains[0]! })).toMatch(
+      /keeps .*seq-1.* loses blocks 8 to 11 .*seq-0.* block 8 /,
+    );
+    expect(doubts.map(({ remedy }) => remedy)).toContainEqual(
+      expect.objectContaining({ text: expect.stringContaining('seq-0') as string }),
+    );
+  });
+});

@@ -63,14 +63,28 @@ const membersChange = fields(
   { lanes: otherLanes },
 ).describe('A change of the members, or of the agreed settings.');
 
-const dataLoss = fields({
-  risk: oneOf('none', 'possible', 'unknown'),
-  statement: text,
-  holders: list(fields({ lane: text, source: text, aboveHeight: digits })).describe(
-    'Items of the lane above that height may exist only in the source, which is usually a store',
-  ),
-  storesRead: texts,
-}).describe('Whether the recovery can lose acknowledged items.');
+const chainSide = fields({
+  holders: texts.describe('The nodes and stores that have its blocks'),
+  sequencers: texts.describe("The ids of those stores' sequencers"),
+  height: digits,
+  hash: text,
+});
+
+const dataLoss = fields(
+  {
+    risk: oneOf('none', 'possible', 'unknown'),
+    statement: text,
+    holders: list(fields({ lane: text, source: text, aboveHeight: digits })).describe(
+      'Items of the lane above that height may exist only in the source, which is usually a store',
+    ),
+    storesRead: texts,
+  },
+  {
+    chains: list(
+      fields({ lane: text, fromHeight: digits, isExact: boolean, kept: chainSide, dropped: chainSide }),
+    ).describe('Each chain that the plan does not keep. It differs from fromHeight on, or without isExact also lower'),
+  },
+).describe('Whether the recovery can lose acknowledged items.');
 
 export const MEMBERS_OUTPUTS = {
   'cluster.init': {

@@ -42,8 +42,8 @@ export default class ClusterRecover extends ChangeCommand<'cluster.recover'> {
     "If a node's address now leads to an empty server or to a copy of the old server, the command " +
       'may ask for --old-server-is-gone. Stop the old server permanently first, because a sequencer ' +
       'could otherwise continue the old chain on it.',
-    'Running sequencers exit with code 76, and must be started again. If the command is interrupted, run it again. ' +
-      'See docs/RECOVERY.md.',
+    'Running sequencers without --lanes exit with code 76, and must be started again. If the command is ' +
+      'interrupted, run it again. See docs/RECOVERY.md.',
   ].join('\n');
   static override examples = [
     '<%= config.bin %> cluster recover -c prod --dry-run',

@@ -7,11 +7,17 @@ import type { Recovery } from '../../../core/change/recovery/recovery.js';
 import { everyLaneLines, everyLaneResult, withLanes } from './every-lane.js';
 import { EXIT } from '../../../core/base/errors.js';
 import type { RecoveryDecision, RecoveryPlan } from '../../../core/change/recovery/plan.js';
+import { twoChainsText } from '../../../core/change/recovery/two-chains.js';
 import { fenceOf } from '../../../core/protocol/fence.js';
 import type { Data } from '../../output/outputs.js';
 import type { Display, Result, ResultOf, Table } from '../result.js';
 import { saidByAll } from '../../../core/inspect/view/standstill.js';
 import type { ClusterView } from '../../../core/inspect/view/cluster-view.js';
+
+/** JSON lists all of them. */
+const MAX_CHAINS_SHOWN = 5;
+const SEQUENCERS_EXIT =
+  'A running sequencer of one lane exits and must be started again. A process with --lanes keeps running.';
 
 type NotNeeded = Extract<RecoveryDecision, { outcome: 'not-needed' }>;
 
@@ -30,8 +36,9 @@ export function recoveryLines(recovery: Recovery): string[] {
   const { lanes, warnings } = withoutDoubts(recovery);
   const only = lanes.length === 1 ? lanes[0]!.result : undefined;
   return [
-    dataLossFact(recovery).join(': '),
+    ...lossFacts(recovery).map((fact) => fact.join(': ')),
     ...(only?.outcome === 'plan' ? planLines(only.plan) : everyLaneLines(lanes)),
+    ...(recovery.recovers.length > 0 ? [SEQUENCERS_EXIT] : []),
     ...warnings.map((text) => `warning: ${text}`),
   ];
 }
@@ -50,7 +57,7 @@ export function recoveryResult(
       ? planResult(home.plan, recovery, showing)
       : notNeededResult(home, dryRun ? [] : home.rejoin.map(({ id }) => id), view!, next);
   const ofAllLanes = recovers.length > 0 && { result: resultOf(dryRun), digest, doubts };
-  const data = { dataLoss, ...own.data, warnings, next: own.next, ...ofAllLanes };
+  const data = { dataLoss: presentLoss(dataLoss), ...own.data, warnings, next: own.next, ...ofAllLanes };
   const shown = withLanes({ ...own, data }, isBrief ? withoutDoubts(recovery) : recovery);
   if (recovers.length === 0) return shown;
   const facts: Display['facts'] =
@@ -62,7 +69,7 @@ export function recoveryResult(
         ];
   const storesRead: Display['facts'] =
     lanes.length > 1 ? [['stores read', dataLoss.storesRead.join(', ') || 'none']] : [];
-  return { ...shown, facts: [dataLossFact(recovery), ...facts, ...storesRead] };
+  return { ...shown, facts: [...lossFacts(recovery), ...facts, ...storesRead, ...exitFacts(recovery, dryRun)] };
 }
 
 /** The answer of `--lanes`. */
@@ -74,15 +81,29 @@ export function lanesRecoveryResult(recovery: Recovery, { dryRun, isBrief, next 
     dryRun,
     next: next.length > 0 ? next : [seq('status')],
   });
-  return { ...shown, data: { ...shown.data, dataLoss }, facts: [dataLossFact(recovery), ...shown.facts!] };
+  return {
+    ...shown,
+    data: { ...shown.data, dataLoss: presentLoss(dataLoss) },
+    facts: [...lossFacts(recovery), ...shown.facts!, ...exitFacts(recovery, dryRun)],
+  };
 }
 
 function resultOf(dryRun: boolean): HomeData['result'] {
   return dryRun ? 'planned' : 'recovered';
 }
 
-function dataLossFact({ dataLoss }: Recovery): [string, string] {
-  return ['data loss', `${dataLoss.risk}. ${dataLoss.statement}`];
+function presentLoss(dataLoss: Recovery['dataLoss']): Data<'cluster.recover'>['dataLoss'] {
+  return { ...dataLoss, chains: dataLoss.chains };
+}
+
+function lossFacts({ dataLoss: { risk, statement, chains = [] } }: Recovery): [string, string][] {
+  const texts = chains.slice(0, MAX_CHAINS_SHOWN).map(twoChainsText);
+  if (chains.length > texts.length) texts.push(`Add -o json to see ${chains.length - texts.length} more.`);
+  return [['data loss', `${risk}. ${statement}`], ...texts.map((text): [string, string] => ['two chains', text])];
+}
+
+function exitFacts({ recovers }: Recovery, dryRun: boolean): [string, string][] {
+  return dryRun && recovers.length > 0 ? [['sequencers', SEQUENCERS_EXIT]] : [];
 }
 
 function withoutDoubts(recovery: Recovery): Recovery {
@@ -99,7 +120,7 @@ function planLines(plan: RecoveryPlan): string[] {
     `chain: ${chainText(plan)}`,
     ...plan.nodes.map((node) => `  ${node.id}  ${node.action.padEnd(8)}  ${node.finding}`),
     ...plan.stores.map((store) => `  store of ${store.id}  ${store.finding}`),
-    `The cluster id becomes ${plan.cluster}. Running sequencers exit, and must be started again.`,
+    `The cluster id becomes ${plan.cluster}.`,
   ];
 }
 

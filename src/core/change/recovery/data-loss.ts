@@ -5,6 +5,7 @@ import { namesText } from '../../base/names-text.js';
 import type { Height } from '../../protocol/types.js';
 import { riskOf, type Doubt, type Risk } from './doubts.js';
 import type { RecoveryPlan } from './plan.js';
+import type { TwoChains } from './two-chains.js';
 
 const RISKS: readonly Risk[] = ['none', 'possible', 'unknown'];
 /** Groups of holders that the statement names. JSON lists all of them. */
@@ -16,19 +17,24 @@ export interface DataLoss {
   /** Acknowledged items of `lane` above `aboveHeight` may exist only in `source`. */
   holders: { lane: string; source: string; aboveHeight: Height }[];
   storesRead: string[];
+  /** Absent if no lane has two chains. */
+  chains?: ({ lane: string } & TwoChains)[] | undefined;
 }
 
 type LanePlan = { lane: string } & Pick<
   RecoveryPlan,
   'doubts' | 'unproven' | 'hasRoster' | 'top' | 'storesRead' | 'isFromBackup'
->;
+> &
+  Partial<Pick<RecoveryPlan, 'chains'>>;
 
 export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
   const risks = plans.map(riskOf);
   const risk = RISKS.findLast((one) => risks.includes(one)) ?? 'none';
   const holders = plans.filter((_, at) => risks[at] !== 'none').flatMap(holdersOf);
   const storesRead = [...new Set(plans.flatMap((plan) => plan.storesRead))].sort();
-  if (risk === 'none') return { risk, statement: proofText(plans, storesRead), holders, storesRead };
+  const chains = plans.flatMap(({ lane, chains: own = [] }) => own.map((one) => ({ lane, ...one })));
+  const facts = { holders, storesRead, ...(chains.length > 0 && { chains }) };
+  if (risk === 'none') return { risk, statement: proofText(plans, storesRead), ...facts };
   const restored = plans.filter(({ isFromBackup }) => isFromBackup);
   const backupHeads = restored.map(({ lane, top }) => heightText(top.height, lane, plans.length === 1));
   const compare =
@@ -44,7 +50,7 @@ export function dataLossOf(plans: readonly LanePlan[]): DataLoss {
     (risk === 'unknown' || plans.some(({ hasRoster }) => !hasRoster)) &&
       `There is no complete list of the sequencers' stores, so the plan may have missed a store. ${compare}`,
   ];
-  return { risk, statement: sentences.filter((one) => one !== false).join(' '), holders, storesRead };
+  return { risk, statement: sentences.filter((one) => one !== false).join(' '), ...facts };
 }
 
 /** The list of lanes is kept in the default lane, so it may be as outdated as that lane's blocks. */

@@ -7,6 +7,7 @@ import type { Candidate } from './choose-chain.js';
 import { doubt, passStore, startStore, type Doubt, type Holder } from './doubts.js';
 import { blockText, hashAt, topOf, type AnsweringNode, type Chain, type StoreEvidence } from './evidence.js';
 import { RECOVERY_NONCE } from './stand-ins.js';
+import { firstDifference } from './two-chains.js';
 
 /** The chosen chain, and what is known of it. */
 export interface Yardstick {
@@ -28,6 +29,8 @@ export interface Judged {
   finding: string;
   /** Its text follows the name of the node or store. */
   doubt?: Doubt | undefined;
+  /** It has committed blocks that are not on the chain. */
+  isOtherChain?: boolean;
 }
 
 export interface JudgedNode extends Judged {
@@ -57,7 +60,10 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
   }
   if (isGivenUp(own, yardstick)) {
     const finding = `${says}, from before an earlier recovery (generation ${own.provenance.generation})`;
-    return { action: 'refill', finding, doubt: doubt('gap', `${finding}, and has no blocks from after that recovery`) };
+    const gap = doubt('gap', `${finding}, and has no blocks from after that recovery`);
+    // A node's head may never have been committed.
+    const isOtherChain = (firstDifference(own.chain, chain)?.fromHeight ?? Infinity) < head.height;
+    return { action: 'refill', finding, doubt: gap, isOtherChain };
   }
   const parent = own.chain.links.at(-1)?.parent;
   const parentThere = hashAt(chain, head.height - 1) ?? hashAt(below, head.height - 1);
@@ -77,7 +83,7 @@ export function judgeNode(node: AnsweringNode, own: Candidate | undefined, yards
     return { action: 'refill', finding, doubt: doubt('gap', finding) };
   }
   const finding = `${says}, which is not on the chain`;
-  return { action: 'refill', finding, doubt: contradiction(`node ${node.id}`, own.chain, chain) };
+  return { action: 'refill', finding, doubt: contradiction(`node ${node.id}`, own.chain, chain), isOtherChain: true };
 }
 
 function doubtOfState(view: NodeView, headEpoch: number): Doubt | undefined {
@@ -97,10 +103,10 @@ export function isBeingFilled(view: NodeView): boolean {
   return view.admission === 'admitting' && !view.pending.startsWith(RECOVERY_NONCE);
 }
 
-/** `isAbandoned`: by the ranking of chains, which also takes a hint where there is no proof. */
+/** `isOutrankedByNodes`: its chain would lose even if it were the only store. */
 export function judgeStore(
   store: StoreEvidence,
-  own: (Candidate & { isAbandoned: boolean }) | undefined,
+  own: (Candidate & { isOutrankedByNodes: boolean }) | undefined,
   yardstick: Yardstick,
 ): Judged {
   const { chain, nodesHead } = yardstick;
@@ -132,6 +138,7 @@ export function judgeStore(
     return {
       finding:
         `${says}, on an old chain (generation ${own.provenance.generation}) that an earlier recovery ` + 'abandoned',
+      isOtherChain: true,
     };
   if (store.isHeadOnly && own.chain.links.length === 0 && there === undefined)
     return {
@@ -143,7 +150,11 @@ export function judgeStore(
     `${name} holds a different chain. Copy the stores, and find out which chain your clients rely on. ` +
       'Then stop the sequencers of the other chain, and pass only the stores that you keep with --store',
   );
-  return { finding, doubt: { ...contradiction(name, own.chain, chain), remedy: own.isAbandoned ? undefined : choose } };
+  return {
+    finding,
+    doubt: { ...contradiction(name, own.chain, chain), remedy: own.isOutrankedByNodes ? undefined : choose },
+    isOtherChain: true,
+  };
 }
 
 function isGivenUp({ provenance }: Candidate, { provenances }: Yardstick): boolean {
@@ -164,12 +175,9 @@ function contradiction(name: string, own: Chain, chain: Chain): Doubt {
   const head = topOf(own);
   const there = hashAt(chain, head.height)?.slice(0, 8) ?? 'nothing';
   const text = `CONTRADICTS the chain: it ends in ${blockText(head)}, where the chain has ${there}`;
-  const first = [{ height: own.floor, hash: own.floorHash }, ...own.links].find(
-    ({ height, hash }) => height > 0 && (hashAt(chain, height) ?? hash) !== hash,
-  );
-  const isExact = first !== undefined && (first.height === 1 || first.height > Math.max(own.floor, chain.floor));
-  const holder: Holder = { name, aboveHeight: isExact ? first.height - 1 : 0 };
+  const first = firstDifference(own, chain);
+  const holder: Holder = { name, aboveHeight: first?.isExact ? first.fromHeight - 1 : 0 };
   if (first === undefined) return doubt('contradiction', text, { holder });
-  const where = `the first height at which they differ is ${first.height}${isExact ? '' : ' or lower'}`;
+  const where = `the first height at which they differ is ${first.fromHeight}${first.isExact ? '' : ' or lower'}`;
   return doubt('contradiction', `${text}; ${where}`, { holder });
 }

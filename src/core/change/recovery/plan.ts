@@ -7,6 +7,7 @@ import { forkText, seatText } from '../../nodes/roster-posts.js';
 import { familyOf, losslessSince, replaces } from '../../format/generation.js';
 import { factOf } from '../../format/presence.js';
 import { displaced, memberOf, type Configuration } from '../../protocol/configuration.js';
+import { isEarlier } from '../../protocol/provenance.js';
 import type { Seat } from '../../protocol/roster.js';
 import {
   MAX_EPOCH_LEAP,
@@ -54,6 +55,7 @@ import { addressWarnings, unlistedMembers } from './remembered-members.js';
 import { rosterDoubts, unreadStores } from './roster-evidence.js';
 import { sceneOf, type Scene } from './scene.js';
 import { whyStandIn } from './stand-ins.js';
+import { twoChainsOf, type TwoChains } from './two-chains.js';
 import { afterDumps, dumpedNodes, interruptedRecovery, unreadSequencers } from './unseen-blocks.js';
 import { droppedCommits, votingQuorum } from './voting-quorum.js';
 
@@ -96,6 +98,8 @@ export interface RecoveryPlan {
   /** A current roster names every store that can acknowledge items in this lane. */
   hasRoster: boolean;
   isForked: boolean;
+  /** One entry for each chain that the plan sees and does not keep. */
+  chains: TwoChains[];
   /** A store that was passed comes straight from a backup. */
   isFromBackup: boolean;
   /** The first configuration of the new generation, in which no incarnation is named yet. */
@@ -141,6 +145,8 @@ export type RecoveryDecision =
   | { outcome: 'plan'; plan: RecoveryPlan };
 
 type Impossible = Extract<RecoveryDecision, { outcome: 'impossible' }>;
+/** Of one node or store. `other`: its chain, if that is not the plan's. */
+type Findings = { doubt?: Doubt | undefined; other?: Candidate | undefined };
 type Start = Chosen & Pick<RecoveryPlan, 'emptyChain'>;
 
 /** `named`: the cluster's name on nodes or in the configuration. '' when every record is gone; then stores name it. */
@@ -174,7 +180,13 @@ function outdoneByRunning(candidates: readonly Candidate[], best: Chosen | null)
   const running = outdoing(candidates, best).filter(({ seat }) => seat?.isRunning !== false);
   if (running.length === 0) return null;
   const heads = running.map(({ id, chain }) => `the store of ${id} ends in ${blockText(topOf(chain!))}`);
-  const why = `${heads.join(', ')}, which is higher than any chain that this command can read`;
+  const [rival] = candidates
+    .filter((one) => one.store && !one.store.isHeadOnly && isAbandoned(one, candidates))
+    .filter((one) => running.every((store) => !isEarlier(one.provenance, store.provenance)));
+  const why = rival
+    ? `there may be two chains: ${heads.join(', ')}, ` +
+      `and the store of ${rival.id} ends in ${blockText(topOf(rival.chain))}`
+    : `${heads.join(', ')}, which is higher than any chain that this command can read`;
   return { ...impossible('NOTHING_TO_RECOVER_FROM', why), outdoneBy: running.flatMap(({ seat }) => seat ?? []) };
 }
 
@@ -363,6 +375,7 @@ function planOf(
   const chain = retained(whole, share ?? room, scene.retention);
   const nodes = planNodes(scene, chain, { yardstick, candidates });
   const stores = findStores(scene, yardstick, candidates);
+  const others = [...nodes, ...stores].flatMap(({ other }) => other ?? []);
   const next = { cluster: nextGeneration(scene), epoch: nextEpoch(scene), top };
   const configuration = nextConfiguration(scene, next);
   const newest = lastSettings(scene);
@@ -399,6 +412,7 @@ function planOf(
     unproven,
     hasRoster,
     isForked: scene.roster?.fork !== undefined,
+    chains: twoChainsOf(whole, { all: candidates, others }, scene.roster?.fork),
     isFromBackup: Boolean(scene.restoredAtMs) && scene.stores.some(({ isGiven, owner }) => isGiven && !owner),
     configuration: hasProof ? withLosslessFrom(scene, configuration, next.cluster) : configuration,
     knowsSettings: newest !== null,
@@ -433,7 +447,7 @@ function planNodes(
   scene: Scene,
   chain: Chain,
   { yardstick, candidates }: { yardstick: Yardstick; candidates: readonly Candidate[] },
-): { plan: NodePlan; doubt?: Doubt | undefined }[] {
+): ({ plan: NodePlan } & Findings)[] {
   const { nodes, ours, quorum, roster } = scene;
   // A committed block is on q nodes. While fewer than q nodes lost their data, another node still shows it.
   const enoughRemember = ours.filter(({ view }) => isBeingFilled(view)).length <= nodes.length - quorum;
@@ -450,6 +464,7 @@ function planNodes(
     return {
       plan: drops ? { ...plan, drops } : plan,
       doubt: isHarmless ? undefined : judged.doubt && { ...judged.doubt, text: `${node.id} ${judged.doubt.text}` },
+      other: judged.isOtherChain ? own : undefined,
     };
   });
 }
@@ -491,15 +506,17 @@ function findStores(
   { stores }: Scene,
   yardstick: Yardstick,
   candidates: readonly Candidate[],
-): { found: RecoveryPlan['stores'][number]; doubt?: Doubt | undefined }[] {
+): ({ found: RecoveryPlan['stores'][number] } & Findings)[] {
+  const ofNodes = candidates.filter(({ store }) => store === undefined);
   return stores.map((store) => {
     const { id, url } = store;
     if (store.isReplaced) return { found: { id, url, finding: `${store.why}, from before the lane was re-created` } };
     const own = candidates.find((one) => one.store === store);
-    const judged = judgeStore(store, own && { ...own, isAbandoned: isAbandoned(own, candidates) }, yardstick);
+    const judged = judgeStore(store, own && { ...own, isOutrankedByNodes: isAbandoned(own, ofNodes) }, yardstick);
     return {
       found: { id, url, finding: judged.finding },
       doubt: judged.doubt && { ...judged.doubt, text: `the store of ${id} ${judged.doubt.text}` },
+      other: judged.isOtherChain ? own : undefined,
     };
   });
 }
