@@ -114,6 +114,35 @@ describe('seq node replace', () => {
     );
   }, 300_000);
 
+  it('every node is replaced → status follows the old list, a change does not, and both print the new one', async () => {
+    const spares = await Promise.all([startRedis(), startRedis(), startRedis()]);
+    try {
+      await withLab({ ...QUICK, sequencers: 1 }, async (lab) => {
+        await lab.waitForLeader();
+        const home = newHome();
+        const seq = async (...args: string[]) => JSON.parse((await runSeq(home, [...args, '--json'])).stdout);
+        await seq('context', 'set', 'prod', ...lab.nodeFlags.flatMap((node) => ['--node', node]));
+        for (const [at, { url }] of spares.entries()) {
+          const move = ['node', 'replace', '--on', `r${at + 1}`, '--to', url];
+          const plan = (await seq(...move, '--dry-run')) as Document;
+          expect(await seq(...move, '--confirm', plan.data!.digest.slice(0, 8))).toMatchObject({ error: null });
+        }
+        const update = `context set prod ${spares.map(({ url }, at) => `--node r${at + 1}=${url}`).join(' ')}`;
+        const warnings = expect.arrayContaining([expect.stringContaining(`seq ${update}`)]);
+        const nodes = spares.map(({ url }) => ({ url, state: 'OK' }));
+        expect(await seq('status')).toMatchObject({ data: { nodes }, warnings });
+        expect(await seq('hold', '--for', '1m', '--reason', 'test')).toMatchObject({
+          error: { changed: 'nothing' },
+          warnings,
+        });
+        await seq(...update.split(' '));
+        expect(await seq('status')).toMatchObject({ data: { nodes }, warnings: [] });
+      });
+    } finally {
+      await Promise.all(spares.map((spare) => spare.stop()));
+    }
+  }, 300_000);
+
   it(
     'replace: the old server is dead → refused until it is said to be gone; what is not fit or would ' +
       'leave too few → refused, nothing changed',

@@ -46,6 +46,9 @@ function strangerText(command: string): string {
   return ASK_STRANGERS.test(command) ? 'that server does not count toward the quorum' : 'it is ignored';
 }
 
+/** They have no --dry-run, and still write to the cluster. */
+const WRITE_AT_ONCE = /^(lock|snapshot|submit|chaos)$/;
+
 /** What these change must outlive the data of the nodes, where the sequencers recover them by themselves. */
 const SYNC_STORES = /^(hold|resume|lane:(add|rm|pin|unpin)|node:replace|cluster:(set|resize))$/;
 
@@ -101,6 +104,7 @@ export class CommandNodes {
     const cluster = bundle === undefined ? await this.live(request) : await this.remembered(bundle);
     this.cluster = cluster;
     this.opened = aimAt(cluster);
+    if (cluster.replaced !== undefined) this.command.warning(cluster.replaced);
     for (const { id, from, to } of cluster.readdressed)
       this.command.warning(`using ${to} for ${id}, because the server at ${from} is not the current ${id}`);
     const counted = strangerText(this.command.id);
@@ -142,6 +146,7 @@ export class CommandNodes {
       ...options,
       machine: this.command.machine(),
       ...(id.startsWith('cluster') ? {} : { purpose }),
+      followsReplaced: purpose === 'read' && !WRITE_AT_ONCE.test(id),
       signal,
       timeoutMs: await this.command.timeoutMs(),
     });

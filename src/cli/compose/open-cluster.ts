@@ -3,6 +3,7 @@
 import type { LinePool } from '../../core/adapters/redis/shared/lines.js';
 import { quorumOf } from '../../core/base/config.js';
 import type { BenchServer, ClusterIdentity, NodeCheckup, NodePort } from '../../core/base/ports.js';
+import { isRetired } from '../../core/format/generation.js';
 import { refuseNewerNodes } from '../../core/format/newer.js';
 import type { FuelPort } from '../../core/fuel/types.js';
 import { ConnectBudget } from '../../core/nodes/connect-budget.js';
@@ -13,7 +14,7 @@ import type { NodeReply } from '../../core/protocol/types.js';
 import { addressOf, atAddress, knownUrl, type NodeAddress } from '../cluster/address.js';
 import { readOnlyDialect } from '../cluster/errors.js';
 import { requirePinnedCluster } from '../cluster/pinned-cluster.js';
-import { chosen, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
+import { asRemembered, chosen, type ClusterSettings, type Surroundings } from '../cluster/settings.js';
 import { setting } from '../config/settings.js';
 import { thisMachine, type Machine } from './machine.js';
 
@@ -26,6 +27,8 @@ export interface Cluster extends OpenCluster {
   answers(): number;
   /** How to reach each node, secrets included: for opening more connections. */
   addresses: NodeAddress[];
+  /** The warning that every listed node has been replaced, with the new list. */
+  replaced?: string | undefined;
 }
 
 /**
@@ -54,6 +57,8 @@ export interface OpenOptions {
   seeksNodes?: boolean;
   /** Absent (a sequencer, the lab): one round of questions, and any result is accepted. */
   purpose?: Purpose;
+  /** If every listed node has been replaced, their successors are opened instead. */
+  followsReplaced?: boolean;
 }
 
 /**
@@ -94,6 +99,26 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
     );
     await discovery.open(listed);
     const known = asks ? await discovery.identify(listed, options.purpose) : null;
+    const replies = listed.map(({ address }) => ({ address, reply: discovery.views.get(address.id) }));
+    let replaced: string | undefined;
+    if (known === null && replies.some(({ reply }) => reply?.outcome === 'accepted' && isRetired(reply.value))) {
+      const { findSuccessors, replacedText } = await import('../cluster/replaced.js');
+      const found = await findSuccessors(replies, settings, async (address) => {
+        const node = await openNode(machine, address, { cluster: '', lane: settings.lane });
+        await budget.connect([node]);
+        return node;
+      });
+      const isUsed = options.followsReplaced === true && found?.obstacle === '';
+      replaced = found && replacedText(found, settings, isUsed);
+      if (found && isUsed) {
+        await discovery.close();
+        const clusterSettings = (): ClusterSettings => asRemembered(settings, { ...found, cluster: settings.cluster });
+        return {
+          ...(await openCluster({ ...around, clusterSettings }, { ...options, followsReplaced: false })),
+          replaced,
+        };
+      }
+    }
     const { configuration, members, strangers, readdressed } =
       known === null || options.members === 'as-listed'
         ? { configuration: null, members: listed, strangers: [], readdressed: [] }
@@ -113,6 +138,7 @@ export async function openCluster(around: Surroundings, options: OpenOptions = {
       listed: members.map((entry) => entry.listed),
       strangers: strangers.map((entry) => ({ port: discovery.port(entry), listed: entry.listed! })),
       readdressed,
+      replaced,
       asked,
       answers: () =>
         members.filter((entry) => heard.has(entry.address) && asked.includes(discovery.port(entry))).length,

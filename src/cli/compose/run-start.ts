@@ -50,10 +50,12 @@ export async function startPorts(
     log,
     onWait,
     scope: machine.scope,
-    openCluster(remembered) {
+    async openCluster(remembered) {
       const listed = around.clusterSettings();
       const clusterSettings = (): ClusterSettings => (remembered ? asRemembered(listed, remembered) : listed);
-      return openCluster({ ...around, clusterSettings }, { machine, seeksNodes, signal });
+      const cluster = await openCluster({ ...around, clusterSettings }, { machine, seeksNodes, signal });
+      if (cluster.replaced !== undefined) log.line('warn', cluster.replaced, { code: 'NODE_ADDRESS' }, 'replaced');
+      return cluster;
     },
     readStore: await machine.storeReader(),
     askPeer(url, limitMs, onHang) {

@@ -55,7 +55,7 @@ function rediscovery(
   const disconnect = (): Promise<void> => present.close();
   onClose(disconnect);
   const rediscover = async (): Promise<NodePort[] | null> => {
-    const cluster = await openCluster(await surroundings(first.settings.lane), { signal });
+    const cluster = await openCluster(await surroundings(first.settings.lane), { signal, followsReplaced: true });
     if (!mayReplace(cluster, present)) {
       await cluster.close();
       return null;
