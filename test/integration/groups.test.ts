@@ -91,6 +91,43 @@ test('--keep → a move copies the history, and an old copy gets a newer snapsho
   expect(one.lines().filter(({ lane, code }) => lane === 'a' && code === 'RETENTION_LOST')).toEqual([]);
 });
 
+test('a group without the child → the lane stays, and an old copy has its snapshot', { timeout: LONG_MS }, async () => {
+  const nodes = await cluster(['a'], ['--dedup-items', '1']);
+  const flags = ['--keep', '8', '--retain-blocks', '8', '--snapshot-every', '4'];
+  const startIn = (group: string, ...child: string[]): Promise<Process> =>
+    run(nodes, ALL, undefined, ['--group', group, ...flags, ...(child.length > 0 ? ['--apply', '--', ...child] : [])]);
+  const expectAnswer = ({ address }: Process): Promise<unknown> =>
+    eventually(async () =>
+      expect((await fetch(`${address}/v1/lanes/a/query`, { method: 'POST', body: '{}' })).status).toBe(200),
+    );
+  const one = await startIn('one', process.execPath, TALLY);
+  for (let item = 0; item < 24; item++) await one.submit('a', `k${item}`);
+  await steer(nodes, 'balance');
+  await eventually(async () => expect(await one.status('a')).not.toMatchObject({ firstHeight: 1 }));
+
+  // This child never answers, so the move is still open when its process is replaced.
+  const stuck = await startIn('two', 'sleep', '600');
+  const move = ['lane', 'move', 'a', '--to', 'two', '--across-groups'];
+  await eventually(async () =>
+    expect((await seq(nodes, ...move, '--timeout', '2s')).error?.code).toBe('LANES_NOT_MOVED'),
+  );
+  await stuck.kill();
+  const childless = await startIn('two');
+  const findings: unknown = expect.arrayContaining([expect.objectContaining({ code: 'MOVE_BLOCKED' })]);
+  for (const scope of ['--lane=a', '--lanes=*'])
+    await eventually(async () =>
+      expect((await seq(nodes, 'status', scope)).data).toMatchObject({ report: { findings } }),
+    );
+  await eventually(async () => expect(await childless.status('a')).toMatchObject({ relayedFrom: one.id }));
+  await expectAnswer(childless);
+  expect((await done(nodes, ...move, '--dry-run')).warnings?.join()).toContain('child process');
+
+  await steer(nodes, 'move', 'a', '--to', 'two', '--accept-missing', 'child');
+  await expectRunning(one, []);
+  await childless.kill();
+  await expectAnswer(await startIn('two', process.execPath, TALLY));
+});
+
 test('an old copy → neither a backup nor a recovery takes it for the lane', { timeout: LONG_MS }, async () => {
   const { nodes, one, two, heights } = await afterMove();
   const partial = await typed(['backup', 'create', join(newHome(), 'partial'), '--http', one.address, '-o', 'json']);

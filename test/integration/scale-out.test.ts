@@ -34,11 +34,12 @@ test('scale out: an extra group on Kubernetes → one more StatefulSet behind th
   const [before, after] = printed.map(([, yaml]) => parseAllDocuments(yaml!).map((one) => one.toJS()));
   const added = after!.find(({ metadata }) => metadata.name === 'seq-group-two');
   expect(after!.filter((one) => one !== added)).toEqual(before);
+  for (const text of printed.flat()) expect(text).toContain('/opt/app/tiles');
   expect(before![0].data.SEQ_GROUP).toBe('one');
   expect(added.spec.template.spec.containers[0].env).toContainEqual({ name: 'SEQ_GROUP', value: 'two' });
   for (const { spec } of after!.filter(({ kind }) => kind === 'Service'))
     expect(added.spec.template.metadata.labels).toMatchObject(spec.selector);
-  expect((await runSeq(newHome(), [...printSecond![1]!, '--extra-group', 'one'], { env })).code).toBe(64);
+  expect((await runSeq(newHome(), printSecond![1]!.toSpliced(3, 0, '--extra-group', 'one'), { env })).code).toBe(64);
 });
 
 test('scale out: grow and shrink → every address serves results, queries and feeds, also of a removed lane', async () => {

@@ -1,5 +1,6 @@
 // The rules of groups: who runs a lane, where new and moved lanes go, and when the old group may stop.
 import { expect, test } from 'vitest';
+import { given } from '../../src/core/base/steps.js';
 import { balanceGroups, moveToGroup } from '../../src/core/change/steer/group-plan.js';
 import { lastOfGroupWarnings } from '../../src/core/change/steer/successors.js';
 import { entryText, isNewer, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
@@ -37,6 +38,7 @@ function lane(fields: Partial<LaneEntry> = {}): LaneEntry {
 }
 
 const movable = (entry: LaneEntry) => ({ entry, leader: undefined, whyFixed: '' });
+const command = given('lane move');
 const MOVING = lane({ group: 'b', movingFrom: ['a'] });
 
 test.each([
@@ -83,7 +85,12 @@ test("a lane's own group ranks first, even before a placement elsewhere", () => 
 });
 
 test('an entry with the longest names → keeps its assignment', () => {
-  const assignment = { group: 'a'.repeat(32), movingFrom: ['b'.repeat(32), 'c'.repeat(32)] };
+  const assignment = {
+    group: 'a'.repeat(32),
+    movingFrom: ['b'.repeat(32), 'c'.repeat(32)],
+    needs: ['child' as const],
+    accepts: ['backup' as const],
+  };
   const long = { by: 'u'.repeat(300), place: { on: 'p'.repeat(64), pinned: false }, purge: 'c'.repeat(80) };
   const text = entryText(lane({ ...assignment, ...long, state: 'removed', writer: 'f'.repeat(16), atMs: 2e12 }));
   expect(parseEntry({ name: 'l', text })).toMatchObject(assignment);
@@ -121,7 +128,7 @@ test.each<[string, string, SequencerFacts | null, boolean]>([
 });
 
 test('each group loses a process during a move → the stored move still waits for a standby', () => {
-  const text = entryText(moveToGroup(movable(lane({ group: 'a' })), 'b', fleet('a1 a2 b1 b2')));
+  const text = entryText(moveToGroup(movable(lane({ group: 'a' })), 'b', { processes: fleet('a1 a2 b1 b2'), command }));
   const heartbeats = [record('b1', { ready: true })];
   expect(whyMoveWaits(parseEntry({ name: 'l', text })!, fleet('a1 b1'), heartbeats)).toContain('no standby');
 });
@@ -157,7 +164,7 @@ function balance(lanes: string, processes: string, groups: string[] = [], emptie
     const pin = letter !== group && { place: { on: `${group}1`, pinned: true } };
     return movable(lane({ name: `l${at}`, ...(letter !== '-' && { group }), ...pin }));
   });
-  const { entries } = balanceGroups(before, fleet(processes), { groups, emptiedBefore });
+  const { entries } = balanceGroups(before, { processes: fleet(processes), command }, { groups, emptiedBefore });
   const counts = summarizeGroups(entries, []).map((group) => `${group.name}${group.lanes}`);
   return `${counts.join(' ')}, moved ${entries.filter(({ movingFrom }) => movingFrom).length}`;
 }
@@ -185,7 +192,7 @@ test.each([
   ['a pinned lane', () => balance('aB', 'a1 b1', ['b']), 'LANE_PINNED'],
   [
     'losing the standby',
-    () => moveToGroup(movable(lane({ group: 'a' })), 'b', fleet('a1 a2 b1')),
+    () => moveToGroup(movable(lane({ group: 'a' })), 'b', { processes: fleet('a1 a2 b1'), command }),
     'CANDIDATE_NOT_READY',
   ],
 ])('%s → refused', (_, plan, code) => {

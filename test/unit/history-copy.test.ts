@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { SeqEvent } from '../../src/core/base/events.js';
 import type { CommittedBlock, Producer } from '../../src/core/base/ports.js';
-import { BlockTrimmed, type BackedBlocks } from '../../src/core/base/trimmed.js';
+import { BlockTrimmed, type BackedBlocks, type Bound } from '../../src/core/base/trimmed.js';
 import { BringUp, type BringUpOptions } from '../../src/core/lane/follow/bring-up.js';
 import { DiskBudget, estimateStoredBytes } from '../../src/core/lane/follow/disk-budget.js';
 import { olderBlocks } from '../../src/core/lane/older-blocks.js';
@@ -34,7 +34,7 @@ interface Scenario {
   peers?: Source[];
   backup?: Source;
   needed?: number;
-  bounded?: boolean;
+  keep?: Bound;
   isMovingIn?: boolean;
   /** The store has the blocks up to here. */
   stored?: number;
@@ -113,19 +113,35 @@ async function join(scenario: Scenario): Promise<{ blocks: CommittedBlock[]; eve
 }
 
 const diskFor = (chains: number): DiskBudget => new DiskBudget({ storeFreeBytes: chains * CHAIN_BYTES });
+const keep: Bound = { unit: 'ms', amount: 30 * 86_400_000, text: '30d' };
+const MOVE: Scenario = { keep, isMovingIn: true };
+const moveKeeping = (unit: Bound['unit'], amount: number): Scenario => ({ ...MOVE, keep: { unit, amount, text: '' } });
+/** The age of block 8. The copy begins with the last block that is older. */
+const AGE_MS = CHAIN.at(-1)!.timestamp - CHAIN[7]!.timestamp;
 const ALONE: Scenario = { peers: [], backup: {}, leaderless: ALWAYS };
 
 test.each<[string, Scenario, first: number, cause?: string]>([
   ['a snapshot', {}, 1],
   ['no child', { needed: Infinity }, 1],
   ['a child without snapshots', { needed: 1 }, 1],
-  ['--keep and a snapshot', { bounded: true }, WINDOW_FROM],
-  ['--keep, a snapshot and a move between groups', { bounded: true, isMovingIn: true, peers: [{ first: 4 }] }, 4],
-  ['--keep and no child', { bounded: true, needed: Infinity, peers: [{ first: 4 }] }, 4],
+  ['--keep and a snapshot', { keep }, WINDOW_FROM],
+  ['--keep, a snapshot and a move between groups', { ...MOVE, peers: [{ first: 4 }] }, 4],
+  ['a move, and the first peer has a new disk', { ...MOVE, peers: [{ first: 15 }, {}] }, 1],
+  ['a move, and an old copy has the most', { ...MOVE, peers: [{ first: 15 }, { first: 3, former: 'stores it' }] }, 3],
+  ['a move, and the backup has the most', { ...MOVE, peers: [{ first: 15 }], backup: { first: 2 } }, 2],
+  ['a move, and the complete peer restarts', { ...MOVE, peers: [{ down: [0.2, 25] }, { first: 15 }] }, 1],
+  ['a move, and the complete peer dies', { ...MOVE, peers: [{ down: [0.2, 999] }, { first: 9 }] }, 9, 'no-source'],
+  ['a move that keeps 10 blocks', { ...moveKeeping('blocks', 10), peers: [{ first: 15 }, {}] }, 11],
+  ['a move that keeps less than the window', moveKeeping('blocks', 2), WINDOW_FROM],
+  ['a move that keeps an age', { ...moveKeeping('ms', AGE_MS), peers: [{ first: 15 }], backup: {} }, 7],
+  ['a move that keeps a size', { ...moveKeeping('bytes', 1e9), peers: [{ first: 15 }, { first: 2 }] }, 2],
+  ['the same with a backup', { ...moveKeeping('bytes', 1e9), peers: [{ first: 15 }, { first: 2 }], backup: {} }, 2],
+  ['a move with too little space', { ...MOVE, diskBudget: diskFor(1) }, WINDOW_FROM, 'no-space'],
+  ['--keep and no child', { keep, needed: Infinity, peers: [{ first: 9 }, { first: 4 }] }, 4],
   ['a restart during the copy', { stored: 5 }, 1],
   ['only the second peer has block 1', { peers: [{ first: 9 }, {}] }, 1],
   ['only a former peer has block 1', { peers: [{ first: 9 }, { former: 'stores it' }] }, 1],
-  ['--keep, and only a former peer', { bounded: true, peers: [{ first: 4, former: 'stores it' }] }, 4],
+  ['--keep, and only a former peer', { keep, peers: [{ first: 4, former: 'stores it' }] }, 4],
   ['only the backup has block 1', { peers: [{ first: 9 }], backup: {} }, 1],
   ['no source has block 1', { peers: [{ first: 9 }, { first: 4 }] }, 4, 'no-source'],
   ['the complete peer restarts', { peers: [{ down: [3, 25] }, { first: 9 }] }, 1],

@@ -1,6 +1,7 @@
 // What the commands that steer a fleet share: the way to its lanes and processes, and how long an effect is waited for.
 import { Flags } from '@oclif/core';
 import { fleetOf } from '../../core/fleet/lane-access.js';
+import { parseServices, type Service } from '../../core/format/presence.js';
 import { refuseLaneFlag } from './lane-names.js';
 import { ACT_FLAGS } from '../support/flags.js';
 import { ChangeCommand } from './change-command.js';
@@ -11,7 +12,20 @@ export const STEER_FLAGS = { 'dry-run': ACT_FLAGS['dry-run'], reason: ACT_FLAGS.
 
 export const ACROSS_GROUPS_FLAG = {
   'across-groups': Flags.boolean({ description: 'allow lanes to change their group, which copies their history' }),
+  'accept-missing': Flags.string({
+    options: ['child', 'backup', 'child,backup', 'backup,child'],
+    helpValue: 'child|backup|child,backup',
+    dependsOn: ['across-groups'],
+    description: "move lanes although the new group lacks the old group's child process or backup",
+  }),
 };
+
+export function groupOptions(flags: { 'across-groups': boolean; 'accept-missing'?: string | undefined }): {
+  acrossGroups: boolean;
+  acceptMissing: Service[];
+} {
+  return { acrossGroups: flags['across-groups'], acceptMissing: parseServices(flags['accept-missing'] ?? '') };
+}
 
 export abstract class SteerCommand<K extends Kind> extends ChangeCommand<K> {
   // For its manifest, oclif stops collecting at a class without static fields, such as ChangeCommand.

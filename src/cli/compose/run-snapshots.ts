@@ -7,6 +7,7 @@ import { peerSnapshots } from '../../core/adapters/snapshot/peer.js';
 import { familyOf } from '../../core/format/generation.js';
 import type { HostPorts } from '../../core/host/ports.js';
 import { turnsOf } from '../../core/nodes/in-turns.js';
+import { REPLICATION_HEADER } from '../../core/nodes/peer-feed.js';
 import { openTarget } from './backups.js';
 import type { RunSettings } from '../run/settings.js';
 
@@ -30,7 +31,11 @@ export function snapshotsOf(
       peer: (url, signal) =>
         peerSnapshots(
           url,
-          { tls: files.outgoing, ...(files.tokens && { token: files.tokens.current()[0].token }) },
+          {
+            tls: files.outgoing,
+            headers: { [REPLICATION_HEADER]: '1' },
+            ...(files.tokens && { token: files.tokens.current()[0].token }),
+          },
           signal,
         ),
       backup: backup ? () => inBackup(backup.target) : undefined,

@@ -1,5 +1,5 @@
 import { Flags } from '@oclif/core';
-import { ACROSS_GROUPS_FLAG, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
+import { ACROSS_GROUPS_FLAG, groupOptions, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { balancedResult } from '../../cli/present/cluster/steer.js';
 import { advice } from '../../core/base/steps.js';
@@ -41,7 +41,7 @@ export default class LaneBalance extends SteerCommand<'lane.balance'> {
     const { flags } = await this.parse(LaneBalance);
     const options = await this.steering(flags);
     const empty = flags.empty?.split(',').map((group) => group.trim()) ?? [];
-    const request = { verb: 'balance', acrossGroups: flags['across-groups'], empty } as const;
+    const request = { verb: 'balance', ...groupOptions(flags), empty } as const;
     const result = balancedResult(await placeLanes(request, options), options);
     return empty.length === 0 || options.dryRun ? result : { ...result, next: [RETIRE_GROUP, ...(result.next ?? [])] };
   }

@@ -1,6 +1,6 @@
 import { Flags } from '@oclif/core';
 import { seq } from '../../core/base/steps.js';
-import { ACROSS_GROUPS_FLAG, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
+import { ACROSS_GROUPS_FLAG, groupOptions, STEER_FLAGS, SteerCommand } from '../../cli/command/steer-command.js';
 import type { ResultOf } from '../../cli/present/result.js';
 import { laneNames } from '../../cli/command/lane-names.js';
 import { placedResult } from '../../cli/present/cluster/steer.js';
@@ -13,7 +13,7 @@ export default class LaneMove extends SteerCommand<'lane.move'> {
     'Records the new placement on the nodes, and the current leaders then hand the lanes over. The lanes stay ' +
       'there until you run seq lane balance or seq lane unpin. A pinned lane cannot be moved.',
     'With --across-groups, the old group keeps running a lane until the new group has copied it to a leader and a ' +
-      'standby. To reverse a move, move the lane back.',
+      "standby, and has the old group's child process and backup. To reverse a move, move the lane back.",
     'The command succeeds when the new leader of each lane has committed a block. If --timeout (60s) ' +
       'expires first, the command exits and the sequencers keep moving the lanes.',
   ].join('\n');
@@ -44,7 +44,7 @@ export default class LaneMove extends SteerCommand<'lane.move'> {
     const names = laneNames(argv as string[], undefined, [seq('lane ls')]);
     const options = await this.steering(flags);
     return placedResult(
-      await placeLanes({ verb: 'move', names, to: flags.to, acrossGroups: flags['across-groups'] }, options),
+      await placeLanes({ verb: 'move', names, to: flags.to, ...groupOptions(flags) }, options),
       options,
     );
   }

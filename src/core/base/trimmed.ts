@@ -5,6 +5,14 @@ import { SeqError } from './errors.js';
 import type { CommittedBlock } from './ports.js';
 import { advice, blank, seq, type NextStep } from './steps.js';
 
+/** The value of `--keep`. */
+export interface Bound {
+  unit: 'blocks' | 'ms' | 'bytes';
+  amount: number;
+  /** As the operator wrote it. */
+  text: string;
+}
+
 export class BlockTrimmed extends SeqError {
   /** `where` completes "block 5 is not in …". `firstHeight`: the lowest block that can be read there. */
   constructor(

@@ -3,6 +3,7 @@
 import { quorumOf } from '../base/config.js';
 import { isLaneName } from '../base/lane-name.js';
 import { formatNewer } from '../format/newer.js';
+import { parseServices, type Service } from '../format/presence.js';
 import { LIST_WAS_LOST } from '../format/process-lane.js';
 import { MAX_NUMBER, type Height, type LaneText } from '../protocol/types.js';
 
@@ -35,6 +36,10 @@ export interface LaneEntry {
   movingFrom?: readonly string[];
   /** The new group had a standby when the move began, so the move waits for one even if processes die. */
   needsStandby?: true;
+  /** What the old group provided when the move began, so the move waits until the new group does. */
+  needs?: readonly Service[];
+  /** The move does not wait for these (`--accept-missing`). */
+  accepts?: readonly Service[];
 }
 
 /** No committed block is above this one. */
@@ -48,13 +53,17 @@ const ENTRY = new RegExp(
   /^(0|[1-9]\d{0,14}) (open|closed|removed) ([0-9a-f]+) at=(0|[1-9]\d{0,14})/.source +
     / by=([!-~]+)(?: (pin|moved)=([!-~]+))?(?: purge=([!-~]+))?/.source +
     /(?: final=(\d{1,15})-([0-9a-f]+))?/.source +
-    /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+)( standby)?)?)?(?: [ -~]*)?$/.source,
+    /(?: group=([a-z0-9-]+)(?: from=([a-z0-9*,-]+)( standby)?)?)?/.source +
+    /(?: needs=([a-z,]+))?(?: accepts=([a-z,]+))?(?: [ -~]*)?$/.source,
 );
 const MOST_BYTES = 512;
 
 export function entryText(entry: LaneEntry): string {
   const { version, state, writer, atMs, by, place, purge, finalBlock, group, movingFrom } = entry;
-  const moving = movingFrom ? ` from=${movingFrom.join()}${entry.needsStandby ? ' standby' : ''}` : '';
+  const services = (['needs', 'accepts'] as const).map((word) => (entry[word] ? ` ${word}=${entry[word].join()}` : ''));
+  const moving = movingFrom
+    ? ` from=${movingFrom.join()}${entry.needsStandby ? ' standby' : ''}${services.join('')}`
+    : '';
   const assigned = group === undefined ? '' : ` group=${group}${moving}`;
   const final = finalBlock ? ` final=${finalBlock.height}-${finalBlock.hashPrefix}` : '';
   const placed = place ? ` ${place.pinned ? 'pin' : 'moved'}=${place.on}` : '';
@@ -65,8 +74,9 @@ export function entryText(entry: LaneEntry): string {
 
 /** Null for a text that this release cannot read. */
 export function parseEntry({ name, text }: LaneText): LaneEntry | null {
-  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, group, from, standby] =
+  const [, digits, state, writer = '', at, by = '', how, on, purge, height, hashPrefix, ...assignment] =
     ENTRY.exec(text) ?? [];
+  const [group, from, standby, needs, accepts] = assignment;
   if (digits === undefined || text.length > MOST_BYTES || !isLaneName(name)) return null;
   const version = Number(digits);
   const atMs = Number(at);
@@ -84,6 +94,8 @@ export function parseEntry({ name, text }: LaneText): LaneEntry | null {
     ...(group !== undefined && { group }),
     ...(from !== undefined && { movingFrom: from.split(',') }),
     ...(standby !== undefined && { needsStandby: true }),
+    ...(needs !== undefined && { needs: parseServices(needs) }),
+    ...(accepts !== undefined && { accepts: parseServices(accepts) }),
   };
 }
 

@@ -1,7 +1,8 @@
-// Chooses a group for a lane: the live, matching group with the fewest lanes for its capacity. Pure.
+// Chooses a group for a lane: the live, matching group with the fewest lanes for its capacity. A new lane prefers a
+// group that is likely to stay. Pure.
 import type { NodeView } from '../protocol/types.js';
 import type { LaneEntry } from './entries.js';
-import { summarizeGroups, type GroupMember, type GroupSummary } from './groups.js';
+import { FULL_COPIES, summarizeGroups, targetsOf, type GroupMember, type GroupSummary } from './groups.js';
 import { placementOrder } from './placement.js';
 import { liveProcesses, orderIn } from './processes.js';
 
@@ -38,6 +39,28 @@ export class GroupLoads {
     return placementOrder(lane, this.processes)
       .flatMap(({ group }) => (group === undefined || excluded.includes(group) ? [] : group))
       .sort((a, b) => this.loadOf(a, 1) - this.loadOf(b, 1))[0];
+  }
+
+  /**
+   * Prefers a group with a standby that is not being emptied. The last choice is a group whose only process has just
+   * left one with lanes, because its `--group` may be mistyped. `left` has the former groups of each process.
+   */
+  forNewLane(
+    lane: string,
+    emptied: readonly string[],
+    left: ReadonlyMap<string, readonly string[]>,
+  ): string | undefined {
+    const membersOf = (group: string): GroupMember[] => targetsOf({ name: lane, group }, this.processes);
+    const single = [...this.groups.keys()].filter((group) => membersOf(group).length < FULL_COPIES);
+    const stray = single.filter((group) =>
+      membersOf(group).some(({ id }) => left.get(id)?.some((former) => (this.groups.get(former)?.lanes ?? 0) > 0)),
+    );
+    return (
+      this.leastLoaded(lane, [...emptied, ...single]) ??
+      this.leastLoaded(lane, [...emptied, ...stray]) ??
+      this.leastLoaded(lane, stray) ??
+      this.leastLoaded(lane)
+    );
   }
 
   add(group: string | undefined, lanes: number): void {

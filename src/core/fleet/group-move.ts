@@ -3,7 +3,8 @@
 import { factOf } from '../format/presence.js';
 import type { Presence } from '../protocol/types.js';
 import type { LaneEntry } from './entries.js';
-import { ALL_GROUPS, FULL_COPIES, isMovingOut, type Assignment, type GroupMember } from './groups.js';
+import { ALL_GROUPS, FULL_COPIES, sourcesOf, targetsOf, type Assignment, type GroupMember } from './groups.js';
+import { missingServices, withNeeds, type MoveContext } from './move-needs.js';
 
 /** Keeps the entry within its size limit. */
 const MAX_SOURCE_GROUPS = 2;
@@ -11,18 +12,19 @@ const WITHOUT_OLD_GROUP =
   'the old group is not running, so the --backup must have all those blocks (if seq backup ls shows fewer, run ' +
   "seq backup create TARGET --store DIR on that group's store)";
 
-/** Also reverses or redirects a move. The group of `leader` always keeps running the lane. */
+/** Also repeats, reverses or redirects a move. The group of `leader` always keeps running the lane. */
 export function beginMove(
   entry: LaneEntry,
   group: string,
-  { leader, processes }: { leader: GroupMember | undefined; processes: readonly GroupMember[] },
+  { leader, ...context }: { leader: GroupMember | undefined } & MoveContext,
 ): LaneEntry {
-  if (entry.group === group) return entry;
+  if (entry.group === group) return entry.movingFrom === undefined ? entry : withNeeds(entry, context);
   const sources = [...(entry.movingFrom ?? []), entry.group ?? ALL_GROUPS]
     .filter((source) => source !== group)
     .sort((a, b) => Number(b === leader?.group) - Number(a === leader?.group));
-  const moving = { ...withoutMove(entry), group, movingFrom: sources.slice(0, MAX_SOURCE_GROUPS) };
-  return sidesOfMove(moving, processes).targets.length < FULL_COPIES ? moving : { ...moving, needsStandby: true };
+  const movingFrom = sources.slice(0, MAX_SOURCE_GROUPS);
+  const moving = withNeeds({ ...withoutMove(entry), group, movingFrom, needs: entry.needs ?? [] }, context);
+  return targetsOf(moving, context.processes).length < FULL_COPIES ? moving : { ...moving, needsStandby: true };
 }
 
 /** With the next version and the lowest writer, it loses against every other change since `entry`. */
@@ -30,7 +32,8 @@ export function finishMove(entry: LaneEntry): LaneEntry {
   return { ...withoutMove(entry), version: entry.version + 1, writer: '0' };
 }
 
-function withoutMove({ movingFrom: _sources, needsStandby: _standby, ...entry }: LaneEntry): LaneEntry {
+function withoutMove(moving: LaneEntry): LaneEntry {
+  const { movingFrom: _sources, needsStandby: _standby, needs: _needs, accepts: _accepts, ...entry } = moving;
   return entry;
 }
 
@@ -39,9 +42,8 @@ export function sidesOfMove<P extends GroupMember>(
   lane: Assignment,
   processes: readonly P[],
 ): { targets: P[]; sources: P[]; neededCopies: number } {
-  const matching = processes.filter((one) => one.runs(lane.name));
-  const targets = matching.filter(({ group, draining }) => group === lane.group && !draining);
-  const sources = matching.filter(({ group }) => group !== undefined && isMovingOut(lane, group));
+  const targets = targetsOf(lane, processes);
+  const sources = sourcesOf(lane, processes);
   const sizes = sources.map(({ group }) => sources.filter((one) => one.group === group).length);
   const needsStandby = lane.needsStandby ?? Math.max(targets.length, ...sizes) >= FULL_COPIES;
   return { targets, sources, neededCopies: needsStandby ? FULL_COPIES : 1 };
@@ -58,6 +60,8 @@ export function whyMoveWaits(
     return `every process of group ${lane.group} is cordoned`;
   if (targets.length < neededCopies)
     return `group ${lane.group} has no ${targets.length === 0 ? 'running process' : 'standby'} for the lane`;
+  const [missing] = missingServices(lane, processes);
+  if (missing !== undefined) return missing.reason;
   const heartbeatOf = ({ id }: GroupMember): Presence | undefined =>
     heartbeats.find((one) => one.id === id && one.role !== 'stopping');
   const oldestHeight = Math.min(

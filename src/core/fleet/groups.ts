@@ -1,5 +1,6 @@
 // Which processes run a lane that the registry assigns to a group (docs/PROTOCOL.md section 2, "Groups"). Assignments
 // only decide who does the work. Consensus does not depend on them, and they never cause a deletion. Pure.
+import { SERVICES, type Service } from '../format/presence.js';
 import type { LaneEntry } from './entries.js';
 import { placementOrder, type Candidate } from './placement.js';
 
@@ -10,11 +11,17 @@ export const ALL_GROUPS = '*';
 /** A leader and a standby. */
 export const FULL_COPIES = 2;
 
-export type Assignment = Pick<LaneEntry, 'name' | 'group' | 'movingFrom' | 'needsStandby' | 'place'>;
+export type Assignment = Pick<
+  LaneEntry,
+  'name' | 'group' | 'movingFrom' | 'needsStandby' | 'needs' | 'accepts' | 'place'
+>;
 
 export interface GroupMember extends Candidate {
   group?: string | undefined;
   cordoned?: boolean;
+  /** Undefined if its settings are unknown. */
+  provides?: readonly Service[] | undefined;
+  isBackupFailing?: boolean;
 }
 
 export interface GroupSummary {
@@ -39,13 +46,40 @@ export function isMovingOut(lane: Assignment, group: string): boolean {
   return lane.group !== group && lane.movingFrom?.some((from) => from === group || from === ALL_GROUPS) === true;
 }
 
-/** The processes that may lead the lane, best first. Cordoned ones come last, and then the lane's group decides. */
+/** The processes that will stop running a moving lane. */
+export function sourcesOf<P extends GroupMember>(lane: Assignment, processes: readonly P[]): P[] {
+  return processes.filter((one) => one.group !== undefined && isMovingOut(lane, one.group) && one.runs(lane.name));
+}
+
+/** The processes that are to run the lane after its move. */
+export function targetsOf<P extends GroupMember>(lane: Assignment, processes: readonly P[]): P[] {
+  return processes.filter((one) => one.group === lane.group && !one.draining && one.runs(lane.name));
+}
+
+/** False if that is unknown. */
+export function lacks({ provides }: Pick<GroupMember, 'provides'>, service: Service): boolean {
+  return provides?.includes(service) === false;
+}
+
+/** What a moving lane has had from its old group, when the move began or now, unless the operator has given it up. */
+export function neededServices(lane: Assignment, processes: readonly GroupMember[]): Service[] {
+  if (lane.movingFrom === undefined) return [];
+  const had = [...(lane.needs ?? []), ...sourcesOf(lane, processes).flatMap(({ provides = [] }) => provides)];
+  return SERVICES.filter((service) => had.includes(service) && !lane.accepts?.includes(service));
+}
+
+/**
+ * The processes that may lead the lane, best first. Cordoned ones come last, and before them those that lack the child
+ * of a moving lane. Then the lane's group decides.
+ */
 export function rankProcesses<P extends GroupMember>(lane: Assignment, processes: readonly P[]): P[] {
   const running = processes.filter((one) => runsLane(one, lane));
   const isOutside = ({ group }: P): number => Number(lane.group !== undefined && group !== lane.group);
   const isCordoned = ({ cordoned = false }: P): number => Number(cordoned);
+  const needsChild = neededServices(lane, running).includes('child');
+  const lacksChild = (one: P): number => Number(needsChild && lacks(one, 'child'));
   return placementOrder(lane.name, running, lane.place?.on).sort(
-    (a, b) => isCordoned(a) - isCordoned(b) || isOutside(a) - isOutside(b),
+    (a, b) => isCordoned(a) - isCordoned(b) || lacksChild(a) - lacksChild(b) || isOutside(a) - isOutside(b),
   );
 }
 

@@ -68,6 +68,8 @@ export function memberOf(record: Presence): FleetMember | null {
       record,
       pattern,
       group: factOf(record, 'group'),
+      provides: factOf(record, 'provides'),
+      isBackupFailing: factOf(record, 'backupFailing') ?? false,
       instance: factOf(record, 'instance') ?? '',
       ranksBy: factOf(record, 'ranksBy') ?? '',
       capacity: count('capacity') || 1,

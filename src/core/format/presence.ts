@@ -51,6 +51,17 @@ const cordon: Fact<Cordon> = { write: writeCordon, read: readCordon };
 const load: Fact<PublishedLoad> = { write: writeLoad, read: readLoad };
 const nodeProblems: Fact<readonly NodeProblem[]> = { write: writeNodeProblems, read: readNodeProblems };
 
+/** What a process does for its lanes besides storing them, and a move must not take away. */
+export const SERVICES = ['child', 'backup'] as const;
+export type Service = (typeof SERVICES)[number];
+
+/** The services in a list with commas. Other words are ignored. */
+export function parseServices(list: string): Service[] {
+  return SERVICES.filter((service) => list.split(',').includes(service));
+}
+
+const services: Fact<readonly Service[]> = { write: (value) => value.join() || 'none', read: parseServices };
+
 function rows<Row>(read: (text: string) => Row[] | undefined): Fact<readonly Row[]> {
   return { write: (value) => JSON.stringify(value), read };
 }
@@ -195,6 +206,10 @@ const PROCESS = {
   /** Its `--lanes`. */
   pattern: text,
   group: text,
+  /** With `group`. Its peers rank by it at every poll. Absent in the records of releases before 0.7.0. */
+  provides: services,
+  /** With `provides`, and only while its latest backup run has failed. */
+  backupFailing: yesOrNo,
   capacity: number,
   /** What still depends on it: lanes without another leader, submissions without an answer, open feeds. */
   led: number,

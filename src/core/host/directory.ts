@@ -1,5 +1,6 @@
 // What a host shows to its HTTP server: the process itself, and the lanes that it serves (docs/HTTP.md).
 import type { CommittedBlock, SequencerApi } from '../base/ports.js';
+import type { SnapshotSource } from '../base/snapshots.js';
 import type { LaneEntry, Lanes } from '../fleet/entries.js';
 import type { FleetMember } from '../fleet/processes.js';
 import type { Head } from '../protocol/roster.js';
@@ -50,6 +51,8 @@ export interface StoredLane {
   maxBlockBytes: number;
   /** Ends at the store's head. Throws BLOCK_TRIMMED, STORE_DAMAGED, or LANE_REMOVED after a purge. */
   read(from: Height): Iterable<CommittedBlock>;
+  /** Those that its child wrote while the lane ran here. */
+  snapshots?: SnapshotSource | undefined;
 }
 
 /** What a process with `--group` knows about the lanes of all groups. */

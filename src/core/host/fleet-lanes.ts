@@ -7,6 +7,7 @@ import { isLaneName } from '../base/lane-name.js';
 import { mergeLanes, whyNewerEntry, type Lanes } from '../fleet/entries.js';
 import { DefaultLaneNodes } from '../change/members/default-lane.js';
 import { currentViews, findLane, memberViews, openFound } from '../nodes/find-lane.js';
+import { servicesOf } from '../fleet/remembered.js';
 import { lanePattern } from '../fleet/pattern.js';
 import { generationOf } from '../format/generation.js';
 import { runsManyLanes } from '../format/presence.js';
@@ -72,6 +73,10 @@ export class FleetLanes implements LaneSource {
       ...(busyLanes !== undefined && { busyLanes }),
       store: ports.facts.store,
       cordoned: () => ports.facts.cordoned,
+      services: () => ({
+        provides: ports.summary && servicesOf(ports.summary),
+        backupFailing: ports.facts.backupFailure === undefined ? undefined : true,
+      }),
       url: () => host.server()?.url ?? '',
       home: () => this.members(),
       processPort: (node) => node.inLane!(PROCESS_LANE),

@@ -184,7 +184,7 @@ function partsOf(options: HostedLaneOptions): SequencerOptions {
     snapshots: producer.machine && ports.snapshots?.(identity),
     trustsState: settings.trustsState,
     backup,
-    bounded: settings.keep !== undefined,
+    keep: settings.keep,
     diskBudget: options.diskBudget,
     url: '',
     facts: { ttlMs, blockTimeMs, nodeTimeoutMs, ...limits, ...seat.facts },

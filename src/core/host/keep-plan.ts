@@ -1,14 +1,10 @@
 // Where does `--keep` cut the chains of a store (docs/DISK.md)? A count and an age hold for each lane. A size
 // holds for the whole store, and the oldest blocks of all lanes go first. It reads headers, and changes nothing.
 import type { ChainStore } from '../base/ports.js';
+import type { Bound } from '../base/trimmed.js';
 import type { Height } from '../protocol/types.js';
 
-export interface Bound {
-  unit: 'blocks' | 'ms' | 'bytes';
-  amount: number;
-  /** As the operator wrote it. */
-  text: string;
-}
+export type { Bound };
 
 export interface ChainToCut {
   store: Pick<ChainStore, 'first' | 'head' | 'header'>;

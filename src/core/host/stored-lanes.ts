@@ -13,7 +13,7 @@ import type { Height } from '../protocol/types.js';
 import type { StoredLane } from './directory.js';
 import type { HostPorts } from './ports.js';
 
-type Ports = Pick<HostPorts, 'clock' | 'cluster' | 'removals' | 'roster'>;
+type Ports = Pick<HostPorts, 'clock' | 'cluster' | 'removals' | 'roster' | 'snapshots'>;
 
 export class StoredLanes {
   /** Opening the folder reads every lane, and `chainOf` always sees the current state. */
@@ -39,6 +39,7 @@ export class StoredLanes {
       height: chain.head().height,
       maxBlockBytes: (parseConfiguration(chain.config ?? '')?.settings ?? this.ports.cluster.agreed).maxBlockBytes,
       read: (from) => this.read(lane, chain, from),
+      snapshots: this.ports.snapshots?.({ cluster: chain.cluster, lane }).folder,
     };
   }
 

@@ -42,7 +42,7 @@ export class Commits {
     this.feed = new BlockFeed({
       store,
       backup: options.backup,
-      bounded: options.bounded,
+      bounded: options.keep !== undefined,
       reached: () => this.pipeline.height,
       over: () => parts.role.stopping.aborted,
     });

@@ -6,7 +6,7 @@ import type { EventLoopDelays } from '../base/load.js';
 import type { ChainStore, Clock, ClusterIdentity, NodePort, Producer, Random } from '../base/ports.js';
 import type { HostFacts, SequencerFacts } from '../format/presence.js';
 import type { AgreedSettings } from '../protocol/configuration.js';
-import type { BackedBlocks } from '../base/trimmed.js';
+import type { BackedBlocks, Bound } from '../base/trimmed.js';
 import type { ChosenSettings } from '../protocol/open-settings.js';
 import type { Schedule } from '../base/schedule.js';
 import type { SnapshotPorts } from '../base/snapshots.js';
@@ -82,8 +82,7 @@ export interface SequencerOptions {
   peerPort: PeerPort;
   /** With `--backup`. */
   backup?: BackedBlocks | undefined;
-  /** It runs with `--keep`. */
-  bounded?: boolean;
+  keep?: Bound | undefined;
   /** Shared by all lanes of the store. Absent: the free space is unknown. */
   diskBudget?: DiskBudget | undefined;
   /** Fetches blocks that the nodes have trimmed. The default reads them through `peerPort`. */

@@ -8,6 +8,7 @@ import { mergeLanes, parseEntries, type LaneEntry } from '../../../src/core/flee
 import { pause } from '../../../src/core/nodes/pause.js';
 import { OneLife } from '../process.js';
 import { Prng } from '../random.js';
+import { makeMistake } from './differing.js';
 import { startFault } from './faults.js';
 import { pinNote } from './moves.js';
 import type { GroupMove } from './plan.js';
@@ -15,6 +16,8 @@ import { clusterNow, type SimFleet } from './process.js';
 import { portOf } from './recovery.js';
 
 const RETRY_MS = 500;
+/** By then, the nodes show a process that was restarted. */
+const RESTART_MS = 2000;
 const STEP_POLL_MS = 2;
 
 export const stepNote = ({ step, fault }: GroupMove): string => `${fault.kind} at the step "${step}"`;
@@ -51,6 +54,8 @@ export async function moveBetweenGroups(fleet: SimFleet, moves: readonly GroupMo
     const { name } = plan.lanes[move.fault.lane]!;
     const from = fleet.registry.get(name)!.group!;
     const to = random.pick(plan.processes.map(({ group }) => group!).filter((group) => group !== from));
+    const mistake = move === moves[0] && plan.mistake ? makeMistake(fleet, to) : undefined;
+    if (mistake && plan.mistake!.when === 'before') await pause(clock, RESTART_MS);
     const struck = strikeAtStep(fleet, move, { name, to });
     const request: PlaceWish = { verb: 'move', names: [name], to };
     if (move.isReversed) {
@@ -58,7 +63,7 @@ export async function moveBetweenGroups(fleet: SimFleet, moves: readonly GroupMo
       await struck;
     }
     await repeat(move.isReversed ? { ...request, to: from } : request);
-    await struck;
+    await Promise.all([struck, mistake]);
   }
 }
 

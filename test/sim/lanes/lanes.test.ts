@@ -1,9 +1,10 @@
 // Do random faults in a fleet break a promise of any lane, or move one too often? A few seeds: `npm run sim -- --lanes`
 // is the search, and broken.test.ts shows that it finds a broken rule.
 import { expect, test } from 'vitest';
+import { mistakeNote } from './differing.js';
 import { stepNote } from './groups.js';
 import { WAITED } from './lost-store.js';
-import { drawAutoFleet, drawFleet, drawGroupFleet } from './plan.js';
+import { drawAutoFleet, drawDifferingFleet, drawFleet, drawGroupFleet } from './plan.js';
 import { runFleet } from './world.js';
 
 // 66, 7260: the last record of a dead process reached some nodes late or never, and its successor took it for alive.
@@ -54,6 +55,16 @@ test.each([0, 1, 2, 3, 4, 5, 6, 7].map((seed) => [seed, seed % 2 === 0 ? '' : ' 
     expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
     const notes = lanes[0]!.history.entries.flatMap((entry) => (entry.is === 'fault' ? entry.text : []));
     expect(notes).toContain(stepNote(plan.moves![0]!));
+  },
+);
+
+test.each([1, 3])(
+  'npm run sim -- --lanes --differing --seed %i → no state, backup or kept block is lost',
+  async (seed) => {
+    const plan = drawDifferingFleet(seed);
+    const { lanes } = await runFleet(plan);
+    expect(lanes.flatMap(({ anomalies }) => anomalies)).toEqual([]);
+    expect(JSON.stringify(lanes[0]!.history.entries)).toContain(mistakeNote(plan.mistake!.lacks));
   },
 );
 

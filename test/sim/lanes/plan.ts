@@ -1,6 +1,7 @@
 // What is a run with many lanes made of? Servers, processes, lanes, and faults with their times, all drawn from a seed.
 import { DEFAULT_TIMING, type Timing } from '../../../src/core/base/config.js';
 import { HOST_TIMES } from '../../../src/core/base/times.js';
+import type { Service } from '../../../src/core/format/presence.js';
 import { Prng } from '../random.js';
 
 const KINDS = [
@@ -64,6 +65,8 @@ export interface FleetPlan {
   faults: FleetFault[];
   /** In a fleet with groups. They follow each other, after all lanes have been assigned. */
   moves?: GroupMove[];
+  /** Present if the groups differ (differing.ts). It is made before or during the first move. */
+  mistake?: { lacks: Service; when: 'before' | 'during'; forMs: number };
   healAt: number;
   /** For so long the run goes on when all is in order. No lane may move then. */
   calmMs: number;
@@ -165,6 +168,25 @@ export function drawGroupFleet(seed: number, autoRecover: boolean): FleetPlan {
     };
   });
   return { ...plan, processes, lanes, moves, faults: [], healAt: 10_000 + 8000 * moves.length, autoRecover };
+}
+
+/** One lane, in groups that differ. Four consecutive seeds have each mistake before and during a move. */
+export function drawDifferingFleet(seed: number): FleetPlan {
+  const plan = drawGroupFleet(seed, false);
+  const prng = new Prng(seed, 'mistake');
+  const mistake = {
+    lacks: seed % 4 < 2 ? 'child' : 'backup',
+    when: (seed + (seed >> 2)) % 2 === 0 ? 'before' : 'during',
+    forMs: prng.int(6000, 10_000),
+  } as const;
+  const moves = plan.moves!.map(({ fault, ...move }, at): GroupMove => {
+    // The simulated recovery cannot read a trimmed store.
+    const kind = fault.kind === 'power' ? 'drain' : fault.kind;
+    const step = at === 0 ? prng.pick(MOVE_STEPS) : move.step;
+    return { ...move, step, afterMs: at === 0 ? 10_000 : move.afterMs, fault: { ...fault, kind, lane: 0 } };
+  });
+  const healAt = plan.healAt + 4000 + mistake.forMs;
+  return { ...plan, lanes: plan.lanes.slice(0, 1), retainBlocks: 10, moves, mistake, healAt };
 }
 
 /** In a quarter of the seeds the last power cut takes a store, too. */

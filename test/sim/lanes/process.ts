@@ -2,6 +2,7 @@
 import type { SeqError } from '../../../src/core/base/errors.js';
 import type { Lanes } from '../../../src/core/fleet/entries.js';
 import { generationOf } from '../../../src/core/format/generation.js';
+import type { Service } from '../../../src/core/format/presence.js';
 import { Host } from '../../../src/core/host/host.js';
 import type { HostCluster } from '../../../src/core/host/ports.js';
 import type { HostLog } from '../../../src/core/base/log.js';
@@ -10,6 +11,7 @@ import type { Sequencer } from '../../../src/core/lane/sequencer.js';
 import { configurationText, type Configuration } from '../../../src/core/protocol/configuration.js';
 import { agreedOn, hostSettings, lanePorts, logOfEvents, serverAt } from '../../support/host-parts.js';
 import { memoryIdentity } from '../../support/memory-node.js';
+import { MemorySnapshots } from '../../support/memory-snapshots.js';
 import { MemoryStore } from '../../support/memory-store.js';
 import { CLUSTER, IDENTITY } from '../../support/virtual-cluster.js';
 import { clockIn, HISTORY_EVENTS, OneLife, storeIn, type SeenProcess } from '../process.js';
@@ -17,11 +19,14 @@ import { Prng } from '../random.js';
 import type { SimClock } from '../sim-clock.js';
 import { SimPort } from '../wire.js';
 import { catchUp, textOf } from '../world.js';
+import { differingPorts, keepOf } from './differing.js';
 import type { SimLane } from './lane.js';
 import { RosterDisk } from './roster-store.js';
 import type { FleetPlan } from './plan.js';
 
 export const SYNC_MS = 2;
+/** A store trims no block of its de-duplication window. */
+const SHORT_WINDOW_ITEMS = 8;
 const AGREED = agreedOn({ maxBlockBytes: 64 * 1024 });
 /** A lane is started later when its nodes do not answer, have just lost their memory, or were recovered. */
 const START_LATER = ['NO_QUORUM', 'NOT_INITIALISED', 'CLUSTER_RECOVERED'];
@@ -52,13 +57,15 @@ class Seat implements SeenProcess {
   isOpened = false;
   config: string | undefined;
   readonly disk;
+  readonly snapshots = new MemorySnapshots();
   store: MemoryStore;
 
   constructor(
     private readonly host: FleetHost,
     readonly lane: SimLane,
+    keepItems?: number,
   ) {
-    this.disk = { cluster: CLUSTER, lane: lane.name, clock: lane.wire.clock, syncMs: SYNC_MS };
+    this.disk = { cluster: CLUSTER, lane: lane.name, clock: lane.wire.clock, syncMs: SYNC_MS, keepItems };
     this.store = new MemoryStore(this.disk);
   }
   /** Returns what puts the chain back as it is synced now. */
@@ -90,6 +97,8 @@ export class FleetHost {
   readonly seats: Seat[];
   /** For how long it stays away after its present life. */
   downMs = 0;
+  /** What its next life is started without. */
+  lacks: Service | undefined;
   running: { life: OneLife; host: Host; stays: boolean } | null = null;
   private readonly random: Prng;
   readonly rosterDisk: RosterDisk;
@@ -104,7 +113,7 @@ export class FleetHost {
     private readonly index: number,
   ) {
     this.id = fleet.plan.processes[index]!.id;
-    this.seats = fleet.lanes.map((lane) => new Seat(this, lane));
+    this.seats = fleet.lanes.map((lane) => new Seat(this, lane, fleet.plan.mistake && SHORT_WINDOW_ITEMS));
     this.random = new Prng(fleet.plan.seed, this.id);
     this.rosterDisk = new RosterDisk(fleet, this);
     this.emptied = [...this.seats.map((seat) => seat.save()), this.rosterDisk.save(false)];
@@ -152,6 +161,7 @@ export class FleetHost {
       retention: { retainBlocks, retainBytes: 1 << 20 },
       capacity: processes[this.index]!.capacity,
       group: processes[this.index]!.group,
+      keep: fleet.plan.mistake && keepOf(this.index),
       // A simulation has too few lanes for the default.
       busyLanes: seed % 2 === 0 ? 16 : 1,
     });
@@ -173,6 +183,7 @@ export class FleetHost {
       },
       ...(fleet.plan.autoRecover && this.rosterDisk.ports(life)),
       ...(fleet.plan.moves && { keepRegistry: this.rosterDisk.ports(life).keepRegistry }),
+      ...(fleet.plan.mistake && differingPorts(fleet, this.index, clock)),
       serve: serverAt(`http://${id}`),
       utilization: () => (clock.now() < calmAt ? 1 : 0),
       log: this.log(life),

@@ -4,7 +4,7 @@ import { parseArgs } from 'node:util';
 import { anomalyLines, narrate } from '../narrate.js';
 import { WAITED } from './lost-store.js';
 import { balancedTo } from './moves.js';
-import { drawAutoFleet, drawFleet, drawGroupFleet, type FleetPlan } from './plan.js';
+import { drawAutoFleet, drawDifferingFleet, drawFleet, drawGroupFleet, type FleetPlan } from './plan.js';
 import { runFleet } from './world.js';
 
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -13,6 +13,7 @@ const { values: args } = parseArgs({
   options: {
     lanes: flag,
     groups: flag,
+    differing: flag,
     seed: text,
     seeds: text,
     seconds: text,
@@ -27,7 +28,7 @@ const seconds = Number(args.seconds ?? Infinity);
 const seeds = Number(args.seeds ?? (seconds === Infinity ? 1 : Infinity));
 if (!Number.isSafeInteger(first) || !(seeds > 0) || !(seconds > 0)) {
   say(
-    'usage: npm run sim -- --lanes [--groups] [--auto-recover] [--seed S] [--seeds N]' +
+    'usage: npm run sim -- --lanes [--groups|--differing] [--auto-recover] [--seed S] [--seeds N]' +
       ' [--seconds T] [--keep-going|--first] [--all]',
   );
   process.exit(64);
@@ -73,7 +74,8 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => (s
 for (let seed = first; sum.seeds < seeds && !stop && performance.now() < seconds * 1000; seed++) {
   if (sum.seeds > 0 && sum.seeds % 500 === 0) tellSum();
   const isAuto = args['auto-recover'] === true;
-  const plan = args.groups ? drawGroupFleet(seed, isAuto) : (isAuto ? drawAutoFleet : drawFleet)(seed);
+  const draw = args.differing ? drawDifferingFleet : args.groups ? drawGroupFleet : isAuto ? drawAutoFleet : drawFleet;
+  const plan = draw(seed, isAuto);
   const { lanes, simulatedMs } = await runFleet(plan);
   sum.seeds++;
   sum.lanes += lanes.length;

@@ -8,6 +8,7 @@ import type { Anomaly, History } from '../history.js';
 import { Prng } from '../random.js';
 import { SimClock } from '../sim-clock.js';
 import { finalState, missing, textOf } from '../world.js';
+import { checkNothingLost, withTrimmedBlocks } from './differing.js';
 import { list, startFault } from './faults.js';
 import { entryOnNodes, moveBetweenGroups } from './groups.js';
 import { makeLane } from './lane.js';
@@ -44,9 +45,10 @@ export async function runFleet(plan: FleetPlan): Promise<FleetResult> {
     if (plan.autoRecover) helpWithoutMember(fleet);
     const steadyAt = await settle(fleet, clients, () => isMoving);
     await clock.runUntil(clock.now() + plan.calmMs);
+    if (plan.mistake) await checkNothingLost(fleet);
     await new Promise((resolve) => setImmediate(resolve)); // unhandled rejections are reported now
     const lanes = fleet.lanes.map(({ name, nodes, wire: { history } }, at) => {
-      finalState(history, nodes, seatsOf(fleet, at));
+      finalState(history, nodes, plan.mistake ? withTrimmedBlocks(seatsOf(fleet, at)) : seatsOf(fleet, at));
       return { name, history, anomalies: [...check(history), ...moves(history, plan.timing.ttlMs, steadyAt)] };
     });
     return { lanes, simulatedMs: clock.now() };
@@ -92,9 +94,12 @@ function useLane(fleet: SimFleet, at: number): Client[] {
   let calls = 0;
   const { history } = fleet.lanes[at]!.wire;
   const setting = { clock, history, processes: seatsOf(fleet, at), nextCall: () => ++calls };
-  const client = new Client(name, setting, new Prng(plan.seed, `client ${at}`), { thinkMs, resend: true });
+  // Groups that differ have a short de-duplication window.
+  const resend = plan.mistake === undefined;
+  const client = new Client(name, setting, new Prng(plan.seed, `client ${at}`), { thinkMs, resend });
   const reader = new Reader('t1', setting, new Prng(plan.seed, `reader ${at}`));
-  for (const one of [client, reader]) clock.after(addedAt, () => one.start());
+  // The reader cannot continue at a store that has trimmed its next block.
+  for (const one of plan.mistake ? [client] : [client, reader]) clock.after(addedAt, () => one.start());
   return [client];
 }
 

@@ -206,7 +206,7 @@ export async function startHttpServer(options: HttpServerOptions): Promise<HttpS
     queryRoutes(app, { ...shared, indexOf, bodies: queryBodies, reads, readMs });
     termsRoute(app, one);
     traceRoute(app, { ...one, recent, readable });
-    snapshotRoutes(app, { ...shared, stallMs });
+    snapshotRoutes(app, { ...shared, directory, stallMs });
     submitRoute(app, {
       ...shared,
       bodies,

@@ -3,17 +3,20 @@ import { Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { EXIT, SeqError } from '../../base/errors.js';
 import type { SequencerApi } from '../../base/ports.js';
-import type { SnapshotApi } from '../../base/snapshots.js';
+import type { SnapshotSource } from '../../base/snapshots.js';
 import { presentBody } from '../../format/http/present-body.js';
 import { digestOfSnapshot, heightOfSnapshot, noSnapshots } from '../../format/snapshot.js';
+import type { LaneDirectory } from '../../host/directory.js';
 import { failureFrom, HttpError, unavailable } from '../../routing/envelope.js';
 import { RequestParameters } from './request-parameters.js';
+import { findStoredSnapshots } from './stored-feed.js';
 
 /** Each download keeps a thread of the process busy now and then, and the store's syncs need those threads. */
 const MOST_DOWNLOADS = 8;
 
 export interface SnapshotRouteOptions {
   apiOf(request: FastifyRequest): SequencerApi;
+  directory: LaneDirectory;
   prefix: string;
   authorize(request: FastifyRequest): void;
   /** A reader that takes nothing for this long is dropped. */
@@ -21,16 +24,20 @@ export interface SnapshotRouteOptions {
 }
 
 export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptions): void {
-  const { apiOf, prefix, authorize, stallMs } = options;
+  const { apiOf, directory, prefix, authorize, stallMs } = options;
   const path = `${prefix}/snapshots`;
   let downloads = 0;
+
+  async function sourceOf(request: FastifyRequest): Promise<SnapshotSource | undefined> {
+    return (await findStoredSnapshots(request, directory)) ?? apiOf(request).snapshots;
+  }
 
   /** Only an id that the lane gives out ever reaches the disk. */
   async function wanted(
     request: FastifyRequest,
     route: 'getManifest' | 'downloadSnapshot',
-  ): Promise<{ snapshots: SnapshotApi; id: string }> {
-    const { snapshots } = apiOf(request);
+  ): Promise<{ snapshots: SnapshotSource; id: string }> {
+    const snapshots = await sourceOf(request);
     const id = new RequestParameters(request, route).get('id');
     if (snapshots && (await snapshots.list()).includes(id)) return { snapshots, id };
     throw new HttpError({
@@ -46,7 +53,7 @@ export function snapshotRoutes(app: FastifyInstance, options: SnapshotRouteOptio
   }
 
   app.get(path, async (request) => {
-    const ids = (await apiOf(request).snapshots?.list()) ?? [];
+    const ids = (await (await sourceOf(request))?.list()) ?? [];
     const snapshots = ids.map((id) => ({ id, height: heightOfSnapshot(id), digest: digestOfSnapshot(id) }));
     return presentBody('Snapshots', { snapshots });
   });

@@ -1,6 +1,8 @@
 // The feed of a lane that the store holds and the process does not run (docs/HTTP.md, "Removed lanes"). It never waits
 // for a block, and ends without an error only at the requested height or at the lane's recorded final block.
+import type { FastifyRequest } from 'fastify';
 import { SeqError } from '../../base/errors.js';
+import type { SnapshotSource } from '../../base/snapshots.js';
 import { hasEnded } from '../../fleet/entries.js';
 import { cursorLost, type Cursor } from '../../format/cursor.js';
 import type { LaneDirectory, StoredLane } from '../../host/directory.js';
@@ -25,13 +27,28 @@ export async function findStoredLane(
   const lane = laneInPath(request);
   if (lane === undefined || (directory.get(lane) !== undefined && !directory.isClosed(lane))) return undefined;
   if (!parameters.get('removed') && !isCatchUp) return undefined;
-  const stored = await directory.openStored?.(lane).catch((error: unknown) => {
-    if (!(error instanceof SeqError)) throw error;
-    throw unavailable(error.code, error.message, error.why);
-  });
+  const stored = await openStored(lane, directory);
   // A relay asks the next process instead.
   if (stored && RELAY_HEADER in request.headers && lacksFinalBlock(stored)) throw incomplete(stored);
   return isCatchUp || hasEnded(stored?.entry) ? stored : undefined;
+}
+
+/** The snapshots of an old copy. Only a sequencer gets them, because it checks them against the chain. */
+export async function findStoredSnapshots(
+  request: FastifyRequest,
+  directory: LaneDirectory,
+): Promise<SnapshotSource | undefined> {
+  const lane = laneInPath(request);
+  if (!lane || !(REPLICATION_HEADER in request.headers) || directory.get(lane) !== undefined) return undefined;
+  const stored = await openStored(lane, directory);
+  return stored?.entry?.state === 'open' ? stored.snapshots : undefined;
+}
+
+async function openStored(lane: string, directory: LaneDirectory): Promise<StoredLane | undefined> {
+  return directory.openStored?.(lane).catch((error: unknown) => {
+    if (!(error instanceof SeqError)) throw error;
+    throw unavailable(error.code, error.message, error.why);
+  });
 }
 
 export function lacksFinalBlock({ entry, height }: StoredLane): boolean {

@@ -17,7 +17,7 @@ const MOST_LISTED = 16;
 /** Every method throws an Error that says what the peer did. */
 export function peerSnapshots(
   url: string,
-  access: { token?: string; tls?: ClientTls },
+  access: { token?: string; tls?: ClientTls; headers?: Record<string, string> },
   signal: AbortSignal,
 ): SnapshotSource {
   const call = { url, connectMs: LIST_MS, sliding: true, signal };

@@ -105,8 +105,8 @@ export async function addLanes(options: AddLanesOptions): Promise<AddLanesDone> 
       .map(({ name, isAnew }): LaneEntry => {
         // A store may have an entry of the lane's predecessor. No count of changes comes near the time in seconds.
         const version = Math.max(nextVersion(registry, name), isAnew ? Math.floor(atMs / 1000) : 0);
-        const { movingFrom } = known.get(name) ?? {};
-        const assignment = { ...groupOf(name), ...(movingFrom && { movingFrom }) };
+        const { movingFrom, needs, accepts } = known.get(name) ?? {};
+        const assignment = { ...groupOf(name), ...(movingFrom && { movingFrom, needs, accepts }) };
         return { name, version, state: 'open', writer, by: operator.by, atMs, ...assignment };
       });
     options.step('registering the lanes on the nodes');

@@ -3,6 +3,8 @@ import { quorumOf } from '../../base/config.js';
 import { emptiedGroups, GroupLoads } from '../../fleet/group-choice.js';
 import { liveProcesses } from '../../fleet/processes.js';
 import { readRegistry } from '../../fleet/registry.js';
+import { formerGroups } from '../../fleet/remembered.js';
+import { readFleetSummaries } from '../../nodes/summaries.js';
 import { requireProcessViews, type ProcessAccess } from '../steer/fleet-state.js';
 
 /** Returns the group for a new lane, and counts the lane. Undefined if no live group matches. */
@@ -17,7 +19,8 @@ export async function prepareAssignment(
   const processes = liveProcesses(views);
   if (processes.every(({ group }) => group === undefined)) return () => undefined;
   const emptied = emptiedGroups(views, quorumOf(at.nodes.length));
-  const { lanes } = await readRegistry(at);
+  const [{ lanes }, summaries] = await Promise.all([readRegistry(at), readFleetSummaries(at)]);
+  const left = formerGroups(summaries, processes);
   const loads = new GroupLoads(lanes.values(), processes);
   const counted = new Set(lanes.keys());
   return (lane) => {
@@ -25,7 +28,7 @@ export async function prepareAssignment(
       if (!counted.has(name)) loads.add(group, 1);
       counted.add(name);
     }
-    const group = pending.get(lane) ?? loads.leastLoaded(lane, emptied) ?? loads.leastLoaded(lane);
+    const group = pending.get(lane) ?? loads.forNewLane(lane, emptied, left);
     if (group !== undefined) pending.set(lane, group);
     return group;
   };

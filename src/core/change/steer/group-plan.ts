@@ -1,10 +1,12 @@
 // Decides which lanes change their group in `seq lane move` and `seq lane balance` with `--across-groups`. Pure.
-import { seq } from '../../base/steps.js';
+import { withFlags, withoutFlags } from '../../base/given-step.js';
+import { advice, seq, type GivenStep } from '../../base/steps.js';
 import { namesText } from '../../base/names-text.js';
 import type { LaneEntry } from '../../fleet/entries.js';
 import { GroupLoads } from '../../fleet/group-choice.js';
 import { beginMove, sidesOfMove } from '../../fleet/group-move.js';
 import { summarizeGroups, type GroupMember } from '../../fleet/groups.js';
+import { missingServices, type MissingService, type MoveContext } from '../../fleet/move-needs.js';
 import { refused } from '../operate/operator-change.js';
 
 export interface LaneToAssign {
@@ -12,6 +14,16 @@ export interface LaneToAssign {
   leader: GroupMember | undefined;
   /** Why its leader will not hand it over; '' if it will. */
   whyFixed: string;
+}
+
+export interface PlanContext extends MoveContext {
+  /** The command as it was given. */
+  command: GivenStep;
+}
+
+interface Obstacle {
+  why: string;
+  missing?: MissingService[];
 }
 
 export interface Emptying {
@@ -22,46 +34,53 @@ export interface Emptying {
 }
 
 /** Throws CANDIDATE_NOT_READY. */
-export function moveToGroup(lane: LaneToAssign, group: string, processes: readonly GroupMember[]): LaneEntry {
-  const why = lane.entry.group === group ? '' : whyUnfit(lane, group, processes);
-  if (why !== '') throw noTarget(`group ${group} cannot take over ${lane.entry.name}: ${why}`);
-  return beginMove(lane.entry, group, { leader: lane.leader, processes });
+export function moveToGroup(lane: LaneToAssign, group: string, context: PlanContext): LaneEntry {
+  const obstacle = lane.entry.group === group ? undefined : findObstacle(lane, group, context);
+  if (obstacle !== undefined)
+    throw noTarget(`group ${group} cannot take over ${lane.entry.name}: ${obstacle.why}`, obstacle, context);
+  return beginMove(lane.entry, group, { ...context, leader: lane.leader });
 }
 
 /** Moves as few lanes as possible. Returns the entries in the order of `lanes`. Throws if a group cannot be emptied. */
 export function balanceGroups(
   lanes: readonly LaneToAssign[],
-  processes: readonly GroupMember[],
+  context: PlanContext,
   emptying: Emptying,
 ): { entries: LaneEntry[]; warnings: string[] } {
-  const entries = new Map(lanes.map(({ entry }) => [entry.name, entry]));
+  const { processes } = context;
+  // A move that is under way gets the same checks and overrides as a new one.
+  const repeated = (lane: LaneToAssign): LaneEntry =>
+    lane.entry.group === undefined ? lane.entry : moveToGroup(lane, lane.entry.group, context);
+  const entries = new Map(lanes.map((lane) => [lane.entry.name, repeated(lane)]));
   const groups = summarizeGroups(entries.values(), processes).map(({ name }) => name);
   requireEmptiable(emptying.groups, groups, [...entries.values()]);
   const closed = emptying.groups.length === 0 ? [] : [...emptying.groups, ...emptying.emptiedBefore];
   const loads = new GroupLoads(entries.values(), processes);
   const obstacles = new Set<string>();
+  let lastObstacle: Obstacle | undefined;
   /** Returns whether the lane has moved to a group whose load stays below `maxLoad`. */
   const tryMove = (lane: LaneToAssign, maxLoad: number): boolean => {
     const { name, group: from } = lane.entry;
     for (const excluded = [...closed]; ;) {
       const to = loads.leastLoaded(name, excluded);
       if (to === undefined || loads.loadOf(to, 1) >= maxLoad) return false;
-      const why = whyUnfit(lane, to, processes);
-      if (why === '') {
-        entries.set(name, beginMove(lane.entry, to, { leader: lane.leader, processes }));
+      lastObstacle = findObstacle(lane, to, context);
+      if (lastObstacle === undefined) {
+        entries.set(name, beginMove(lane.entry, to, { ...context, leader: lane.leader }));
         loads.add(from, -1);
         loads.add(to, 1);
         return true;
       }
-      obstacles.add(`group ${to} cannot take some lanes, because ${why}`);
+      obstacles.add(`group ${to} cannot take some lanes, because ${lastObstacle.why}`);
       excluded.push(to);
     }
   };
   for (const lane of lanes) {
     const { name, group } = lane.entry;
     if (group !== undefined && !emptying.groups.includes(group)) continue;
-    if (!tryMove(lane, Infinity) && group !== undefined)
-      throw noTarget([`no other running group can take over ${name} from group ${group}`, ...obstacles].join('; '));
+    if (tryMove(lane, Infinity) || group === undefined) continue;
+    const message = [`no other running group can take over ${name} from group ${group}`, ...obstacles].join('; ');
+    throw noTarget(message, lastObstacle, context);
   }
   const queues = (emptying.groups.length > 0 ? [] : groups).map((group) => ({
     group,
@@ -76,13 +95,26 @@ export function balanceGroups(
   return { entries: [...entries.values()], warnings: [...obstacles] };
 }
 
-/** '' if the lane can move to the group. */
-function whyUnfit({ entry, leader, whyFixed }: LaneToAssign, group: string, processes: readonly GroupMember[]): string {
-  const { targets, neededCopies } = sidesOfMove(beginMove(entry, group, { leader, processes }), processes);
+/** Undefined if the lane can move to the group. */
+function findObstacle(lane: LaneToAssign, group: string, context: MoveContext): Obstacle | undefined {
+  const moving = beginMove(lane.entry, group, { ...context, leader: lane.leader });
+  const why = whyUnfit(lane, moving, context.processes);
+  if (why !== '') return { why };
+  const missing = lane.entry.movingFrom?.includes(group) ? [] : missingServices(moving, context.processes);
+  return missing.length === 0 ? undefined : { why: missing.map(({ reason }) => reason).join('; '), missing };
+}
+
+function whyUnfit(
+  { entry, leader, whyFixed }: LaneToAssign,
+  moving: LaneEntry,
+  processes: readonly GroupMember[],
+): string {
+  const { targets, neededCopies } = sidesOfMove(moving, processes);
+  const group = moving.group!;
   const { place, movingFrom } = entry;
   if (targets.length === 0) return 'none of its running processes matches the lane';
   if (place?.pinned && !targets.some(({ id }) => id === place.on)) return `the lane is pinned to ${place.on}`;
-  // A reversal is always accepted. Both groups keep running the lane until the standby is back.
+  // A reversal is always accepted. Both groups keep running the lane until nothing is missing.
   if (targets.length < neededCopies && !movingFrom?.includes(group))
     return 'it has no standby (start a second process in that group)';
   return leader?.group === group ? '' : whyFixed;
@@ -111,7 +143,19 @@ function requireEmptiable(named: readonly string[], groups: readonly string[], e
     );
 }
 
-function noTarget(message: string): Error {
-  const why = 'a lane moves only to a group that can lead it, and never gives up its standby';
-  return refused('CANDIDATE_NOT_READY', message, why, [seq('status', { lanes: '*' })]);
+function noTarget(
+  message: string,
+  obstacle: Obstacle | undefined,
+  { command, acceptMissing = [] }: PlanContext,
+): Error {
+  const why = 'a lane moves only to a group that can lead it, and keeps its standby, its child process and its backup';
+  const missing = obstacle?.missing?.map(({ service }) => service);
+  const remedies = missing && [
+    advice("restart the new group's processes with the settings of the old group, and repeat this command"),
+    advice(
+      'or let the lanes go without them',
+      withFlags(withoutFlags(command, ['accept-missing']), { 'accept-missing': [...acceptMissing, ...missing].join() }),
+    ),
+  ];
+  return refused('CANDIDATE_NOT_READY', message, why, [...(remedies ?? []), seq('status', { lanes: '*' })]);
 }

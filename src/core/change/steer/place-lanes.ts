@@ -9,6 +9,10 @@ import { namesText } from '../../base/names-text.js';
 import { entryText, nextVersion, refuseNewerEntries, type LaneEntry, type Lanes } from '../../fleet/entries.js';
 import { emptiedGroups, emptyGroupOrder } from '../../fleet/group-choice.js';
 import { ALL_GROUPS, rankProcesses } from '../../fleet/groups.js';
+import { moveWarnings } from '../../fleet/move-needs.js';
+import { absentMembers } from '../../fleet/remembered.js';
+import type { Service } from '../../format/presence.js';
+import { readFleetSummaries } from '../../nodes/summaries.js';
 import { liveProcesses, orderCall, type FleetMember } from '../../fleet/processes.js';
 import { changeLanes, readRegistry, type Registry } from '../../fleet/registry.js';
 import { laneNotFound } from '../members/remove-lanes.js';
@@ -22,9 +26,9 @@ import {
   type SteerOptions,
 } from './fleet-state.js';
 import { awaitMoves, type AwaitedMove } from './await-moves.js';
-import { balanceGroups, moveToGroup, type LaneToAssign } from './group-plan.js';
+import { balanceGroups, moveToGroup, type LaneToAssign, type PlanContext } from './group-plan.js';
 
-export type PlaceWish = { acrossGroups?: boolean } & (
+export type PlaceWish = { acrossGroups?: boolean; acceptMissing?: readonly Service[] | undefined } & (
   | { verb: 'move' | 'pin'; names: readonly string[]; to: string }
   | { verb: 'unpin'; names: readonly string[] }
   | { verb: 'balance'; empty?: readonly string[] }
@@ -52,7 +56,7 @@ export interface Placed {
 }
 
 /** What the command has read. `entries` and `leads` have the same order. */
-interface FleetReading {
+interface FleetReading extends PlanContext {
   entries: LaneEntry[];
   leads: LaneLead[];
   processes: FleetMember[];
@@ -74,8 +78,16 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
     options,
     entries.map(({ name }) => name),
   );
-  const fleet = { entries, leads, processes, emptied: emptiedGroups(views, quorumOf(options.nodes.length)) };
-  const { entries: wanted, warnings } = 'to' in wish ? planMove(wish, fleet, options) : planByRank(wish, fleet);
+  const fleet: FleetReading = {
+    entries,
+    leads,
+    processes,
+    emptied: emptiedGroups(views, quorumOf(options.nodes.length)),
+    absent: wish.acrossGroups ? absentMembers(await readFleetSummaries(options), processes) : [],
+    acceptMissing: wish.acceptMissing,
+    command: options.command,
+  };
+  const { entries: wanted, warnings } = 'to' in wish ? planMove(wish, fleet) : planByRank(wish, fleet);
   const lanes = wanted.map((entry, i): PlacedLane => {
     const { name, place, group, movingFrom } = entry;
     const [first] = whyFixed(leads[i]!, processes) === '' ? rankProcesses(entry, processes) : [];
@@ -91,6 +103,7 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
   });
   const changed = wanted.filter((entry, i) => entryText(entry) !== entryText(entries[i]!));
   warnings.push(...warningsFor(lanes, processes));
+  if (wish.acrossGroups) warnings.push(...new Set(wanted.flatMap((entry) => moveWarnings(entry, fleet))));
   if (!dryRun) {
     if (wish.verb === 'balance' && wish.acrossGroups) await markEmptied(wish.empty ?? [], fleet, options);
     const written = new Map(stamped(changed, registry, options).map((entry) => [entry.name, entry]));
@@ -108,15 +121,15 @@ export async function placeLanes(wish: PlaceWish, options: SteerOptions): Promis
 type Plan = { entries: LaneEntry[]; warnings: string[] };
 
 /** `to` is the id of a process, or else the name of a group. */
-function planMove(wish: Extract<PlaceWish, { to: string }>, fleet: FleetReading, { command }: SteerOptions): Plan {
-  const { leads, processes } = fleet;
+function planMove(wish: Extract<PlaceWish, { to: string }>, fleet: FleetReading): Plan {
+  const { leads, processes, command } = fleet;
   const isGroup = processes.every(({ id }) => id !== wish.to) && processes.some(({ group }) => group === wish.to);
   const target = isGroup && wish.verb === 'move' ? undefined : requireProcess(wish.to, processes);
   if (target !== undefined) refuseUnmovable(target, leads, processes);
   const group = target === undefined ? wish.to : target.group;
   const entries = fleet.entries.map((entry) => withPlace(entry, target ? wish : { verb: 'balance' }));
   if (wish.acrossGroups && group !== undefined)
-    return { entries: toAssign(entries, fleet).map((lane) => moveToGroup(lane, group, processes)), warnings: [] };
+    return { entries: toAssign(entries, fleet).map((lane) => moveToGroup(lane, group, fleet)), warnings: [] };
   const outside = entries.find((entry) => entry.group !== group && (entry.group !== undefined || !target));
   if (outside === undefined) return { entries, warnings: [] };
   const where = target ? `${target.id} is in ${groupText(group)}` : `${wish.to} is another group`;
@@ -136,7 +149,7 @@ function planByRank(wish: PlaceWish, fleet: FleetReading): Plan {
   const entries = fleet.entries.map((entry) => withPlace(entry, wish));
   if (wish.verb !== 'balance' || !wish.acrossGroups) return { entries, warnings: [] };
   const emptying = { groups: wish.empty ?? [], emptiedBefore: fleet.emptied };
-  return balanceGroups(toAssign(entries, fleet), fleet.processes, emptying);
+  return balanceGroups(toAssign(entries, fleet), fleet, emptying);
 }
 
 function toAssign(entries: readonly LaneEntry[], { leads, processes }: FleetReading): LaneToAssign[] {

@@ -50,6 +50,7 @@ export interface FleetProcessOptions extends MoverOptions, ProcessNodesOptions, 
   /** Where others reach it; '' when they cannot. */
   url(): string;
   cordoned?(): ProcessFacts['cordoned'];
+  services?(): Pick<ProcessFacts, 'provides' | 'backupFailing'>;
   /** Who waits for this process over HTTP. */
   callers(): Omit<Remaining, 'lanes'>;
   /** An operator has changed the registry: it is worth reading now. */
@@ -289,6 +290,7 @@ export class FleetProcess {
       instance,
       pattern,
       group: this.options.group,
+      ...(this.options.group !== undefined && this.options.services?.()),
       capacity,
       priority,
       host,

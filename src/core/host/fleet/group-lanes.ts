@@ -4,7 +4,7 @@ import { SeqError } from '../../base/errors.js';
 import { readLeads, type ProcessAccess } from '../../change/steer/fleet-state.js';
 import type { LaneEntry, Lanes } from '../../fleet/entries.js';
 import { finishMove, whyMoveWaits } from '../../fleet/group-move.js';
-import { runsLane } from '../../fleet/groups.js';
+import { lacks, neededServices, runsLane } from '../../fleet/groups.js';
 import type { FleetMember } from '../../fleet/processes.js';
 import { changeLanes, readRegistry } from '../../fleet/registry.js';
 import { pause } from '../../nodes/pause.js';
@@ -61,11 +61,7 @@ export class GroupLanes implements GroupDirectory {
     const entry = this.listed.get(lane);
     if (entry === undefined) return true;
     if (entry.movingFrom === undefined || !this.runs(entry)) return this.runs(entry);
-    const hosted = this.parts.lanes.get(lane);
-    if (hosted === undefined) return false;
-    // Readiness comes and goes under load, and callers must not be sent back and forth.
-    if (hosted.sequencer.holds || hosted.sequencer.status().ready) this.caughtUp.add(hosted);
-    return this.caughtUp.has(hosted);
+    return this.hasCaughtUp(lane) && !this.leavesToChild(entry);
   }
 
   isWanted(lane: string): boolean {
@@ -106,6 +102,22 @@ export class GroupLanes implements GroupDirectory {
     }
   }
 
+  private hasCaughtUp(lane: string): boolean {
+    const hosted = this.parts.lanes.get(lane);
+    if (hosted === undefined) return false;
+    // Readiness comes and goes under load, and callers must not be sent back and forth.
+    if (hosted.sequencer.holds || hosted.sequencer.status().ready) this.caughtUp.add(hosted);
+    return this.caughtUp.has(hosted);
+  }
+
+  /** Without the child of a moving lane, this process would reject queries that another one can answer. */
+  private leavesToChild(entry: LaneEntry): boolean {
+    const { known, lanes, settings } = this.parts;
+    if (!lacks(known.member(settings.id) ?? {}, 'child') || lanes.get(entry.name)?.sequencer.holds) return false;
+    const hasChild = (one: FleetMember): boolean => !lacks(one, 'child') && runsLane(one, entry);
+    return neededServices(entry, known.all).includes('child') && known.all.some(hasChild);
+  }
+
   /** Returns whether a lane may start now. One that no other group runs is unavailable, so it never waits. */
   private admitArrivals(): boolean {
     const behind = [...this.listed.values()].filter(
@@ -114,7 +126,7 @@ export class GroupLanes implements GroupDirectory {
         entry.state === 'open' &&
         entry.group === this.name &&
         this.matches(entry.name) &&
-        !this.servesLocally(entry.name) &&
+        !this.hasCaughtUp(entry.name) &&
         this.processes().some((one) => one.group !== this.name && !one.draining && runsLane(one, entry)),
     );
     return this.arrivals.advance(

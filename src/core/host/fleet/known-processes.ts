@@ -81,7 +81,11 @@ export class KnownProcesses {
     if (staying.some((one) => !before.includes(one))) return this.orders.clear();
     // The others keep their order. To rank a thousand lanes anew would hold up the takeovers that come now.
     const stays = (id: string): boolean => this.member(id)?.draining === false;
-    for (const [lane, order] of this.orders) this.orders.set(lane, order.filter(stays));
+    for (const [lane, order] of this.orders) {
+      // What a moving lane needs depends on the processes of its old group.
+      if (this.assignmentOf(lane).movingFrom) this.orders.delete(lane);
+      else this.orders.set(lane, order.filter(stays));
+    }
   }
 
   takeLanes(lanes: Lanes): void {
@@ -151,7 +155,7 @@ export class KnownProcesses {
 }
 
 function groupsOf(lane: Assignment | undefined): string {
-  return [lane?.group, ...(lane?.movingFrom ?? [])].join();
+  return [lane?.group, lane?.movingFrom, lane?.needs, lane?.accepts].join(' ');
 }
 
 function stayingOf(members: readonly FleetMember[]): string[] {

@@ -11,6 +11,7 @@ import type { ReportedSettings } from './lane-settings.js';
 import type { CordonMarks, ReportedCordon } from './cordons.js';
 import type { ReportedFreeze } from './freeze.js';
 import type { PowerCut } from './power-cut.js';
+import type { MissingService } from '../../fleet/move-needs.js';
 import type { StartFacts } from '../../format/start-report.js';
 
 /**
@@ -225,6 +226,8 @@ export interface SummarizeOptions {
     hasOthers: boolean;
     pattern?: string | undefined;
   };
+  /** The lane is moving to `group`, which lacks something that the lane needs. */
+  blockedMove?: { group: string; missing: readonly MissingService[] };
   /** No group needs the absent processes. Read only while automatic recovery may wait for one. */
   areGroupsComplete?: boolean;
   /** The running processes of the fleet, if the pattern of none of them matches the lane. */

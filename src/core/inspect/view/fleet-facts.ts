@@ -3,6 +3,7 @@ import { DEFAULT_LANE } from '../../base/default-lane.js';
 import type { Clock, NodePort } from '../../base/ports.js';
 import { entriesOf, hasEnded, judgeLanes, type LaneEntry, type Lanes } from '../../fleet/entries.js';
 import { areGroupsComplete, GROUP_LEVEL, groupOfAbsent, runsLane } from '../../fleet/groups.js';
+import { missingServices } from '../../fleet/move-needs.js';
 import { liveProcesses, type FleetMember } from '../../fleet/processes.js';
 import { clusterIdOf } from '../../format/generation.js';
 import { PROCESS_LANE } from '../../format/process-lane.js';
@@ -38,6 +39,7 @@ type FleetFacts = Pick<
   | 'waiting'
   | 'start'
   | 'group'
+  | 'blockedMove'
   | 'fleetCordons'
   | 'areGroupsComplete'
 >;
@@ -46,7 +48,8 @@ type FleetFacts = Pick<
 export async function fleetFacts(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
   const group = await groupOf(view, asking);
   const ofProcesses = await processFacts(view, asking, group?.runners);
-  const ofGroups = group ? { group } : await completeGroups(view, asking);
+  const ofMove = await blockedMove(view, asking);
+  const ofGroups = group ? { group, ...ofMove } : (ofMove ?? (await completeGroups(view, asking)));
   const ofCordons = await fleetCordons(view, asking);
   const facts = (ofGroups ?? ofCordons) ? { ...ofProcesses, ...ofGroups, ...ofCordons } : ofProcesses;
   // A fleet reports only in the default lane. A reader of many lanes reads those reports once for all of them.
@@ -92,6 +95,21 @@ async function groupOf(view: ClusterView, asking: Asking): Promise<FleetFacts['g
     pattern: runners.find(({ group }) => group === entry.group)?.pattern,
     hasOthers: processes.some((one) => one.runs(lane) && !runners.includes(one)),
   };
+}
+
+/** A lane is healthy while its move waits, so this does not depend on a fault. */
+async function blockedMove(view: ClusterView, asking: Asking): Promise<FleetFacts | undefined> {
+  const { lane, entry: listed } = asking;
+  const isOfFleet = lane !== DEFAULT_LANE && view.sequencers.some(({ lanes }) => lanes === 'many');
+  if (listed ? listed.movingFrom === undefined : asking.brief || !isOfFleet) return undefined;
+  const admitted = admittedNodes(view, asking);
+  const processes = (await asking.readProcesses?.()) ?? liveProcesses(await viewsIn(PROCESS_LANE, admitted, asking));
+  // The list of all lanes is read only if this one has, or had, a sequencer outside some group.
+  const groupOfId = ({ id }: { id: string }): string | undefined => processes.find((one) => one.id === id)?.group;
+  if (!listed && new Set([...view.sequencers, ...view.absent].map(groupOfId)).size < 2) return undefined;
+  const entry = listed ?? judgeLanes(await readLists(admitted, asking), asking.nodes.length).lanes.get(lane);
+  const missing = entry?.state === 'open' ? missingServices(entry, processes) : [];
+  return missing.length === 0 ? undefined : { blockedMove: { group: entry!.group!, missing } };
 }
 
 /** After a dead group has been emptied, only automatic recovery still waits for its processes. */

@@ -6,7 +6,7 @@ import { SeqError } from '../../base/errors.js';
 import type { EmitEvent, HistorySkipCause } from '../../base/events.js';
 import type { ChainStore, Clock, CommittedBlock, Producer } from '../../base/ports.js';
 import type { Schedule } from '../../base/schedule.js';
-import { BlockTrimmed, type BackedBlocks } from '../../base/trimmed.js';
+import { BlockTrimmed, type BackedBlocks, type Bound } from '../../base/trimmed.js';
 import { feedOf } from '../../format/presence.js';
 import type { Block, Epoch, Height, NodeView } from '../../protocol/types.js';
 import { catchUpFromPeers, OtherChain, startsFromSnapshot, type BeginAnew, type CatchUpOptions } from './catch-up.js';
@@ -30,8 +30,8 @@ export interface BringUpOptions {
   store: ChainStore;
   producer: Producer;
   backup?: BackedBlocks | undefined;
-  /** It runs with `--keep`, so its old blocks may go. */
-  bounded?: boolean;
+  /** With `--keep`, its old blocks may go. */
+  keep?: Bound | undefined;
   emit: EmitEvent;
   /** This sequencer's own address. It is never asked. */
   url: string;
@@ -69,7 +69,7 @@ export class BringUp {
   /** The block with which the chain begins at the peers, once an attempt has failed for that reason. */
   private lowestHeld: Height = 0;
   private newest: ProbeResult | undefined;
-  /** Present while a new store without `--keep` is being filled. */
+  /** Present while a new store is being filled that has no `--keep`, or whose lane is moving in. */
   private history: HistoryCopy | undefined;
   private attemptProgress: CatchUpProgress | undefined;
 
@@ -87,9 +87,9 @@ export class BringUp {
 
   /** Resolves with whether the store has got blocks by this attempt, and has reached the floor that it was after. */
   async from(seen: ProbeResult, quorum: number): Promise<boolean> {
-    const { id, clock, store, emit, producer, bounded, diskBudget } = this.options;
+    const { id, clock, store, emit, producer, keep, diskBudget, schedule } = this.options;
     this.newest = seen;
-    if (store.head().height === 0 && !bounded)
+    if (store.head().height === 0 && (keep === undefined || schedule?.isMovingIn?.()))
       this.history ??= new HistoryCopy(id, clock, diskBudget ?? new DiskBudget());
     this.history?.probed(seen, quorum);
     if (this.catchingUp) return false;
@@ -178,34 +178,35 @@ export class BringUp {
 
   /** Old blocks are given up only with `--keep`, when nobody can continue them, and the backup has got them. */
   private mayBeginAnew(): boolean {
-    const { store, bounded = false, backup } = this.options;
+    const { store, keep, backup } = this.options;
     const { height } = store.head();
     this.isNew ||= height === 0;
-    return this.isNew || (this.isOvertaken && bounded && (backup?.savedTo() ?? height) >= height);
+    return this.isNew || (this.isOvertaken && keep !== undefined && (backup?.savedTo() ?? height) >= height);
   }
 
   /** It names no height that moves, because the text is announced whenever it changes. */
   private whyStranded(firstHeld: Height): string {
-    const { bounded, producer } = this.options;
+    const { keep, producer } = this.options;
     if (this.mayBeginAnew())
       return neededBy(producer) < firstHeld
         ? 'its child process needs older blocks, so it is waiting for a snapshot (seq ' +
             'snapshot) or a --backup that holds them'
         : '';
-    return bounded
+    return keep
       ? 'it will drop its old blocks and resynchronize as soon as its --backup holds them'
       : 'restart it with a --backup that has the missing blocks, with --keep (which drops ' +
           'its old blocks), or with an empty --store';
   }
 
   private anew(): BeginAnew {
-    const { store, producer, bounded, schedule } = this.options;
+    const { store, producer, keep, schedule } = this.options;
     const needed = neededBy(producer);
-    if (!bounded) return { needed, takes: 'all', history: this.history };
+    if (keep === undefined) return { needed, takes: 'all', history: this.history };
     // A store that has begun continues from its head while it can.
     if (store.head().height > 0 && !this.isOvertaken) return { needed, takes: 'all' };
     // After a move, consumers can no longer read the old group's history.
-    return { needed, takes: startsFromSnapshot(needed) && !schedule?.isMovingIn?.() ? 'needed' : 'stored' };
+    if (schedule?.isMovingIn?.()) return { needed, takes: keep, history: this.history };
+    return { needed, takes: startsFromSnapshot(needed) ? 'needed' : 'stored' };
   }
 
   private async begin(block: CommittedBlock, keysWholeAt: Height, cause: HistorySkipCause | undefined): Promise<void> {

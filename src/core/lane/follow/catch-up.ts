@@ -7,7 +7,7 @@ import { PeerLacksLane, type PeerPort } from '../../base/peer-port.js';
 import { SeqError } from '../../base/errors.js';
 import type { HistorySkipCause } from '../../base/events.js';
 import type { CommittedBlock } from '../../base/ports.js';
-import type { BackedBlocks } from '../../base/trimmed.js';
+import type { BackedBlocks, Bound } from '../../base/trimmed.js';
 import type { Hash, Height } from '../../protocol/types.js';
 import { backupCopy, peerCopy } from '../../nodes/block-copies.js';
 import {
@@ -18,6 +18,7 @@ import {
   type CopyFault,
 } from '../../nodes/block-source.js';
 import type { HistoryCopy } from './history-copy.js';
+import { findKeptStart } from './kept-start.js';
 
 /** A cause may quote a peer. */
 const MAX_CAUSE_CHARACTERS = 300;
@@ -46,9 +47,12 @@ export interface CatchUpOptions extends Pick<BlockSourceOptions, 'onFailover'> {
 export interface BeginAnew {
   /** The store must begin here or lower, because its child needs these blocks. */
   needed: Height;
-  /** What it takes where it has the choice: the whole chain, what the source's store holds, or only what is needed. */
-  takes: 'all' | 'stored' | 'needed';
-  /** With `all`, decides when to take less. Without it, only blocks that a source has trimmed are skipped. */
+  /**
+   * What it takes where it has the choice: the whole chain, what the sources' stores hold, only what is needed, or all
+   * that any source has within this `--keep`.
+   */
+  takes: 'all' | 'stored' | 'needed' | Bound;
+  /** Decides when to take less. Without it, only blocks that a source has trimmed are skipped. */
   history?: HistoryCopy | undefined;
 }
 
@@ -92,7 +96,7 @@ class CatchUp {
 
   async run(): Promise<void> {
     const { anew, signal, head, to } = this.options;
-    if (anew !== undefined && anew.takes !== 'all') this.start = await this.askStart(anew.takes);
+    if (anew !== undefined) this.start = await this.chooseStart(anew.takes);
     while (!signal.aborted) {
       try {
         return await this.fetch().finally(() => this.history?.endPass());
@@ -169,26 +173,47 @@ class CatchUp {
     if (this.history !== undefined) {
       const cause = this.history.causeToGiveUp(failure);
       if (cause === undefined) return false;
-      this.skipCause = cause;
+      // With `--keep`, it is normal that every source has trimmed old blocks.
+      const isExpected = anew.takes !== 'all' && failure.faults.every(({ kind }) => kind !== 'failed');
+      if (!isExpected) this.skipCause = cause;
     }
     this.start = start;
     return true;
   }
 
-  /** The first copy that responds determines where a new store begins. */
+  /** The read then skips the blocks that no source has. */
+  private async chooseStart(takes: BeginAnew['takes']): Promise<Height> {
+    if (takes === 'all') return 1;
+    if (typeof takes === 'string') return this.askStart(takes);
+    const { to, backup, signal } = this.options;
+    try {
+      const kept = await findKeptStart(takes, this.source, to.height);
+      // A backup may hold far more than a size allows, and the store can serve those blocks from there.
+      if (kept === undefined) return backup ? await this.askStart('stored') : 1;
+      return kept === 1 ? 1 : Math.min(kept, await this.askStart('needed'));
+    } catch (error) {
+      if (signal.aborted) return 1;
+      throw error instanceof BlockUnavailable ? notSupplied(this.options, error) : error;
+    }
+  }
+
+  /** The lowest stored block of the copies that respond. They all need the same blocks, so one answer tells that. */
   private async askStart(takes: 'stored' | 'needed'): Promise<Height> {
     const { anew, to, head, signal } = this.options;
     const height = head().height + 1;
     const faults: CopyFault[] = [];
+    let lowest = Infinity;
     for (const copy of this.copies) {
       if (copy.begins === undefined) continue;
       try {
-        return Math.min((await copy.begins())[takes], anew?.needed ?? 1, to.height);
+        lowest = Math.min(lowest, (await copy.begins())[takes], anew?.needed ?? 1, to.height);
+        if (takes === 'needed') break;
       } catch (error) {
         if (signal.aborted) return 1;
         faults.push({ copy, height, kind: 'failed', error: error as Error });
       }
     }
+    if (lowest < Infinity) return lowest;
     if (faults.length === 0) return 1;
     throw notSupplied(this.options, new BlockUnavailable(height, faults));
   }

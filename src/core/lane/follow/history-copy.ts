@@ -1,5 +1,6 @@
-// A new store without `--keep` copies the chain from block 1 (docs/DISK.md). This file decides when the store skips old
-// blocks instead. A store is never backfilled, so a brief outage of a source or of the leader must not cause a skip.
+// A new store without `--keep` copies the chain from block 1, and a move copies all that `--keep` wants (docs/DISK.md).
+// This file decides when the store skips old blocks instead. A store is never backfilled, so a brief outage of a source
+// or of the leader must not cause a skip.
 import type { HistorySkipCause } from '../../base/events.js';
 import { PeerBusy } from '../../base/peer-port.js';
 import type { Clock, CommittedBlock } from '../../base/ports.js';

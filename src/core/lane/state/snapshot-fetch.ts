@@ -1,5 +1,6 @@
-// Fetches a snapshot for a sequencer that has none: from the peer with the newest one, or else from the backup. A store
-// that is empty waits for the outcome, because the snapshot decides where its chain begins.
+// Fetches a snapshot for a sequencer that has none: from the peer with the newest one, or else from the backup or an
+// old copy in another group. A store that is empty waits for the outcome, because the snapshot decides where its
+// chain begins.
 import { SeqError } from '../../base/errors.js';
 import { PeerLacksLane } from '../../base/peer-port.js';
 import type { SnapshotManifest, SnapshotPorts, SnapshotSource } from '../../base/snapshots.js';
@@ -130,7 +131,7 @@ export class SnapshotFetch {
     while (this.cluster === null && !ended.aborted) await pause(this.options.clock, TIMES.turnMs, ended);
   }
 
-  /** Those of the peers, the newest first. The backup is listed only when none of them has served. */
+  /** Those of the peers, the newest first. The backup, and then old copies, are listed only when those fail. */
   private async *offered(
     lowest: Height,
     ended: AbortSignal,
@@ -140,15 +141,24 @@ export class SnapshotFetch {
     if (this.cluster === null || this.cluster.head === 0) return;
     const own = heightOfSnapshot((await folder.held()).find((id) => !isBad(id)) ?? '0');
     const failed = (name: string) => (error: unknown) => (logs && !ended.aborted ? this.warn(name, error) : undefined);
-    const listed = async (source: SnapshotSource | undefined) =>
-      ((await source?.list().catch(failed(source.name))) ?? [])
+    const listed = async (source: SnapshotSource | undefined, onError = failed) =>
+      ((await source?.list().catch(onError(source.name))) ?? [])
         .map((id) => ({ source: source!, id, height: heightOfSnapshot(id) }))
         .filter(({ id, height }) => height > own && height >= lowest && !this.rejected.has(id) && !isBad(id));
-    const ofPeers = (await Promise.all(this.peers.map((one) => listed(peer(one, ended))))).flat();
-    ofPeers.sort((a, b) => b.height - a.height);
-    yield* this.worthFetching(await ownFirst(ofPeers, version));
+    const listedAt = async (urls: readonly string[], onError = failed): Promise<Offered[]> =>
+      (await Promise.all(urls.map((one) => listed(peer(one, ended), onError))))
+        .flat()
+        .sort((a, b) => b.height - a.height);
+    const { peers } = this;
+    yield* this.worthFetching(await ownFirst(await listedAt(peers), version));
     if (ended.aborted) return;
     yield* this.worthFetching(await ownFirst(await listed(await backup?.().catch(failed('the backup'))), version));
+    if (ended.aborted) return;
+    const others = this.options.schedule
+      .fleetUrls?.()
+      .filter((one) => one !== this.options.url && !peers.includes(one));
+    // Most processes never ran the lane, so their failures are not logged.
+    yield* this.worthFetching(await ownFirst(await listedAt(others ?? [], () => () => undefined), version));
   }
 
   /** Without those of a version whose snapshots keep giving a wrong state. */

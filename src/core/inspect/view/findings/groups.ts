@@ -1,4 +1,5 @@
-// A lane's group has no standby, or no process at all. No other group takes over, so the steps must name the group.
+// A lane's group has no standby, no process at all, or not what a moving lane needs. No other group takes over, so the
+// steps must name the group.
 import { advice, blank, isSeq, seq, type NextStep } from '../../../base/steps.js';
 import type { SummarizeOptions } from '../cluster-view.js';
 import { runStep, type Facts } from './facts.js';
@@ -17,18 +18,42 @@ const FINDINGS = {
       todo: ['start another process with the same `--lanes` and `--group`'],
     },
   },
+  MOVE_BLOCKED: {
+    kind: 'service',
+    severity: 'WARN',
+    check: 'leader',
+    explanation: {
+      meaning: "A lane's move cannot finish, because the new group lacks its child process or its backup.",
+      causes: ['a process of the new group was started without `--apply` or `--backup`', 'its backup is failing'],
+      todo: ['restart it with the settings of the old group', 'or repeat the move with `--accept-missing`'],
+    },
+  },
 } satisfies Declarations;
 
 export const GROUPS: Topic<typeof FINDINGS> = {
   findings: FINDINGS,
-  rule: ({ facts, options }) => {
-    const { leader, sequencers, absent } = withoutRetired(facts, options);
-    // NO_STANDBY reports a standby that the lane remembers.
-    if (options.group?.runners.length !== 1 || leader === null || sequencers.length + absent.length > 1) return [];
-    const start = runStep(facts, { id: blank('NEW'), http: blank('HOST:PORT') });
-    return [observed('GROUP_NO_STANDBY', `no sequencer can take over if ${leader.id} fails`, [], [start])];
-  },
+  rule: ({ facts, options }) => [...observeStandby(facts, options), ...observeMove(options)],
 };
+
+function observeStandby(facts: Facts, options: SummarizeOptions): Observation[] {
+  const { leader, sequencers, absent } = withoutRetired(facts, options);
+  // NO_STANDBY reports a standby that the lane remembers.
+  if (options.group?.runners.length !== 1 || leader === null || sequencers.length + absent.length > 1) return [];
+  const start = runStep(facts, { id: blank('NEW'), http: blank('HOST:PORT') });
+  return [observed('GROUP_NO_STANDBY', `no sequencer can take over if ${leader.id} fails`, [], [start])];
+}
+
+function observeMove({ blockedMove }: SummarizeOptions): Observation[] {
+  if (blockedMove === undefined) return [];
+  const { group, missing } = blockedMove;
+  const reason = `the move to group ${group} cannot finish, because ${missing.map((one) => one.reason).join(', and ')}`;
+  const services = missing.map(({ service }) => service).join();
+  const next = [
+    advice(`restart the processes of group ${group} with the old group's ${services.replace(',', ' and ')} settings`),
+    advice(`or repeat the move with --accept-missing ${services}, or move the lane back`),
+  ];
+  return [{ ...observed('MOVE_BLOCKED', reason, [], next), subject: { kind: 'group', id: group } }];
+}
 
 /** Names the lane's group in a finding about its missing sequencers. */
 export function withGroup(finding: Observation, { group }: SummarizeOptions): Observation {

@@ -1,0 +1,137 @@
+// A move never takes a lane's child or backup away, and a new lane goes to a group that is likely to stay.
+import { expect, test } from 'vitest';
+import type { SeqError } from '../../src/core/base/errors.js';
+import { given } from '../../src/core/base/steps.js';
+import { balanceGroups, moveToGroup, type PlanContext } from '../../src/core/change/steer/group-plan.js';
+import { entryText, parseEntry, type LaneEntry } from '../../src/core/fleet/entries.js';
+import { GroupLoads } from '../../src/core/fleet/group-choice.js';
+import { finishMove } from '../../src/core/fleet/group-move.js';
+import { rankProcesses, type GroupMember } from '../../src/core/fleet/groups.js';
+import { missingServices, moveWarnings } from '../../src/core/fleet/move-needs.js';
+import { parseServices } from '../../src/core/format/presence.js';
+
+/** `a1:cb` is in group `a`, with a child and a backup. `f`: its backup is failing. `?`: its settings are unknown. */
+function fleet(text: string): GroupMember[] {
+  return (text.match(/\S+/g) ?? []).map((word) => {
+    const [id = '', has = ''] = word.split(':');
+    const provides = parseServices(`${has.includes('c') ? 'child' : ''},${/[bf]/.test(has) ? 'backup' : ''}`);
+    const member = { id, group: id[0], capacity: 1, priority: 0, draining: false, runs: () => true };
+    return has === '?' ? member : { ...member, provides, isBackupFailing: has.includes('f') };
+  });
+}
+
+const LANE: LaneEntry = { name: 'l', version: 1, state: 'open', writer: 'f', by: 'test', atMs: 0, group: 'a' };
+
+/** `running | down`. */
+function contextOf(text: string, accepted: string = ''): PlanContext {
+  const [running = '', down = ''] = text.split('|');
+  const command = given('lane move');
+  return { processes: fleet(running), absent: fleet(down), acceptMissing: parseServices(accepted), command };
+}
+
+/** As the registry returns it. */
+function move(entry: LaneEntry, group: string, context: PlanContext): LaneEntry {
+  const moving = moveToGroup({ entry, leader: undefined, whyFixed: '' }, group, context);
+  return parseEntry({ name: 'l', text: entryText(moving) })!;
+}
+
+const missing = (entry: LaneEntry, running: string): string =>
+  missingServices(entry, fleet(running))
+    .map(({ service }) => service)
+    .join();
+
+test.each<[string, accepted: string, warning: RegExp | null]>([
+  ['a1 b1', '', null],
+  ['a1:cb a2:c b1:c b2:cb', '', null],
+  ['a1 b1:cb', '', null],
+  ['a1:f b1:f', '', null],
+  ['a1 b1:?', '', null],
+  ['a1:c b1', 'child', /although the lane's child/],
+  ['a1:b b1:f', 'backup', /although the backup/],
+  ['a1:? b1', '', /a1 are unknown/],
+  ['a1:cb b1:?', '', /b1 are unknown/],
+  ['b1', '', /group a is not running/],
+  ['b1 | a1:c', '', /although the lane's child/],
+])('%s, accepting "%s" → the lane moves, with the warning %s', (processes, accepted, warning) => {
+  const context = contextOf(processes, accepted);
+  const moving = move(LANE, 'b', context);
+  expect(missingServices(moving, context.processes)).toEqual([]);
+  expect(moveWarnings(moving, context)).toEqual(warning ? [expect.stringMatching(warning)] : []);
+});
+
+test.each([
+  ['a1:c b1', '', 'child'],
+  ['a1:c a2:c b1:c b2', '', 'child'],
+  ['a1 a2:b b1 b2', '', 'backup'],
+  ['a1 b1 | a2:b', '', 'backup'],
+  ['a1:b b1:f', '', 'backup'],
+  ['a1:cb b1', '', 'child,backup'],
+  ['a1:cb b1', 'backup', 'backup,child'],
+])('%s, accepting "%s" → refused, with advice to accept %s', (processes, accepted, override) => {
+  const context = contextOf(processes, accepted);
+  const lanes = [{ entry: LANE, leader: undefined, whyFixed: '' }];
+  const advice = { kind: 'advice', command: { words: ['--accept-missing', override] } };
+  const refusal = { code: 'CANDIDATE_NOT_READY', steps: [{ kind: 'advice' }, advice, {}] };
+  const errorOf = (plan: () => unknown): SeqError | undefined => {
+    try {
+      return void plan();
+    } catch (error) {
+      return error as SeqError;
+    }
+  };
+  expect(errorOf(() => move(LANE, 'b', context))).toMatchObject(refusal);
+  expect(errorOf(() => balanceGroups(lanes, context, { groups: ['a'], emptiedBefore: [] }))).toMatchObject(refusal);
+});
+
+const MOVING = move(LANE, 'b', contextOf('a1:c a2:cb b1:c b2:cb'));
+
+test.each([
+  ['a1:c a2:cb b1:c b2:cb', ''],
+  ['a1:c a2:cb b1 b2:cb', 'child'],
+  ['a1:c b1:c b2:c', 'backup'],
+  ['b1 b2', 'child,backup'],
+])('during a move, %s are running → it waits for "%s"', (running, services) => {
+  expect(missing(MOVING, running)).toBe(services);
+});
+
+test('the old group returns during a move → the move waits for what it has', () => {
+  expect(missing(move(LANE, 'b', contextOf('b1')), 'a1:c b1')).toBe('child');
+});
+
+test.each([
+  ['b', 'a1:c b1:c b2:c', '', 'backup'],
+  ['b', 'a1:c b1:c b2:c', 'backup', ''],
+  ['b', 'b1 b2', '', ''],
+  ['a', 'a1:c b1:c b2:cb', '', 'backup'],
+])('a move is repeated to %s on %s, accepting "%s" → it waits for "%s"', (group, running, accepted, services) => {
+  const again = move(MOVING, group, contextOf(running, accepted));
+  expect(missing(again, running)).toBe(services);
+  expect(missing(move(again, group, contextOf(running)), running)).toBe(services);
+  expect(finishMove(again)).toEqual({ ...LANE, group, version: 2, writer: '0' });
+});
+
+test('a process of the new group lacks the child → it ranks after the old group', () => {
+  const ranked = (entry: LaneEntry): string[] => rankProcesses(entry, fleet('a1:c b1 b2:c')).map(({ id }) => id);
+  expect(ranked({ ...MOVING, place: { on: 'b1', pinned: false } })).toEqual(['b2', 'a1', 'b1']);
+  expect(ranked({ ...MOVING, accepts: ['child'] }).at(-1)).toBe('a1');
+});
+
+test('a balance → the lanes stay away from a group that lacks the child, with a warning', () => {
+  const lanes = ['l', 'm'].map((name) => ({ entry: { ...LANE, name }, leader: undefined, whyFixed: '' }));
+  const { entries, warnings } = balanceGroups(lanes, contextOf('a1:c b1'), { groups: [], emptiedBefore: [] });
+  expect(entries.map(({ group }) => group)).toEqual(['a', 'a']);
+  expect(warnings).toEqual([expect.stringContaining('child')]);
+});
+
+test.each<[string, emptied: string[], leftByB1: string[], group: string]>([
+  ['a1 b1', [], [], 'b'],
+  ['a1 a2 b1', [], [], 'a'],
+  ['a1 a2 b1', ['a'], [], 'b'],
+  ['a1 b1', [], ['a'], 'a'],
+  ['a1 b1', ['a'], ['a'], 'a'],
+  ['a1 b1', [], ['gone'], 'b'],
+  ['a1 b1 b2', [], ['a'], 'b'],
+  ['b1', [], ['a'], 'b'],
+])('a has a lane, %s run, %j are emptied, b1 has left %j → a new lane goes to %s', (running, emptied, left, group) => {
+  expect(new GroupLoads([LANE], fleet(running)).forNewLane('m', emptied, new Map([['b1', left]]))).toBe(group);
+});
